@@ -26,6 +26,7 @@ import type { MemChunk } from "./stream.ts";
 export const STRETCH_MS = 4;
 /** Packed bytes of the chunks that are being stored at once: each is there twice meanwhile. */
 const FLUSHING_BYTES = 8 << 20;
+const TURN_BYTES = 256 << 10;
 
 export interface FlushOptions {
   /** Takes everything, whether it is due or not. */
@@ -146,9 +147,11 @@ export class Flusher {
     streams: readonly DueStream[],
     { force, signal, pacer }: { force: boolean; signal: AbortSignal | undefined; pacer: Pacer },
   ): Promise<unknown[]> {
-    const { settings, meter } = this.#ingester.parts;
+    const { settings, meter, clock } = this.#ingester.parts;
     const failures: unknown[] = [];
     const flush = async (each: DueStream) => {
+      // Several begin at once, and a full chunk takes some milliseconds to wrap.
+      if (largestChunk(each) >= TURN_BYTES) await clock.sleep(0);
       await this.#flushStream(each, force).catch((error) => failures.push(error));
       this.#progress.stored++;
       gaugeFlushQueue(meter, this.#progress.due - this.#progress.stored);
@@ -181,7 +184,8 @@ export class Flusher {
     for (const { chunk, reason } of chunks) {
       // From here on new entries open a new chunk, also when the store refuses this one.
       chunk.closed = true;
-      const { bytes, encodeMs } = await this.#flushChunk({ instance, stream, chunk });
+      const { ref, bytes, encodeMs } = await this.#flushChunk({ instance, stream, chunk });
+      chunk.storedAs = ref;
       chunk.flushedMs = clock.nowMs();
       stream.held = undefined;
       this.#unindexed.push({ instance, stream, chunk });
@@ -195,7 +199,7 @@ export class Flusher {
     instance: { tenant },
     stream: { fingerprint, labels },
     chunk: { builder },
-  }: FlushedChunk): Promise<{ bytes: number; encodeMs: number }> {
+  }: FlushedChunk): Promise<{ ref: ChunkRef; bytes: number; encodeMs: number }> {
     const { clock } = this.#ingester.parts;
     const startMs = clock.ticksMs();
     const pacer = new Pacer(clock, undefined, STRETCH_MS);
@@ -215,7 +219,7 @@ export class Flusher {
     await this.#sink.put({ tenant, labels, fingerprint, ref, object });
     const bytes = object.length;
     release(object);
-    return { bytes, encodeMs };
+    return { ref, bytes, encodeMs };
   }
 
   /**

@@ -1,6 +1,8 @@
 /** What is in memory, as a LogSource: every chunk is a span, whether it is open, full or already stored. */
+
 import { sortTexts } from "../index/texts.ts";
 import { labelValue } from "../labels/labels.ts";
+import { Pacer } from "../logql/exec/pacer.ts";
 import type { StreamId } from "../model/block.ts";
 import type { Labels } from "../model/labels.ts";
 import { msCeilOf, msOf } from "../model/time.ts";
@@ -14,6 +16,7 @@ import type {
   StreamVolume,
 } from "../ports/log-source.ts";
 import { weigh } from "../store/weigh.ts";
+import { STRETCH_MS } from "./flush.ts";
 import { heldInside, type Inner, indexedSize, innerOf } from "./held.ts";
 import type { Ingester } from "./ingester.ts";
 import type { MemChunk, Stream } from "./stream.ts";
@@ -30,7 +33,11 @@ export class IngesterSource implements LogSource {
 
   async streams(select: Select): Promise<StreamSpans[]> {
     const found: StreamSpans[] = [];
-    for (const stream of this.#matching(select)) {
+    const pacer = new Pacer(this.#ingester.parts.clock, select.signal, STRETCH_MS);
+    // What leaves memory during a turn is in the store, which is asked afterwards.
+    for (const stream of [...this.#matching(select)]) {
+      const turn = pacer.step();
+      if (turn !== undefined) await turn;
       const spans = stream.chunks
         .filter((chunk) => isIn(chunk, select))
         .map((chunk) => spanOf(chunk, select));
@@ -180,7 +187,7 @@ function refOf({ builder }: MemChunk) {
 }
 
 /** The blocks are taken now: entries that come while the query runs must not appear out of order. */
-function spanOf({ builder }: MemChunk, { stats }: Select): Span {
+function spanOf({ builder, storedAs }: MemChunk, { stats }: Select): Span {
   const handles = builder.handles().map((handle) => counted(handle, stats));
   if (stats !== undefined) stats.ingesterChunks++;
   const { minTime, maxTime } = builder.bounds();
@@ -189,6 +196,7 @@ function spanOf({ builder }: MemChunk, { stats }: Select): Span {
     maxTime,
     bytes: 0,
     lineBytes: builder.uncompressedSize,
+    storedAs,
     isFilling: true,
     open: async () => handles,
     data: async () => ({ kind: "held", blocks: handles.map(heldBlock) }),

@@ -1,8 +1,10 @@
 /** One stream in memory: its chunks, oldest first, and what decides about the next entry. */
+
 import type { ChunkBuilder } from "../chunk/builder.ts";
 import { pairsOf, pairsOfTexts, sameLine, samePairs, textsOf } from "../chunk/same-entry.ts";
 import type { TokenBucket } from "../concurrency/token-bucket.ts";
 import type { Block, StreamId } from "../model/block.ts";
+import type { ChunkRef } from "../model/chunk-ref.ts";
 import type { Labels } from "../model/labels.ts";
 import type { StreamVolume } from "../ports/log-source.ts";
 
@@ -80,6 +82,7 @@ export interface MemChunk {
   closed: boolean;
   /** The object is in the store; its index entry may not be yet. */
   flushedMs: number | undefined;
+  storedAs?: ChunkRef;
   /** The index file that names the chunk is in the store: now, and not before, memory and WAL may let go. */
   indexed: boolean;
 }

@@ -66,12 +66,14 @@ export interface Span {
   readonly maxTime: bigint;
   /** Roughly what `open` will hold in memory, bytes: for bounding what is fetched ahead. */
   readonly bytes: number;
-  /** Roughly how many bytes its lines have: what reading all of them takes. `bytes` when left out. */
+  /** Roughly how many bytes of lines there are to read. `bytes` when left out. */
   readonly lineBytes?: number;
   /** What it does hold, once it is open; where that is known. */
   readonly held?: () => number;
   /** The stored chunk that it is, for whoever names it to others. */
   readonly ref?: ChunkRef;
+  /** Of a chunk in memory: the stored one that has the same lines. */
+  readonly storedAs?: ChunkRef | undefined;
   /** Lines still come in: blocks that have a moment in common may have an entry in common too. */
   readonly isFilling?: boolean;
   /** Fetches what is needed to tell the blocks apart. Damage is reported to the query's warnings and gives no blocks. */
@@ -96,7 +98,7 @@ export type SpanData = (
       readonly chunk: Uint8Array;
       /** Numbers of the blocks that are worth a look; all when left out. */
       readonly only?: readonly number[];
-      /** Which part of its lines they have. */
+      /** Which part of the span's `lineBytes` they have. */
       readonly share?: number;
     }
   | { readonly kind: "held"; readonly blocks: readonly HeldBlock[] }

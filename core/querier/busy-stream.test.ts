@@ -1,4 +1,5 @@
 /** A stream of many lines a millisecond: by the index, each of its chunks touches the next. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ask, EPOCH, isSameMatrix, MEMORY, querierOf, SECOND } from "../http/testing/kept-lines.ts";
@@ -6,6 +7,7 @@ import { labelsOf } from "../labels/labels.ts";
 import { SINGLE_TENANT } from "../model/tenant.ts";
 import { Random } from "../sim/random.ts";
 import { inReadingOrder, piecesOf } from "./pieces.ts";
+import type { Querier } from "./service.ts";
 
 const labels = labelsOf({ app: "x" });
 const STORED = { blockSize: 100, targetSize: 400, flushed: 10, twice: false, skips: true };
@@ -25,40 +27,56 @@ function lines(gapNs: () => number) {
   });
 }
 
-test("chunks that share a millisecond and no moment are counted without their text", async () => {
-  const querier = await querierOf(
-    lines(() => 170_000),
-    STORED,
-    1000,
-  );
-  const request = {
-    kind: "instant",
-    query: COUNT,
-    time: EPOCH + 6n * SECOND,
-    limit: 1,
-    direction: "forward",
-  } as const;
+async function counted(querier: Querier) {
+  const time = EPOCH + 6n * SECOND;
+  const request = { kind: "instant", query: COUNT, time, limit: 1, direction: "forward" } as const;
   const { result, stats } = await querier
     .prepare([SINGLE_TENANT], request)
     .run(new AbortController().signal);
-  assert.equal(result.kind === "vector" && result.samples[0]?.value, 150);
-  assert.ok(stats.scan.chunksRef > 5);
-  assert.equal(stats.scan.blocksRead, 0);
+  return { count: result.kind === "vector" && result.samples[0]?.value, ...stats.scan };
+}
+
+/** Each comes again behind the next, as from a sender that repeats what it is not sure of. */
+function repeated<T>(all: readonly T[]): T[] {
+  return all.flatMap((line, index) => [line, ...all.slice(Math.max(0, index - 1), index)]);
+}
+
+test("chunks that share a millisecond and no moment are counted without their text", async () => {
+  const given = lines(() => 170_000);
+  const { count, chunksRef, blocksRead } = await counted(await querierOf(given, STORED, 1000));
+  assert.deepEqual([count, blocksRead], [150, 0]);
+  assert.ok(chunksRef > 5);
+});
+
+test("of chunks that overlap at their ends no more than those is read", async () => {
+  const given = repeated(lines(() => 3_000_000));
+  const cut = { ...STORED, targetSize: 1500, asGiven: true };
+  const { count, blocksRead, duplicates } = await counted(await querierOf(given, cut, 1000));
+  const all = await counted(await querierOf(given, { ...cut, skips: false }, 1000));
+  assert.deepEqual([count, duplicates], [150, all.duplicates]);
+  assert.ok(duplicates > 0 && 2 * blocksRead < all.blocksRead, `${blocksRead} blocks`);
+});
+
+test("a stored chunk that memory still has is read there alone", async () => {
+  const given = lines(() => 170_000);
+  const found = await counted(await querierOf(given, { ...STORED, retained: true }, 1000));
+  assert.deepEqual([found.count, found.headLines, found.chunksDownloaded], [150, 150, 0]);
 });
 
 test("each line counts once, wherever a run of chunks is cut and whoever else has it", async () => {
-  for (let seed = 1; seed <= 20; seed++) {
+  for (let seed = 1; seed <= 40; seed++) {
     const random = new Random(seed);
-    const given = lines(() => random.pick([0, 0, 1, 90_000, 600_000]));
+    const given = lines(() => random.pick([0, 0, 1, 90_000, 600_000, 1e6 * (seed % 4)]));
     const cut = {
       ...STORED,
       flushed: random.int(5, 11),
       twice: seed % 2 === 0,
       skips: seed % 3 > 0,
+      asGiven: true,
     };
     const [whole, parted] = [
       await querierOf(given, MEMORY),
-      await querierOf(given, cut, random.int(1, 5000)),
+      await querierOf(seed > 20 ? repeated(given) : given, cut, random.int(1, 5000)),
     ];
     for (const op of ["sum_over_time", "last_over_time"]) {
       const query = `${op}({app="x"} | logfmt | unwrap n [5s])`;

@@ -1,14 +1,18 @@
 /** Counts the spans of a metric query whose outlines are enough for it, and leaves the others to be read. */
+import { startedAhead } from "../concurrency/started-ahead.ts";
+import type { MsWindow } from "../logql/exec/cut-rows.ts";
 import type { Pacer } from "../logql/exec/pacer.ts";
 import type { RowCounter } from "../logql/exec/row-counter.ts";
 import type { Outline, OutlineNeed } from "../model/outline.ts";
 import type { ScanStats } from "../model/stats.ts";
-import { NS_PER_MS } from "../model/time.ts";
+import { msCeilOf, msOf, NS_PER_MS, nsOf } from "../model/time.ts";
 import type { SpansInOrder } from "./pieces.ts";
-import type { OrderedSpan } from "./scan-order.ts";
+import { byLow, type OrderedSpan } from "./scan-order.ts";
 
 /** Outlines that are fetched at once. */
 const AHEAD = 32;
+/** Further off than any time of 64 bits. */
+const FAR = 1n << 64n;
 
 export interface Counting {
   readonly need: OutlineNeed;
@@ -18,79 +22,75 @@ export interface Counting {
 }
 
 /**
- * Gives the spans that are not counted. What two spans may both hold is told apart by its text, so one counts only if no
- * other has any of its moments. The index knows milliseconds, of which a busy stream's chunks share one; outlines know better.
+ * Gives what is not counted. What two spans may both hold is told apart by its text, so each counts for the time that no other
+ * has. Chunks of a stream with several senders overlap at their ends, which are left:
+ *
+ *     |------- counted -------|~~|
+ *                             |~~|------- counted -------|
  */
 export async function countOutlines(
   streams: readonly SpansInOrder[],
   { need, counter, stats, pacer }: Counting,
 ): Promise<readonly SpansInOrder[]> {
-  const promising = streams.flatMap(({ spans }) => nearlyAlone(spans));
-  if (promising.length === 0) return streams;
-  const outlineOf = outlinesAhead(promising, need);
+  const promising = new Set(streams.flatMap(({ spans }) => mostlyAlone(spans)));
+  if (promising.size === 0) return streams;
+  const outlines = startedAhead([...promising], AHEAD, ({ span }) => span.outline!(need));
+  const outlineOf = async (span: OrderedSpan | undefined) =>
+    span && promising.has(span) ? withRows((await outlines.next()).value[1]) : undefined;
   const left: SpansInOrder[] = [];
   for (const { stream, spans } of streams) {
     const uncounted: OrderedSpan[] = [];
-    let reached: bigint | undefined;
+    let reached = -FAR;
     let ofNext = await outlineOf(spans[0]);
-    for (let index = 0; index < spans.length; index++) {
+    for (const [index, span] of spans.entries()) {
       const outline = ofNext;
       ofNext = await outlineOf(spans[index + 1]);
-      const isAlone =
-        outline !== undefined &&
-        isBefore(reached, outline.minTime) &&
-        isBefore(outline.maxTime, ofNext?.minTime ?? spans[index + 1]?.low) &&
-        isBefore(outline.maxTime, spans[index + 2]?.low);
-      if (isAlone && counter.take(stream, outline)) {
-        stats.decompressedLines += outline.times.length;
-        stats.postFilterLines += outline.times.length;
-      } else uncounted.push(spans[index]!);
-      const high = outline?.maxTime ?? spans[index]!.high;
-      if (isBefore(reached, high)) reached = high;
+      // The index knows milliseconds, of which a busy stream's chunks share one; outlines know better.
+      const next = least(ofNext?.minTime ?? spans[index + 1]?.low, spans[index + 2]?.low);
+      const window = outline && windowBetween(outline, reached, next);
+      const rows = window && counter.take(stream, outline, window);
+      uncounted.push(...(rows === undefined ? [span] : outside(span, window!)));
+      stats.decompressedLines += rows ?? 0;
+      stats.postFilterLines += rows ?? 0;
+      const high = outline?.maxTime ?? span.high;
+      if (high > reached) reached = high;
       await pacer.step();
     }
-    if (uncounted.length > 0) left.push({ stream, spans: uncounted });
+    if (uncounted.length > 0) left.push({ stream, spans: uncounted.sort(byLow) });
   }
   return left;
 }
 
-/** True also where there is nothing on one side. */
-function isBefore(a: bigint | undefined, b: bigint | undefined): boolean {
-  return a === undefined || b === undefined || a < b;
+function least(a = FAR, b = FAR): bigint {
+  return a < b ? a : b;
 }
 
-/** Those that may have an outline, and share no more than a millisecond with others. */
-function nearlyAlone(spans: readonly OrderedSpan[]): OrderedSpan[] {
-  let reached: bigint | undefined;
+/** Whole milliseconds between two moments, without an end where no row is beyond; undefined when there are none. */
+function windowBetween(
+  { minTime, maxTime }: Outline,
+  after: bigint,
+  before: bigint,
+): MsWindow | undefined {
+  const afterMs = after < minTime ? -Infinity : msCeilOf(after);
+  const lastMs = before > maxTime ? Infinity : msOf(before - 1n);
+  return afterMs < lastMs ? { afterMs, lastMs } : undefined;
+}
+
+function outside(span: OrderedSpan, { afterMs, lastMs }: MsWindow): OrderedSpan[] {
+  return [
+    ...(Number.isFinite(afterMs) ? [{ ...span, high: nsOf(afterMs) }] : []),
+    ...(Number.isFinite(lastMs) ? [{ ...span, low: nsOf(lastMs) + 1n }] : []),
+  ];
+}
+
+/** Those that may have an outline, and share no more than half of their time with others, or a millisecond at each end. */
+function mostlyAlone(spans: readonly OrderedSpan[]): OrderedSpan[] {
+  let reached = -FAR;
   return spans.filter(({ span, low, high }, index) => {
-    const before = reached;
-    if (isBefore(reached, high)) reached = high;
-    if (span.outline === undefined || span.isFilling) return false;
-    return (
-      isBefore(before, low + NS_PER_MS + 1n) &&
-      isBefore(high - NS_PER_MS - 1n, spans[index + 1]?.low)
-    );
+    const alone = least(high, spans[index + 1]?.low) - (reached > low ? reached : low);
+    if (high > reached) reached = high;
+    return span.outline !== undefined && alone + 2n * NS_PER_MS >= (high - low) / 2n;
   });
-}
-
-/** Gives the outlines of these spans when they are asked for in their order, and nothing for other spans. */
-function outlinesAhead(
-  spans: readonly OrderedSpan[],
-  need: OutlineNeed,
-): (span: OrderedSpan | undefined) => Promise<Outline | undefined> | undefined {
-  const fetching: Promise<Outline | undefined>[] = [];
-  let next = 0;
-  return (span) => {
-    if (span === undefined || span !== spans[next]) return undefined;
-    while (fetching.length < AHEAD && next + fetching.length < spans.length) {
-      const outline = spans[next + fetching.length]!.span.outline!(need).then(withRows);
-      // Whoever takes it sees the failure; until then it must not count as unhandled.
-      outline.catch(() => {});
-      fetching.push(outline);
-    }
-    next++;
-    return fetching.shift();
-  };
 }
 
 /** One without rows has no bounds. */

@@ -10,8 +10,8 @@ import { addStats, type ScanStats } from "../model/stats.ts";
 import type { BlockHandle, Span } from "../ports/log-source.ts";
 import type { FilterResult, FilterTask, PartWorkers } from "./tasks.ts";
 
-/** Of a part, so much is read here first. */
-const HERE_SHARE = 0.25;
+/** Of a part, so much is read here, and the first span in any case. */
+const HERE_SHARE = 0.75;
 /** Of more rows than this that pass, too much would be copied for nothing. */
 const PASSING_SHARE = 0.3;
 /** Rows after which that is known. */
@@ -56,7 +56,7 @@ export class FilterAhead {
   async #open(span: Span, { labels, fingerprint }: StreamId): Promise<readonly BlockHandle[]> {
     const lineBytes = span.lineBytes ?? span.bytes;
     const isUseless = this.#rows > KNOWN_ROWS && this.#passed > PASSING_SHARE * this.#rows;
-    if (this.#here < this.#hereMax || isUseless) {
+    if (this.#here === 0 || this.#here + lineBytes <= this.#hereMax || isUseless) {
       this.#here += lineBytes;
       return await span.open();
     }

@@ -3,9 +3,11 @@
  * directions: `low` is where a scan meets a span or block first, `high` where it leaves it — times for
  * a forward scan, negated times for a backward one.
  */
+
 import { sameLabels } from "../labels/labels.ts";
 import type { Pacer } from "../logql/exec/pacer.ts";
 import type { Block, StreamId } from "../model/block.ts";
+import type { ChunkRef } from "../model/chunk-ref.ts";
 import type { BlockHandle, Span, StreamSpans } from "../ports/log-source.ts";
 
 export interface ScanBounds {
@@ -75,7 +77,7 @@ export async function joinStreams(
     const known = byHash.get(stream.fingerprint);
     const same = known?.find((other) => sameLabels(other.stream.labels, stream.labels));
     if (same !== undefined) {
-      same.spans.push(...wanted);
+      same.spans = withoutTwins(same.spans, wanted).concat(wanted);
       continue;
     }
     if (known !== undefined) known.push(own);
@@ -85,6 +87,15 @@ export async function joinStreams(
   return joined.map(({ stream, spans }) => {
     return { stream, spans: spans.sort(byLow), next: 0, pending: [] };
   });
+}
+
+/** A chunk stays in memory for a while after it is stored: it is read there, and once. */
+function withoutTwins(stored: OrderedSpan[], nearer: readonly OrderedSpan[]): OrderedSpan[] {
+  const nameOf = ({ fromMs, throughMs, checksum }: ChunkRef) =>
+    `${fromMs} ${throughMs} ${checksum}`;
+  const names = new Set(nearer.flatMap(({ span }) => (span.storedAs ? nameOf(span.storedAs) : [])));
+  if (names.size === 0) return stored;
+  return stored.filter(({ span }) => span.ref === undefined || !names.has(nameOf(span.ref)));
 }
 
 /** Where a scan meets the stream next. Undefined when it is through. */

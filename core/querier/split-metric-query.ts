@@ -112,12 +112,12 @@ function inAge(spans: readonly OrderedSpan[]): OrderedSpan[] {
 }
 
 async function fetched(
-  { span }: OrderedSpan,
+  { span, low, high }: OrderedSpan,
   piece: Pick<Piece, "minTime" | "maxTime">,
   stats: ScanStats,
 ): Promise<PartSpan[]> {
   const data = await (span.data === undefined ? readHere(span, stats) : span.data());
-  let { minTime, maxTime } = span;
+  let [minTime, maxTime] = [low, high];
   if (piece.minTime !== undefined && piece.minTime > minTime) minTime = piece.minTime;
   if (piece.maxTime !== undefined && piece.maxTime < maxTime) maxTime = piece.maxTime;
   if (data === undefined || minTime > maxTime) return [];

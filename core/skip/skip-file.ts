@@ -131,11 +131,6 @@ export class SkipFile {
     return this.#blockRows.length;
   }
 
-  /** Whether any block may hold what is wanted. */
-  mayHave(wanted: Wanted): boolean {
-    return this.#filters.some((filter) => mayHave(filter, wanted));
-  }
-
   /** Numbers of the blocks that may hold what is wanted. */
   candidates(wanted: Wanted): number[] {
     const numbers: number[] = [];

@@ -67,19 +67,24 @@ export class StoreSource implements LogSource {
       );
     }
     return found.map(({ stream, chunks }) => {
-      const worth = chunks.filter((ref) => this.#mayHave(select, stream, ref));
-      return { stream, spans: worth.map((ref) => this.#span(select, stream, ref)) };
+      const spans: Span[] = [];
+      for (const ref of chunks) {
+        const share = this.#shareOf(select, stream, ref);
+        if (share > 0) spans.push(this.#span(select, stream, ref, share));
+      }
+      return { stream, spans };
     });
   }
 
-  /** False when a skip file in memory says so: a span costs ten times the look. */
-  #mayHave(select: Select, { fingerprint }: StreamId, ref: ChunkRef): boolean {
+  /** Which part of a chunk is worth a look, where a skip file in memory says it: a span costs ten times as much. */
+  #shareOf(select: Select, { fingerprint }: StreamId, ref: ChunkRef): number {
     const wanted = wantedBy(select);
-    if (wanted.length === 0) return true;
+    if (wanted.length === 0) return 1;
     const skip = this.#parts.chunks.skips.held({ tenant: select.tenant, fingerprint, ref });
-    if (skip === undefined || skip.mayHave(wanted)) return true;
-    if (select.stats !== undefined) select.stats.blocksSkipped += skip.blocks;
-    return false;
+    if (skip === undefined) return 1;
+    const { length } = skip.candidates(wanted);
+    if (length === 0 && select.stats !== undefined) select.stats.blocksSkipped += skip.blocks;
+    return length && length / skip.blocks;
   }
 
   labelNames(select: Select): Promise<string[]> {
@@ -114,14 +119,14 @@ export class StoreSource implements LogSource {
     return refs.map((ref) => this.#span(select, stream, ref));
   }
 
-  #span(select: Select, stream: StreamId, ref: ChunkRef): Span {
+  #span(select: Select, stream: StreamId, ref: ChunkRef, share = 1): Span {
     let held = 0;
     const kb = ref.entries === 0 ? TYPICAL_KB : ref.kb;
     const place = { tenant: select.tenant, fingerprint: stream.fingerprint, ref };
     const data = async () => {
       const found = await this.#wanted(select, stream, place);
       held = found?.chunk.length ?? 0;
-      return found;
+      return found?.share === undefined ? found : { ...found, share: found.share / share };
     };
     return {
       ref,
@@ -129,7 +134,7 @@ export class StoreSource implements LogSource {
       // The index rounds up to the millisecond, so this bound is never too early.
       maxTime: nsOf(ref.throughMs),
       bytes: kb * PACKED_PER_KB,
-      lineBytes: 1024 * kb,
+      lineBytes: 1024 * kb * share,
       held: () => held,
       open: async () => {
         const found = await data();

@@ -45,6 +45,10 @@ export interface Cut {
   readonly twice: boolean;
   /** Whether chunks have skip files. */
   readonly skips: boolean;
+  /** Lines come in as they are given, so that blocks and chunks may overlap. */
+  readonly asGiven?: boolean;
+  /** Stored chunks stay in memory as they are. */
+  readonly retained?: boolean;
 }
 
 export const MEMORY: Cut = {
@@ -90,30 +94,31 @@ export async function querierOf(
     }),
   });
   const { blockSize: chunkBlockSize, targetSize: chunkTargetSize } = cut;
-  const settings = { ...DEFAULT_INGESTER, chunkBlockSize, chunkTargetSize };
+  const chunkRetainPeriodMs = cut.retained ? 60_000 : 0;
+  const settings = { ...DEFAULT_INGESTER, chunkBlockSize, chunkTargetSize, chunkRetainPeriodMs };
   const ingester = new Ingester({ ...parts, settings, meter: UNMETERED });
   const count = Math.floor((given.length * cut.flushed) / 10);
   const first = given.slice(0, count);
-  await push(ingester, first);
+  await push(ingester, first, cut);
   await new Flusher(ingester, bucket).sweep({ force: true });
-  if (cut.twice) await push(ingester, first);
-  await push(ingester, given.slice(count));
+  if (cut.twice) await push(ingester, first, cut);
+  await push(ingester, given.slice(count), cut);
   // What is flushed stays in memory for a while. Without it all lines come from the bucket.
-  const isGone = cut.flushed === 10 && !cut.twice;
+  const isGone = cut.flushed === 10 && !cut.twice && !cut.retained;
   const sources = [...(isGone ? [] : [new IngesterSource(ingester)]), bucket.source];
   const inParts = partBytes === undefined ? {} : { partBytes, workers: elsewhere(clock) };
   return new Querier({ sources, limits: LIMITS, clock, search: portableSearch, ...inParts });
 }
 
 /** Pushes lines in the order of time, so that those of one moment come in the order given. */
-async function push(ingester: Ingester, given: readonly TestEntry[]): Promise<void> {
+async function push(ingester: Ingester, given: readonly TestEntry[], cut: Cut): Promise<void> {
   const streams = new Map<string, TestEntry[]>();
   for (const entry of given) {
     const text = printLabels(entry.labels);
     streams.set(text, [...(streams.get(text) ?? []), entry]);
   }
   for (const [labelText, rows] of streams) {
-    rows.sort((a, b) => Number(a.time - b.time));
+    if (!cut.asGiven) rows.sort((a, b) => Number(a.time - b.time));
     const { labels } = rows[0]!;
     await ingester.push(SINGLE_TENANT, [{ labels, labelText, rows: blockOf(rows) }]);
   }

@@ -47,7 +47,7 @@ export function addKinds(
   });
   if (places.size === 0) return;
   if (samples.rows.length < kinds.length) samples = roomFor(2 * kinds.length);
-  const count = pickRows(kinds, groupOf);
+  const count = pickRows(kinds, groupOf, runs);
   fillValues(count, kinds, rows);
   (leaf.addsUp ? addSums : addEach)(leaf, runs, [...places.keys()], count);
 }
@@ -64,10 +64,10 @@ function roomFor(rows: number) {
 }
 
 /** Gives how many count. Without a branch, which could not be foreseen: the next row overwrites one that does not. */
-function pickRows(kinds: KindNumbers, groupOf: Int32Array): number {
+function pickRows(kinds: KindNumbers, groupOf: Int32Array, { starts }: RowRuns): number {
   const { rows, groups } = samples;
   let count = 0;
-  for (let row = 0; row < kinds.length; row++) {
+  for (let row = starts[0]!, end = starts.at(-1)!; row < end; row++) {
     const group = groupOf[kinds[row]!]!;
     rows[count] = row;
     groups[count] = group;

@@ -2,7 +2,9 @@
  * Cuts the rows of an outline by the panes of a range aggregation. Times of an outline are whole milliseconds, so a
  * row in the same one as an edge that is none cannot be told: then its text has to be read.
  */
+
 import type { Outline } from "../../model/outline.ts";
+import type { RowRange } from "../stages/machine.ts";
 import type { Panes } from "./panes.ts";
 
 const NS_PER_MS = 1_000_000n;
@@ -37,10 +39,25 @@ export interface RowRuns {
   readonly starts: readonly number[];
 }
 
+/** The time after one whole Unix millisecond, up to another. Either may be infinite. */
+export interface MsWindow {
+  readonly afterMs: number;
+  readonly lastMs: number;
+}
+
+export function rowsIn({ times, startMs }: Outline, { afterMs, lastMs }: MsWindow): RowRange {
+  return {
+    first: firstAfter(times, afterMs - startMs, 0),
+    end: firstAfter(times, lastMs - startMs, times.length),
+  };
+}
+
 /** Undefined when some row cannot be told. */
-export function cutRows({ times, startMs }: Outline, edges: MsEdges): RowRuns | undefined {
-  const [panes, starts]: [number[], number[]] = [[], [0]];
-  let row = 0;
+export function cutRows(outline: Outline, rows: RowRange, edges: MsEdges): RowRuns | undefined {
+  const { startMs } = outline;
+  const times = outline.times.subarray(0, rows.end);
+  const [panes, starts]: [number[], number[]] = [[], [rows.first]];
+  let row = rows.first;
   let pane = -1;
   let size = 0;
   while (row < times.length) {

@@ -13,7 +13,7 @@ import { LabelSet } from "../stages/label-set.ts";
 import { PipelineError } from "../stages/pipeline-error.ts";
 import type { RangeAggregation } from "../syntax/ast.ts";
 import { addAlike, addKinds, type KindSamples } from "./add-rows.ts";
-import { cutRows, type MsEdges, msEdgesOf } from "./cut-rows.ts";
+import { cutRows, type MsEdges, type MsWindow, msEdgesOf, rowsIn } from "./cut-rows.ts";
 import type { LeafRun } from "./leaf.ts";
 import type { MetricWork } from "./metric-work.ts";
 import { kindsOf, neededColumns, type RowKinds } from "./row-kinds.ts";
@@ -61,14 +61,15 @@ export class RowCounter {
     });
   }
 
-  /** False when the text of the lines has to be read after all: nothing was taken then. */
-  take(stream: StreamId, outline: Outline): boolean {
-    const runs = this.#edges.map((edges) => cutRows(outline, edges));
-    if (!runs.every((each) => each !== undefined)) return false;
+  /** Gives how many rows the window has; undefined when their text has to be read after all: nothing was taken then. */
+  take(stream: StreamId, outline: Outline, window: MsWindow): number | undefined {
+    const range = rowsIn(outline, window);
+    const runs = this.#edges.map((edges) => cutRows(outline, range, edges));
+    if (!runs.every((each) => each !== undefined)) return undefined;
     const own = this.#unwrappedOf(stream, outline);
     const kinds = this.#kindsOf(outline, own);
     const samples = kinds && this.#samplesOf(stream, kinds, outline.words ?? []);
-    if (samples === undefined) return false;
+    if (samples === undefined) return undefined;
     this.#reads.forEach(({ isBytes, leaves }, read) => {
       const rows = { ...samples[read]!, bytes: isBytes ? outline.bytes : undefined, own };
       for (const leaf of leaves) {
@@ -76,7 +77,7 @@ export class RowCounter {
         else addKinds(this.#leaves[leaf]!, runs[leaf]!, rows, kinds!.numbers);
       }
     });
-    return true;
+    return range.end - range.first;
   }
 
   /** Undefined when a line fails in a stage: whether that counts depends on its time. */
