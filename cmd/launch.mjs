@@ -3,10 +3,11 @@
 // that started it, ends the program: in order, and even where there was no time to say so.
 import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
-import { BUN_FLAGS, bun, program } from "./program.mjs";
+import { BUN_FLAGS, bun, program, SERVER_ENGINE } from "./program.mjs";
 
+const engine = process.argv.includes("serve") ? SERVER_ENGINE : {};
 // The program looks whether we are still there (stop-signals.ts).
-const env = { ...process.env, LOKITS_LAUNCHER: String(process.pid) };
+const env = { ...engine, ...process.env, LOKITS_LAUNCHER: String(process.pid) };
 const child = spawn(bun(), [...BUN_FLAGS, program(), ...process.argv.slice(2)], {
   stdio: "inherit",
   env,

@@ -1,10 +1,20 @@
 /** What `npm start` starts: one file where an install made one, the sources where it did not or they have changed. */
+
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
-import { copyFileSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { execFileSync, spawnSync } from "node:child_process";
+import {
+  copyFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
+import { bun, SERVER_ENGINE } from "./program.mjs";
 
 const here = import.meta.dirname;
 const SOURCES = "cmd/lokits.ts";
@@ -35,6 +45,21 @@ test("a bundle is stale once a source has gone", () => {
   using tree = given([BUNDLE]);
   rmSync(join(tree.root, "core/deep/part.ts"));
   assert.equal(tree.program(), SOURCES);
+});
+
+test("the service and the image start the engine as the launcher does, and Bun knows all of it", () => {
+  for (const file of ["debian/lokits.service", "container/Dockerfile"]) {
+    const text = readFileSync(join(here, "../scripts/package", file), "utf8");
+    const lines = text.matchAll(/^(?:Environment=|ENV )(\w+)=(.*)$/gm);
+    assert.deepEqual(
+      Array.from(lines, (line) => line.slice(1)),
+      Object.entries(SERVER_ENGINE),
+    );
+  }
+  const env = { ...SERVER_ENGINE, BUN_JSC_dumpOptions: "1" };
+  const { stderr, status } = spawnSync(bun(), ["-e", "1"], { env, encoding: "utf8" });
+  assert.equal(status, 0);
+  assert.match(stderr, /heapGrowthMaxIncrease=0\.4/);
 });
 
 test("the launcher hands on arguments, output and exit code", () => {

@@ -13,6 +13,22 @@ const BUNDLE = join(BUNDLES, "lokits.js");
 /** Bun would take `.env` and `bunfig.toml` from the folder in which a user searches logs, and run what they name. */
 export const BUN_FLAGS = ["--no-env-file", `--config=${join(root, "bunfig.toml")}`];
 
+/**
+ * How a server's engine collects garbage; it takes this from the environment alone, before the program runs. By itself it lets a
+ * heap grow to four times what is in use, and a collection that the program asks for stops it (adapters/bun/garbage.ts).
+ */
+export const SERVER_ENGINE = {
+  // A collection at 1.4 times what is in use: on machines of 16 GB and more, and on smaller ones.
+  BUN_JSC_heapGrowthMaxIncrease: "0.4",
+  BUN_JSC_smallHeapGrowthFactor: "1.4",
+  // Of old objects too, when those have grown by a seventh.
+  BUN_JSC_minEdenToOldGenerationRatio: "0.26",
+  // None below 32 MiB: threads hold little and go through much.
+  BUN_JSC_largeHeapSize: "33554432",
+  // Milliseconds after which the system has free pages back.
+  MIMALLOC_PURGE_DELAY: "25",
+};
+
 /** The program's file: the bundle, unless a source has changed since it was made. A package has no sources. */
 export function program() {
   const sources = join(root, "cmd/lokits.ts");

@@ -2,6 +2,7 @@
  * Searching and counting 100 MB of plain text, beside `rg`, `zgrep` and `lnav -n` where they are installed. Prints the
  * least of several runs: wall and processor seconds without the program's start, and the most memory. `--runs N`, `--keep`.
  */
+
 import {
   closeSync,
   mkdtempSync,
@@ -15,6 +16,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { gzipSync } from "node:zlib";
+import { bun, program } from "../cmd/program.mjs";
 import { Random } from "../core/sim/random.ts";
 
 const { values } = parseArgs({
@@ -40,8 +42,6 @@ if (values.write !== undefined) {
 Bun.spawnSync([process.execPath, import.meta.path, "--write", folder]);
 
 // As npx starts it: the bundle where it is as new as the sources.
-const launcher = join(import.meta.dirname, "../cmd/program.mjs");
-const { bun, program } = (await import(launcher)) as { bun(): string; program(): string };
 const own = (...args: string[]) => [bun(), program(), "query", ...args, "-q"];
 const COUNT = "sum by (level) (count_over_time({} | logfmt [1m]))";
 const CASES: readonly (readonly [

@@ -29,6 +29,8 @@ const flags = [
   "-distributor.ingestion-rate-limit-mb=1000",
   "-distributor.ingestion-burst-size-mb=1000",
 ];
+// Counting the heap would hold up `/ready`.
+process.env["SOAK_NO_HEAP"] = "1";
 const { url, child, samples } = await startSoaked(folder, flags, values["address-kib"]);
 const begin = Date.now() - 3_600_000;
 for (let index = 0; index < PUSHES; index++) await push(index);

@@ -24,11 +24,12 @@ const { values } = parseArgs({ options: { seconds: { type: "string", default: "1
 const seconds = Number(values.seconds);
 const GROWTH_MAX = 1.05;
 const WARM_SECONDS = Math.min(300, seconds / 5);
-/** As fast as the server takes them, to know how much that is. */
+/** As fast as the server takes them without queries, to know how much that is. */
 const TOP_SECONDS = 20;
 const CONNECTIONS = 4;
 const BODY_LINES = 5000;
-const BODIES = 20;
+/** So many that no block has a line twice, which would compress as real ones do not. */
+const BODIES = 100;
 const WINDOW_SECONDS = 120;
 
 const VARINT_SIZE = 5;
@@ -64,17 +65,17 @@ const { url, child, samples } = server;
 const stop = new AbortController();
 const failures = new Map<string, number>();
 const waits: Record<string, number[]> = { "/ready": [] };
-const pushed = { bytes: 0 };
+const pushed = { bytes: 0, bodies: 0 };
 /** Bytes a second; infinite at first. */
 let rate = Number.POSITIVE_INFINITY;
 let [began, sent] = [performance.now(), 0];
 
-const work = [
-  ...Array.from({ length: CONNECTIONS }, push),
+const work = Array.from({ length: CONNECTIONS }, push);
+await Bun.sleep(1000 * TOP_SECONDS);
+work.push(
   ask("/ready", () => "/ready"),
   ...Object.keys(QUERIES).map((name) => ask(name, () => queryOf(QUERIES[name]!))),
-];
-await Bun.sleep(1000 * TOP_SECONDS);
+);
 const top = pushed.bytes / TOP_SECONDS;
 rate = top / 2;
 server.begin();
@@ -151,9 +152,12 @@ function writeVarint(bytes: Uint8Array, at: number, value: number): void {
   }
 }
 
-async function push(_: unknown, index: number): Promise<void> {
-  for (let at = index; !stop.signal.aborted; at++) {
-    const body = bodyOf(bodies[at % bodies.length]!);
+async function push(): Promise<void> {
+  while (!stop.signal.aborted) {
+    const next = bodies[pushed.bodies++ % bodies.length]!;
+    sent += next.bytes.length;
+    await Bun.sleep(Math.max(0, began + (1000 * sent) / rate - performance.now()));
+    const body = bodyOf(next);
     const response = await fetch(`${url}/loki/api/v1/push`, {
       method: "POST",
       headers: { "Content-Type": "application/x-protobuf" },
@@ -161,10 +165,6 @@ async function push(_: unknown, index: number): Promise<void> {
     });
     if (response.status !== 204) fail(`push: ${response.status} ${await response.text()}`);
     pushed.bytes += body.length;
-    sent += body.length;
-    while ((1000 * sent) / rate > performance.now() - began && !stop.signal.aborted) {
-      await Bun.sleep(20);
-    }
   }
 }
 
@@ -174,8 +174,7 @@ async function ask(name: string, path: () => string): Promise<void> {
     const asked = performance.now();
     const response = await fetch(`${url}${path()}`);
     await response.arrayBuffer();
-    if (Number.isFinite(rate) && asked - began > 1000 * WARM_SECONDS)
-      times.push(performance.now() - asked);
+    if (asked - began > 1000 * WARM_SECONDS) times.push(performance.now() - asked);
     if (response.status !== 200) fail(`${name}: ${response.status}`);
     await Bun.sleep(name === "/ready" ? 100 : 2000);
   }

@@ -1,7 +1,9 @@
 /** A server that is watched for long (soak-watch.ts is loaded into it), and what its samples come to. */
+
 import { type ChildProcess, spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { SERVER_ENGINE } from "../cmd/program.mjs";
 import type { Watched } from "./soak-watch.ts";
 
 export const MB = 2 ** 20;
@@ -31,7 +33,7 @@ export async function startSoaked(
   const limited = ["-c", `ulimit -v ${addressKib}; exec "$@"`, "sh", process.execPath];
   const child = spawn("sh", [...limited, ...program, "serve", ...flags], {
     cwd,
-    env: process.env,
+    env: { ...SERVER_ENGINE, ...process.env },
     stdio: ["ignore", "ignore", "pipe", "ipc"],
   });
   const samples: Sample[] = [];

@@ -1,12 +1,14 @@
 /**
- * Asks Bun's collector for a run where there is much garbage. By itself it comes when there is about as much as there
- * is in use, and so doubles what the process takes. Node and Deno are left to themselves.
+ * Asks Bun's collector for a run where there is much garbage. By itself it comes when there is up to three times as much
+ * as there is in use. Node and Deno are left to themselves.
  */
 
 /** The first run finds what is young, or sees some of it still in use; then there is another. */
 const AGAIN_MS = 100;
 
 const CAN_ASK = "Bun" in globalThis;
+/** Started with `SERVER_ENGINE` of cmd/program.mjs it comes soon enough, and stops nobody. */
+const IS_EAGER = CAN_ASK && "BUN_JSC_heapGrowthMaxIncrease" in process.env;
 let isAsked = false;
 
 /**
@@ -35,14 +37,14 @@ const LOOK_MS = 50;
 /** A run in place of other work finds all garbage, and may take so long. */
 const PAUSE_MS = 30;
 /** When it took longer it is tried again after so many times as long: soon after a near miss, as a slow machine has them. */
-const [REST_MIN, REST_MAX] = [10, 2000];
+const [REST_MIN, REST_MAX] = [10, 200];
 
 /** Has garbage collected whenever the process has grown by much, until the signal is aborted. */
 export function watchGarbage(
   signal: AbortSignal,
   { grownBytes = GROWN_BYTES, pauseMs = PAUSE_MS } = {},
 ): void {
-  if (!CAN_ASK) return;
+  if (!CAN_ASK || IS_EAGER) return;
   let least = process.memoryUsage.rss();
   let restMs = 0;
   const timer = setInterval(() => {

@@ -2,7 +2,7 @@
  * Workers on threads of this process. Each is the program's own file started again, so that sources, bundle
  * and executable need nothing beside them; cmd/lokits.ts tells by `isMainThread` which of the two it is.
  */
-import { availableParallelism, platform, setPriority } from "node:os";
+import { availableParallelism, getPriority, platform, setPriority } from "node:os";
 import { parentPort, Worker, workerData } from "node:worker_threads";
 import { Unavailable } from "../../core/model/errors.ts";
 import { errorOf, type PlainError, plainError } from "../../core/model/plain-error.ts";
@@ -150,11 +150,14 @@ export class Threads<Task, Result> implements Workers<Task, Result> {
   }
 }
 
+const NICEST = 19;
+
 /** What a thread does for as long as it lives: one task after the other. */
 export function serveTasks<Task, Result>(doTask: DoTask<Task, Result>): void {
   const { niceness = 0 } = (workerData ?? {}) as Partial<Manner>;
   // 0 is the thread that asks on Linux, and the whole process elsewhere.
-  if (niceness > 0 && platform() === "linux") setPriority(0, niceness);
+  if (niceness > 0 && platform() === "linux")
+    setPriority(0, Math.min(NICEST, getPriority(0) + niceness));
   let current: { id: number; controller: AbortController } | undefined;
   parentPort!.on("message", async (request: Request<Task>) => {
     if ("gone" in request) {

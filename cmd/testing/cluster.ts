@@ -5,6 +5,7 @@ import { mkdir, open, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { parse, stringify } from "yaml";
 import { freePorts } from "../../scripts/services/free-port.ts";
+import { SERVER_ENGINE } from "../program.mjs";
 import { memberSettings, merged, type Place, type Settings } from "./member-settings.ts";
 import { program } from "./process.ts";
 
@@ -80,6 +81,7 @@ export class TestCluster {
     const [command, ...first] = [...(network?.enter(name) ?? []), ...program()];
     const child = spawn(command!, [...first, "serve", `-config.file=${file}`], {
       cwd: data,
+      env: { ...SERVER_ENGINE, ...process.env },
       stdio: ["ignore", log.fd, log.fd],
     });
     child.once("exit", () => void log.close());

@@ -7,7 +7,7 @@ import { buildPage, type PageFiles } from "../page/build.ts";
 export async function builtPage(): Promise<PageFiles> {
   if ("Bun" in globalThis) return await buildPage();
   // The bundler is Bun's.
-  const { bun } = (await import("../program.mjs" as string)) as { bun(): string };
+  const { bun } = await import("../program.mjs");
   const script = join(import.meta.dirname, "../../scripts/page.ts");
   const { stdout } = await promisify(execFile)(bun(), [script], { maxBuffer: 64 << 20 });
   return JSON.parse(stdout) as PageFiles;

@@ -1,6 +1,5 @@
 /** Makes skip files on other threads, where the configuration wants them. */
 
-import { collectGarbage } from "../../adapters/bun/garbage.ts";
 import type { Config } from "../../core/config/config.ts";
 import type { SkipResult } from "../../core/querier/tasks.ts";
 import type { MakeSkipFile } from "../../core/store/skip-files.ts";
@@ -16,20 +15,9 @@ export function makeSkipFile(chunk: Uint8Array): Promise<Uint8Array | undefined>
 
 /** For a server: in the time that pushes and queries leave. */
 export const IN_IDLE_TIME = {
-  makeSkipFile: makeAfterFlush,
+  makeSkipFile: (chunk: Uint8Array) => make(chunk, true),
   skipFilesLater: true,
 } as const;
-
-/** Files that are made further apart than this are of two flushes. */
-const APART_MS = 5000;
-let madeMs = Number.NEGATIVE_INFINITY;
-
-/** What a flush has stored is garbage by now, and nothing grows that would have it collected: it makes room for the thread. */
-function makeAfterFlush(chunk: Uint8Array): Promise<Uint8Array | undefined> {
-  if (runtime.clock.ticksMs() - madeMs > APART_MS) collectGarbage(false);
-  madeMs = runtime.clock.ticksMs();
-  return make(chunk, true);
-}
 
 async function make(chunk: Uint8Array, isIdle: boolean): Promise<Uint8Array | undefined> {
   const lineBytes = LINES_PER_PACKED * chunk.length;

@@ -29,14 +29,19 @@ function isNeedle(task: PartTask): boolean {
   return data?.kind === "chunk" && (data.share ?? 1) < 1;
 }
 
-/** Not much: queries that lack skip files take all the processor there is, and would keep them from being made. */
-const IDLE_NICENESS = 2;
+/**
+ * Both give way to the thread that answers. Skip files go before queries: those that lack them take all the processor there
+ * is, and would keep them from being made.
+ */
+const [IDLE_NICENESS, QUERY_NICENESS] = [3, 6];
 
 export function partWorkers(tools: PartTools): PartWorkers {
   const never = new AbortController().signal;
   const here = (task: PartTask, signal = never) => doPart(task, tools, signal);
   const hasThreads = IS_PROGRAM && memoryLimit() >= THREADS_BYTES_MIN;
-  const threads = hasThreads ? new Threads<PartTask, PartResult>({ movesWith }) : undefined;
+  const threads = hasThreads
+    ? new Threads<PartTask, PartResult>({ movesWith, niceness: QUERY_NICENESS })
+    : undefined;
   if (threads === undefined || threads.width === 1) return { width: 1, run: here };
   const idle = new Threads<PartTask, PartResult>({ width: 1, niceness: IDLE_NICENESS });
   let hereBytes = STARTING_BYTES;

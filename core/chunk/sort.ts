@@ -79,13 +79,12 @@ function pickMetadata(
     firsts: new Uint32Array(order.length + 1),
     pairs: new Uint32Array(pairs.length),
   };
-  let count = 0;
+  let size = 0;
   for (let row = 0; row < order.length; row++) {
     const from = order[row]!;
-    const part = pairs.subarray(2 * firsts[from]!, 2 * firsts[from + 1]!);
-    picked.pairs.set(part, 2 * count);
-    count += part.length / 2;
-    picked.firsts[row + 1] = count;
+    for (let at = 2 * firsts[from]!; at < 2 * firsts[from + 1]!; at++)
+      picked.pairs[size++] = pairs[at]!;
+    picked.firsts[row + 1] = size >> 1;
   }
-  return { symbols, firsts: picked.firsts, pairs: picked.pairs.subarray(0, 2 * count) };
+  return { symbols, firsts: picked.firsts, pairs: picked.pairs.subarray(0, size) };
 }

@@ -57,6 +57,8 @@ export interface PartialSuccess {
 /** Work on one push without a turn for others: several come in at once. */
 const STRETCH_MS = 4;
 
+const LARGE_BYTES = 64 << 10;
+
 const CHUNK_AGE_MS = 2 * 3_600_000;
 
 export class Distributor {
@@ -81,6 +83,7 @@ export class Distributor {
    */
   async push(tenant: Tenant, body: PushBody): Promise<void> {
     const { codecs, bodyBytesMax, limits: limitsOf, pusher } = this.#options;
+    await this.#turnFor(body);
     const raw = await readBody(body, codecs, bodyBytesMax);
     const limits = limitsOf.of(tenant);
     const streams = raw.map(({ labelText, rows }) =>
@@ -100,6 +103,7 @@ export class Distributor {
     const { codecs, bodyBytesMax, limits: limitsOf, clock } = this.#options;
     const limits = limitsOf.of(tenant);
     const into = new OtlpStreams(otlpRulesOf(limits.otlp), clock.now());
+    await this.#turnFor(body);
     await readOtlpBody(body, into, codecs, bodyBytesMax);
     const streams = into.take().map(({ labels, labelText, rows, isNamed }) => {
       return isNamed
@@ -110,6 +114,11 @@ export class Distributor {
     if (refused === undefined) return undefined;
     if (lines === 0 || refused.status !== 400) throw refused;
     return { rejectedRecords: refusedLines, message: refused.message };
+  }
+
+  /** Large pushes that come together are read one in a turn. */
+  #turnFor({ bytes }: PushBody): Promise<void> | undefined {
+    return bytes.length < LARGE_BYTES ? undefined : this.#options.clock.sleep(0);
   }
 
   /** Stores what may be; gives what was refused of it. */

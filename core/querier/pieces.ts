@@ -4,6 +4,8 @@ import { byLow, type OrderedSpan } from "./scan-order.ts";
 
 /** Objects that a part waits for. */
 const PART_SPANS = 32;
+/** A span in memory takes as long to copy for a thread as so many bytes more. */
+const HELD_SPAN_BYTES = 8 << 10;
 
 /** A stream's spans, by where they begin. */
 export interface SpansInOrder {
@@ -76,7 +78,7 @@ export function* partsOf(
       const bytes = span.lineBytes ?? span.bytes;
       lineBytes += bytes;
       if (span.bytes > 0) fetches++;
-      else held += bytes;
+      else held += bytes + HELD_SPAN_BYTES;
     }
     const isSmall = lineBytes < bytesMax && held < heldMax;
     if (isSmall && fetches < PART_SPANS) continue;

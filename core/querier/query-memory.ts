@@ -24,9 +24,7 @@ const OTHERS_PART = 1 / 4;
 const LOOK_MS = 25;
 /** After a query that held so much its garbage is worth collecting. */
 const COLLECT_BYTES = 32 << 20;
-/** A process that uses more of its memory than this has no time to lose. */
-const SCARCE_PART = 1 / 2;
-/** Of a process that uses more than this, no further large query begins. */
+/** Of a process that uses more than this, no further large query begins, and garbage goes at once. */
 const FULL_PART = 3 / 4;
 const RETRY_SECONDS = 10;
 
@@ -97,7 +95,7 @@ export class QueryMemory {
     } finally {
       share.close();
       if (isShort || share.most >= COLLECT_BYTES) {
-        process.collect(process.used() > SCARCE_PART * process.limit);
+        process.collect(process.used() > FULL_PART * process.limit);
       }
     }
   }

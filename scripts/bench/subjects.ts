@@ -1,7 +1,9 @@
 /** The programs that the benchmark measures, each started over a folder of its own. */
+
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { SERVER_ENGINE } from "../../cmd/program.mjs";
 import { freePort } from "../services/free-port.ts";
 import { type Question, WINDOW } from "./questions.ts";
 
@@ -149,7 +151,10 @@ async function fetched(url: string, init: RequestInit = {}): Promise<string> {
 }
 
 async function start(program: string, args: string[], readyUrl: string): Promise<ChildProcess> {
-  const child = spawn(program, args, { stdio: ["ignore", "inherit", "inherit"] });
+  const child = spawn(program, args, {
+    env: { ...SERVER_ENGINE, ...process.env },
+    stdio: ["ignore", "inherit", "inherit"],
+  });
   for (let tries = 0; tries < 600 && child.exitCode === null; tries++) {
     const isReady = await fetch(readyUrl).then(
       ({ ok }) => ok,

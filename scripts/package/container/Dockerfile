@@ -7,6 +7,12 @@ FROM scratch
 COPY --from=root /image /
 # The user of Loki's image and charts, so that their volumes stay writable.
 USER 10001:10001
+# Garbage is collected sooner, and beside the work.
+ENV BUN_JSC_heapGrowthMaxIncrease=0.4
+ENV BUN_JSC_smallHeapGrowthFactor=1.4
+ENV BUN_JSC_minEdenToOldGenerationRatio=0.26
+ENV BUN_JSC_largeHeapSize=33554432
+ENV MIMALLOC_PURGE_DELAY=25
 EXPOSE 3100 9095 7946
 HEALTHCHECK --interval=10s --timeout=5s --start-period=5m CMD ["/usr/bin/lokits", "serve", "-health"]
 # Charts and compose files give Loki's image nothing but flags.

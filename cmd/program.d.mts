@@ -1,0 +1,6 @@
+/** Types of program.mjs, which Node 20 runs as it is. */
+export const BUNDLES: string;
+export const BUN_FLAGS: readonly string[];
+export const SERVER_ENGINE: Readonly<Record<string, string>>;
+export function program(): string;
+export function bun(): string;
