@@ -3,11 +3,13 @@
  * turn comes, and only the rows that may be wanted come here. The first spans are read here, block by block, since
  * a query that finds enough in them wants no others.
  */
+
 import { TRAITS } from "../logql/stages/traits.ts";
 import type { LogExpr } from "../logql/syntax/ast.ts";
-import type { Block, StreamId } from "../model/block.ts";
+import type { StreamId } from "../model/block.ts";
 import { addStats, type ScanStats } from "../model/stats.ts";
 import type { BlockHandle, Span } from "../ports/log-source.ts";
+import { handleOf } from "../store/open-span.ts";
 import type { FilterResult, FilterTask, PartWorkers } from "./tasks.ts";
 
 /** Of a part, so much is read here, and the first span in any case. */
@@ -82,15 +84,4 @@ export class FilterAhead {
     for (const { rows } of result.blocks) this.#passed += rows;
     return result.blocks.map(handleOf);
   }
-}
-
-function handleOf(block: Block): BlockHandle {
-  const { rows, times, text } = block;
-  return {
-    minTime: times[0]!,
-    maxTime: times[rows - 1]!,
-    rows,
-    bytes: text.length,
-    read: () => block,
-  };
 }

@@ -1,7 +1,7 @@
 /** The streams of a task, seen through the delete requests that came with their data. */
 
+import { sliceRows } from "../chunk/copies.ts";
 import { rowsWithin } from "../chunk/merge.ts";
-import { pickRows } from "../chunk/sort.ts";
 import { DeleteFilter } from "../deletes/filter.ts";
 import { StreamView } from "../deletes/filtered-source.ts";
 import type { StreamId } from "../model/block.ts";
@@ -65,10 +65,7 @@ function within(handle: BlockHandle, bounds: Pick<Span, "minTime" | "maxTime">):
   const read = async () => {
     const block = await handle.read();
     const { first, end } = rowsWithin(block, minTime, maxTime + 1n);
-    return pickRows(
-      block,
-      Uint32Array.from({ length: end - first }, (_, row) => first + row),
-    );
+    return sliceRows(block, first, end);
   };
   return [{ ...handle, minTime, maxTime, read }];
 }

@@ -4,11 +4,14 @@
  * a forward scan, negated times for a backward one.
  */
 
+import { firstRowAt, lanesOf } from "../bytes/lanes.ts";
+import { sliceRows, trimmed } from "../chunk/copies.ts";
 import { sameLabels } from "../labels/labels.ts";
 import type { Pacer } from "../logql/exec/pacer.ts";
 import type { Block, StreamId } from "../model/block.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
 import type { BlockHandle, Span, StreamSpans } from "../ports/log-source.ts";
+import { handleOf } from "../store/open-span.ts";
 
 export interface ScanBounds {
   readonly low: bigint;
@@ -69,7 +72,7 @@ export async function joinStreams(
   for (const { stream, spans } of answers.toReversed().flat()) {
     const wanted: OrderedSpan[] = [];
     for (const span of spans) {
-      if (span.maxTime < window.from || span.minTime >= window.through) continue;
+      if (!isInside(span, window)) continue;
       wanted.push({ span, age: age++, ...boundsOf(span, window) });
     }
     if (wanted.length === 0) continue;
@@ -124,24 +127,49 @@ export function addPending(
   if (window.direction === "backward") indexed.reverse();
   const isMixed = areMixed(handles, span);
   for (const { handle, index } of indexed) {
-    if (handle.rows === 0 || handle.maxTime < window.from || handle.minTime >= window.through)
-      continue;
+    if (handle.rows === 0 || !isInside(handle, window)) continue;
     progress.pending.push({ handle, span, isMixed, age, index, ...boundsOf(handle, window) });
   }
   progress.pending.sort(byLow);
 }
 
+/** The rows of a block up to where a scan meets `high`. The others are pending again, and decoded already. */
+export function takeUpTo(
+  { pending }: StreamProgress,
+  { block, of }: { block: Block; of: OrderedHandle },
+  high: bigint,
+  window: ScanWindow,
+): Block {
+  if (of.high <= high) return block;
+  const isForward = window.direction === "forward";
+  const cut = firstRowAt(lanesOf(block.times), block.rows, isForward ? high + 1n : -high);
+  const [early, late] = [sliceRows(block, 0, cut), sliceRows(block, cut, block.rows)];
+  const [taken, rest] = isForward ? [early, late] : [late, early];
+  if (rest.rows === 0) return block;
+  const handle = handleOf(rest);
+  if (isInside(handle, window)) {
+    const left = { ...of, handle, ...boundsOf(handle, window) };
+    const place = pending.findIndex((other) => byLow(left, other) <= 0);
+    pending.splice(place < 0 ? pending.length : place, 0, left);
+  }
+  return trimmed(taken);
+}
+
+function isInside({ minTime, maxTime }: Span | BlockHandle, window: ScanWindow): boolean {
+  return maxTime >= window.from && minTime < window.through;
+}
+
 /**
- * Whether a group must be merged with what comes next: a block that overlaps it, or that touches it and may
+ * Whether a group that ends at `high` must be merged with what comes next: a block that overlaps it, or that touches it and may
  * hold the same entry. `pending` is in the order of `low`.
  */
 export function mustJoin(
-  group: ScanBounds,
+  high: bigint,
   spans: ReadonlySet<Span>,
   pending: readonly OrderedHandle[],
 ): boolean {
   for (const next of pending) {
-    if (next.low !== group.high) return next.low < group.high;
+    if (next.low !== high) return next.low < high;
     // Blocks of a span that only touch each other do not end the look: another span may touch them all.
     if (next.isMixed || spans.size > 1 || !spans.has(next.span)) return true;
   }

@@ -3,7 +3,7 @@
  * is fetched ahead within a bound of bytes; blocks are decoded only when their turn comes, so a query
  * that has its limit stops before most of the work.
  */
-import { mergeBlocks } from "../chunk/merge.ts";
+import { uniteCopies } from "../chunk/copies.ts";
 import { Pacer } from "../logql/exec/pacer.ts";
 import { rowTestOf } from "../logql/exec/row-test.ts";
 import type { Scanner, ScanRequest } from "../logql/exec/scanner.ts";
@@ -28,6 +28,7 @@ import {
   mustJoin,
   type OrderedHandle,
   type StreamProgress,
+  takeUpTo,
 } from "./scan-order.ts";
 import { PART_BYTES, type PartWorkers } from "./tasks.ts";
 
@@ -129,7 +130,7 @@ export class SourceScanner implements Scanner {
       } else if (unopened !== undefined && (first === undefined || unopened.low <= first.low)) {
         await openNext(progress, ahead, request);
       } else if (first !== undefined) {
-        const block = await readGroup(await takeGroup(progress, ahead, request), request);
+        const block = await readGroup(progress, await takeGroup(progress, ahead, request), request);
         const low = block === undefined ? top[0] : lowOfBlock(block, request);
         const next = heap.peek();
         // Of a block that begins later than it seemed the turn comes later.
@@ -164,42 +165,43 @@ async function takeGroup(
 ): Promise<OrderedHandle[]> {
   const group = [progress.pending.shift()!];
   const spans = new Set<Span>([group[0]!.span]);
-  let { low, high } = group[0]!;
+  const { high } = group[0]!;
   for (;;) {
     const unopened = progress.spans[progress.next];
     if (unopened !== undefined && unopened.low <= high) {
       await openNext(progress, ahead, request);
       continue;
     }
-    if (!mustJoin({ low, high }, spans, progress.pending)) return group;
+    if (!mustJoin(high, spans, progress.pending)) return group;
     const next = progress.pending.shift()!;
     group.push(next);
     spans.add(next.span);
-    if (next.low < low) low = next.low;
-    if (next.high > high) high = next.high;
   }
 }
 
+/** Up to the end of its first block: those of replicas overlap in a chain as long as the stream. */
 async function readGroup(
+  progress: StreamProgress,
   group: readonly OrderedHandle[],
-  { stats }: ScanRequest,
+  request: ScanRequest,
 ): Promise<Block | undefined> {
+  const { stats } = request;
   const blocks: Block[] = [];
-  for (const { handle } of group.toSorted(byAge)) {
+  for (const member of group.toSorted(byAge)) {
     try {
-      const block = handle.read();
-      blocks.push(block instanceof Promise ? await block : block);
+      const reading = member.handle.read();
+      const block = reading instanceof Promise ? await reading : reading;
+      const taken = takeUpTo(progress, { block, of: member }, group[0]!.high, request);
+      // Delete requests may have taken all rows.
+      if (taken.rows > 0) blocks.push(taken);
     } catch (error) {
       // A damaged block costs its own lines, not the query: the answer names it.
       if (!(error instanceof Corrupt)) throw error;
       if (stats !== undefined) addWarning(stats, error.message);
     }
   }
-  const [only] = blocks;
-  if (only === undefined) return undefined;
-  const { block, duplicates } =
-    blocks.length === 1 ? { block: only, duplicates: 0 } : mergeBlocks(blocks);
+  if (blocks.length <= 1) return blocks[0];
+  const { block, duplicates } = uniteCopies(blocks);
   if (stats !== undefined) stats.duplicates += duplicates;
-  // Delete requests may have taken all rows.
-  return block.rows === 0 ? undefined : block;
+  return block;
 }

@@ -7,6 +7,7 @@ import {
   readSymbols,
   readTable,
 } from "../chunk/decode.ts";
+import type { Block } from "../model/block.ts";
 import { Corrupt } from "../model/errors.ts";
 import { addWarning, type ScanStats } from "../model/stats.ts";
 import type { Codecs } from "../ports/codecs.ts";
@@ -96,4 +97,11 @@ function heldHandle(
     return decodeBlock(packed, { rows, uncompressedSize: bytes }, { ...rest, codecs: blockCodecs });
   };
   return { minTime, maxTime, rows, bytes, read };
+}
+
+/** Of a block that is decoded, and has rows. */
+export function handleOf(block: Block): BlockHandle {
+  const { times, rows, text } = block;
+  const [minTime, maxTime] = [times[0]!, times[rows - 1]!];
+  return { minTime, maxTime, rows, bytes: text.length, read: () => block };
 }

@@ -1,0 +1,68 @@
+/** Blocks of replicas, which mostly have the same entries and are cut in other places: stretches of them, and their union. */
+import { viewOf } from "../bytes/copy.ts";
+import { compareTimes, lanesOf } from "../bytes/lanes.ts";
+import type { Block } from "../model/block.ts";
+import { mergeBlocks, rowsWithin } from "./merge.ts";
+import { pairsOf, samePairs } from "./same-entry.ts";
+
+/** The rows [first, end) as views, over the same text. */
+export function sliceRows(block: Block, first: number, end: number): Block {
+  const { times, starts, ends, metadata } = block;
+  return {
+    ...block,
+    rows: end - first,
+    times: times.subarray(first, end),
+    starts: starts.subarray(first, end),
+    ends: ends.subarray(first, end),
+    ...(metadata && {
+      metadata: { ...metadata, firsts: metadata.firsts.subarray(first, end + 1) },
+    }),
+  };
+}
+
+/** Over a view of its own, of no more text than its rows lie in: less is searched and copied, and nobody releases it. */
+export function trimmed(block: Block): Block {
+  const { rows, text } = block;
+  if (block.scattered || rows === 0) return { ...block, text: text.subarray() };
+  const first = block.starts[0]!;
+  const [starts, ends] = [new Uint32Array(rows), new Uint32Array(rows)];
+  for (let row = 0; row < rows; row++) {
+    starts[row] = block.starts[row]! - first;
+    ends[row] = block.ends[row]! - first;
+  }
+  return { ...block, text: text.subarray(first, block.ends[rows - 1]), starts, ends };
+}
+
+/** As `mergeBlocks`, of blocks that have rows, each entry once. Nothing is copied where one of them has all. */
+export function uniteCopies(blocks: readonly Block[]): { block: Block; duplicates: number } {
+  const block = blocks.reduce((most, other) => (other.rows > most.rows ? other : most));
+  if (!blocks.every((other) => other === block || isStretchOf(other, block)))
+    return mergeBlocks(blocks.map(trimmed));
+  return { block, duplicates: blocks.reduce((sum, { rows }) => sum + rows, 0) - block.rows };
+}
+
+/** Whether the whole has just these entries in their time, in the same order. */
+function isStretchOf(part: Block, whole: Block): boolean {
+  const { first, end } = rowsWithin(whole, part.times[0]!, part.times[part.rows - 1]! + 1n);
+  if (end - first !== part.rows) return false;
+  const [lanes, wholeLanes] = [lanesOf(part.times), lanesOf(whole.times)];
+  const [text, wholeText] = [viewOf(part.text), viewOf(whole.text)];
+  const hasPairs = part.metadata !== undefined || whole.metadata !== undefined;
+  for (let row = 0, other = first; other < end; row++, other++) {
+    const size = part.ends[row]! - part.starts[row]!;
+    const isSame =
+      compareTimes(lanes, row, wholeLanes, other) === 0 &&
+      whole.ends[other]! - whole.starts[other]! === size &&
+      sameBytes(text, part.starts[row]!, wholeText, whole.starts[other]!, size) &&
+      (!hasPairs || samePairs(pairsOf(part.metadata, row), pairsOf(whole.metadata, other)));
+    if (!isSame) return false;
+  }
+  return true;
+}
+
+function sameBytes(left: DataView, a: number, right: DataView, b: number, size: number): boolean {
+  let at = 0;
+  while (at + 4 <= size && left.getInt32(a + at, true) === right.getInt32(b + at, true)) at += 4;
+  while (at < size && left.getUint8(a + at) === right.getUint8(b + at)) at++;
+  return at === size;
+}
