@@ -67,6 +67,7 @@ async function withCluster(
     limits_config: { per_stream_rate_limit: "1GB", per_stream_rate_limit_burst: "1GB" },
     // What a querier takes by itself in a container of 512 MiB.
     querier: { max_inflight_query_bytes: "85MB" },
+    storage_config: { skip_cache_bytes: "42MB" },
     // A push that is sent again on a busy machine would count twice.
     ingester_client: { remote_timeout: "1m", pool_config: { remote_timeout: "1m" } },
   };

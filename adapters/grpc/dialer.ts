@@ -38,6 +38,9 @@ export const KEEPALIVE_WAIT_MS = 10_000;
 const RECONNECT_MS = 1000;
 const RECONNECT_MAX_MS = 5000;
 
+/** What a peer may send before it is told to go on. HTTP/2's own 64 KiB have both wait for each other. */
+const WINDOW_BYTES = 1 << 20;
+
 const GZIP = 2;
 const NO_COMPRESS = 2;
 const SMALL_BYTES = 1024;
@@ -61,6 +64,7 @@ export class GrpcDialer implements RpcDialer {
     this.#options = {
       "grpc.max_receive_message_length": receiveBytesMax,
       "grpc.max_send_message_length": sendBytesMax,
+      "grpc-node.flow_control_window": WINDOW_BYTES,
       "grpc.keepalive_time_ms": KEEPALIVE_MS,
       "grpc.keepalive_timeout_ms": KEEPALIVE_WAIT_MS,
       "grpc.keepalive_permit_without_calls": 1,

@@ -1,8 +1,11 @@
 /** gRPC over real sockets keeps the port's contract, compressed and over TLS too. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
 import { rpcContract } from "../../core/ports/rpc.contract.ts";
 import type { RpcListener } from "../../core/ports/rpc.ts";
 import { GrpcDialer } from "./dialer.ts";
 import { listenGrpc } from "./listen.ts";
+import { toBytes } from "./messages.ts";
 
 const BYTES = { receiveBytesMax: 100 << 20, sendBytesMax: 100 << 20 };
 
@@ -24,3 +27,7 @@ for (const compression of ["none", "gzip"] as const) {
     };
   });
 }
+
+test("a slice of a message does not hold on to the message", () => {
+  assert.equal(toBytes(Buffer.alloc(1 << 20)).slice(0, 10).buffer.byteLength, 10);
+});

@@ -1,6 +1,7 @@
 /** Compresses blocks of chunks on other threads: the one that takes pushes has two thirds of the work left. */
 
 import { compressBeside } from "../../adapters/bun/codecs.ts";
+import { shared } from "../../core/bytes/copy.ts";
 import { release } from "../../core/bytes/release.ts";
 import { type Codecs, ENCODINGS, type Encoding } from "../../core/ports/codecs.ts";
 import type { PackResult, PackTask, PartWorkers } from "../../core/querier/tasks.ts";
@@ -18,42 +19,49 @@ const SLOW: ReadonlySet<Encoding> = new Set([ENCODINGS.gzip, ENCODINGS.flate, EN
 /** For the compactor, on the workers of queries. */
 export function packingElsewhere(codecs: Codecs, workers: PartWorkers): Codecs {
   if (workers.width === 1) return codecs;
-  let pending = 0;
-  return {
-    ...codecs,
-    compress: (encoding, bytes, { hard = false } = {}) => {
-      const isSent = SLOW.has(encoding) && bytes.length >= SENT_MIN && pending < PENDING_MAX;
-      if (!isSent) return codecs.compress(encoding, bytes, { hard });
-      pending++;
-      const lineBytes = WEIGHT * bytes.length;
-      const task: PackTask = { kind: "pack", encoding, hard, bytes, lineBytes };
-      return workers
-        .run(task)
-        .then((result) => (result as PackResult).packed)
-        .finally(() => pending--);
-    },
-  };
+  return sending(codecs, (encoding, bytes, hard) => {
+    if (!SLOW.has(encoding)) return undefined;
+    const task: PackTask = {
+      kind: "pack",
+      encoding,
+      hard,
+      bytes,
+      lineBytes: WEIGHT * bytes.length,
+    };
+    return workers.run(task).then((result) => (result as PackResult).packed);
+  });
 }
 
 /** For pushes. The runtime's threads write the WAL too, so what takes long (`hard`) is no work for them. */
 export function packingBeside(codecs: Codecs): Codecs {
+  return sending(codecs, (encoding, bytes, hard) =>
+    hard ? undefined : compressBeside(encoding, bytes)?.then(moveToShared),
+  );
+}
+
+/** Undefined for what is to be compressed here. */
+type Send = (
+  encoding: Encoding,
+  bytes: Uint8Array,
+  hard: boolean,
+) => Promise<Uint8Array> | undefined;
+
+function sending(codecs: Codecs, send: Send): Codecs {
   let pending = 0;
   return {
     ...codecs,
-    compress: (encoding, bytes, options) => {
-      const isSent = bytes.length >= SENT_MIN && pending < PENDING_MAX && !options?.hard;
-      const packing = isSent ? compressBeside(encoding, bytes) : undefined;
-      if (packing === undefined) return codecs.compress(encoding, bytes, options);
+    compress: (encoding, bytes, { hard = false } = {}) => {
+      const isSent = bytes.length >= SENT_MIN && pending < PENDING_MAX;
+      const packing = isSent ? send(encoding, bytes, hard) : undefined;
+      if (packing === undefined) return codecs.compress(encoding, bytes, { hard });
       pending++;
-      return packing.then(shared).finally(() => pending--);
+      return packing.finally(() => pending--);
     },
   };
 }
 
-/** In memory that threads share: a query hands such a block to one without a copy. */
-function shared(bytes: Uint8Array): Uint8Array {
-  const copy = new Uint8Array(new SharedArrayBuffer(bytes.length));
-  copy.set(bytes);
-  release(bytes);
+function moveToShared(bytes: Uint8Array): Uint8Array {
+  const copy = shared(bytes);
+  if (copy !== bytes) release(bytes);
   return copy;
 }

@@ -44,3 +44,12 @@ function copyEight(source: DataView, start: number, target: DataView, at: number
   target.setInt32(at, source.getInt32(start));
   target.setInt32(at + 4, source.getInt32(start + 4));
 }
+
+/** In memory that threads share, where the runtime has such: a query hands these bytes to one without a copy. */
+export function shared(bytes: Uint8Array): Uint8Array {
+  if (typeof SharedArrayBuffer === "undefined" || bytes.buffer instanceof SharedArrayBuffer)
+    return bytes;
+  const copy = new Uint8Array(new SharedArrayBuffer(bytes.length));
+  copy.set(bytes);
+  return copy;
+}

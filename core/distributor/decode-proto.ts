@@ -75,8 +75,9 @@ class PushReader {
   #entry(end: number): void {
     let seconds = 0;
     let nanos = 0;
-    let start = 0;
-    let stop = 0;
+    // An empty line has no field, and must lie between its neighbours all the same.
+    let start = this.#at;
+    let stop = start;
     while (this.#at < end) {
       const tag = this.#tag(end);
       if (tag === TAG.line) {

@@ -3,12 +3,19 @@ import { viewOf } from "../bytes/copy.ts";
 import { lanesOf } from "../bytes/lanes.ts";
 import { ByteWriter } from "../bytes/writer.ts";
 import { fingerprint } from "../labels/fingerprint.ts";
-import type { Block, MetadataColumn } from "../model/block.ts";
+import { type Block, lineBytes, type MetadataColumn } from "../model/block.ts";
 import type { PushStream } from "../model/push.ts";
 
+/** What an entry usually takes beside its line: buffers that grow cost more than all the rest. */
+const ENTRY_BYTES = 24;
+
 export function encodePush(streams: readonly PushStream[]): Uint8Array<ArrayBuffer> {
-  const out = new ByteWriter(4096);
-  const [stream, entry] = [new ByteWriter(4096), new ByteWriter(256)];
+  const sizes = streams.map(
+    ({ labelText, rows }) => labelText.length + lineBytes(rows) + ENTRY_BYTES * (rows.rows + 1),
+  );
+  const out = new ByteWriter(sizes.reduce((sum, size) => sum + size, 0));
+  const stream = new ByteWriter(sizes.reduce((most, size) => Math.max(most, size), 0));
+  const entry = new ByteWriter(256);
   for (const { labels, labelText, rows } of streams) {
     stream.reset();
     stream.u8(0x0a);
@@ -23,7 +30,7 @@ export function encodePush(streams: readonly PushStream[]): Uint8Array<ArrayBuff
     out.uvarint(stream.size);
     out.raw(stream.view());
   }
-  return out.take();
+  return out.view();
 }
 
 function writeEntries(out: ByteWriter, rows: Block, entry: ByteWriter): void {

@@ -32,6 +32,10 @@ export interface Select {
   readonly needles?: readonly (readonly string[])[];
   /** Tells of more lines that they are of no use, for a source that has outlines at hand. */
   readonly test?: RowTest | undefined;
+  /** Other streams are of no use: a source may leave them out. */
+  readonly wants?: (stream: StreamId) => boolean;
+  /** Streams are read one after the other, not side by side in the order of time. */
+  readonly byStream?: boolean;
 }
 
 export interface RowTest {
@@ -74,6 +78,8 @@ export interface Span {
   readonly ref?: ChunkRef;
   /** Of a chunk in memory: the stored one that has the same lines. */
   readonly storedAs?: ChunkRef | undefined;
+  /** Spans of one slice are fetched together and held until the last is opened. Slices are best read by their numbers. */
+  readonly slice?: number;
   /** Lines still come in: blocks that have a moment in common may have an entry in common too. */
   readonly isFilling?: boolean;
   /** Fetches what is needed to tell the blocks apart. Damage is reported to the query's warnings and gives no blocks. */

@@ -108,7 +108,7 @@ test("inReadingOrder() reads a slice of ingesters for all streams before the nex
       age,
       low,
       high: low + 9n,
-      span: { minTime: low, maxTime: low + 9n, bytes: 1, open: async () => [] },
+      span: { minTime: low, maxTime: low + 9n, bytes: 1, slice: age, open: async () => [] },
     };
   });
   const streams = [1n, 2n].map((fingerprint) => ({ stream: { labels, fingerprint }, spans }));

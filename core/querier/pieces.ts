@@ -1,6 +1,6 @@
 /** Cuts the spans of a metric query into parts of some megabytes that can be read apart: by stream, then by time. */
 import type { StreamId } from "../model/block.ts";
-import { byLow, type OrderedSpan } from "./scan-order.ts";
+import type { OrderedSpan } from "./scan-order.ts";
 
 /** Objects that a part waits for. */
 const PART_SPANS = 32;
@@ -48,17 +48,18 @@ export function* piecesOf(streams: Iterable<SpansInOrder>, bytesMax: number): Ge
   }
 }
 
-/**
- * Stream by stream, unless spans come from other processes. Those send a slice of time for all streams at once, which is
- * held until its last stream is read: by time one is held, by stream all would be.
- */
+/** Stream by stream, but the pieces that have spans of one slice together: it is held until the last of them is read. */
 export function inReadingOrder(
   streams: readonly SpansInOrder[],
   bytesMax: number,
 ): Iterable<Piece> {
   const pieces = piecesOf(streams, bytesMax);
-  const isSliced = streams.some(({ spans }) => spans.some(({ span }) => span.data === undefined));
-  return isSliced ? [...pieces].sort((a, b) => byLow(a.spans[0]!, b.spans[0]!)) : pieces;
+  if (streams.every((stream) => sliceOf(stream) < 0)) return pieces;
+  return [...pieces].sort((a, b) => sliceOf(a) - sliceOf(b));
+}
+
+function sliceOf({ spans }: SpansInOrder): number {
+  return spans.find(({ span }) => span.slice !== undefined)?.span.slice ?? -1;
 }
 
 export interface Part {
@@ -77,7 +78,7 @@ export function* partsOf(
     for (const { span } of piece.spans) {
       const bytes = span.lineBytes ?? span.bytes;
       lineBytes += bytes;
-      if (span.bytes > 0) fetches++;
+      if (span.bytes > 0 && span.slice === undefined) fetches++;
       else held += bytes + HELD_SPAN_BYTES;
     }
     const isSmall = lineBytes < bytesMax && held < heldMax;

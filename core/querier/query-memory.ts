@@ -27,14 +27,19 @@ const COLLECT_BYTES = 32 << 20;
 /** Of a process that uses more than this, no further large query begins, and garbage goes at once. */
 const FULL_PART = 3 / 4;
 const RETRY_SECONDS = 10;
+/** What a part holds with three replicas of its chunks. One is fetched while two are read. */
+const [PLACE_BYTES, PLACES_MIN] = [24 << 20, 3];
 
 export class QueryMemory {
+  /** For parts of metric queries: the pieces of one that a frontend has cut would else take the room from each other. */
+  readonly places: Semaphore;
   readonly #parts: QueryMemoryParts;
   /** Whoever is inside has the first right. */
   readonly #first = new Semaphore(1);
 
   constructor(parts: QueryMemoryParts) {
     this.#parts = parts;
+    this.places = new Semaphore(Math.max(PLACES_MIN, Math.floor(parts.pool.allowed / PLACE_BYTES)));
   }
 
   /** For work that cannot start over, and needs little. Whoever asks closes it. */

@@ -232,10 +232,11 @@ export class Querier implements QueryService {
     const context = { scanner, ...held };
     if (workers === undefined) return context;
     const memoryBytesMax = limits.maxQueryMemoryBytes;
+    const places = this.#parts.memory?.places;
     const bytes = partBytes === undefined ? {} : { partBytes };
     return {
       ...context,
-      gather: gatherOver({ tenant, sources, workers, memoryBytesMax, ...bytes }),
+      gather: gatherOver({ tenant, sources, workers, memoryBytesMax, places, ...bytes }),
     };
   }
 

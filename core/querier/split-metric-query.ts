@@ -3,6 +3,7 @@
  * side by side wherever there are workers, and what they collect is joined in a fixed order.
  */
 
+import type { Semaphore } from "../concurrency/semaphore.ts";
 import type { Gather, GatherContext } from "../logql/exec/context.ts";
 import type { LeafRun } from "../logql/exec/leaf.ts";
 import type { MetricPart, MetricWork } from "../logql/exec/metric-work.ts";
@@ -25,6 +26,8 @@ export interface GatherParts {
   readonly sources: readonly LineSource[];
   readonly workers: PartWorkers;
   readonly memoryBytesMax: number;
+  /** Bounds the parts of all queries that are under way. */
+  readonly places?: Semaphore | undefined;
   /** Bytes of lines that a part has; more only where they cannot be told apart. */
   readonly partBytes?: number;
 }
@@ -42,7 +45,7 @@ async function* gather(
   work: MetricWork,
   { stats, signal: asked, search, clock, memory }: GatherContext,
   leaves: readonly LeafRun[],
-  { tenant, sources, workers, memoryBytesMax, partBytes = PART_BYTES }: GatherParts,
+  { tenant, sources, workers, memoryBytesMax, places, partBytes = PART_BYTES }: GatherParts,
 ): AsyncGenerator<MetricPart> {
   const left = new AbortController();
   const signal = AbortSignal.any(asked === undefined ? [left.signal] : [asked, left.signal]);
@@ -50,16 +53,21 @@ async function* gather(
   const answers = [];
   const needles = needlesOfWork(work);
   for (const source of sources) {
-    answers.push(await source.streams({ tenant, ...window, stats, signal, needles }));
+    answers.push(
+      await source.streams({ tenant, ...window, stats, signal, needles, byStream: true }),
+    );
   }
   const need = outlineNeedOf(work);
+  const dataOf = spanReader(stats);
   const run = async ({ pieces, lineBytes }: Part): Promise<MetricResult> => {
     const packed = pieces.reduce((sum, { spans }) => sum + packedBytes(spans), 0);
     memory?.hold(packed);
     const streams = await Promise.all(
       pieces.map(async ({ stream: { labels, fingerprint }, spans, ...bounds }) => ({
         stream: { labels, fingerprint },
-        spans: (await Promise.all(inAge(spans).map((span) => fetched(span, bounds, stats)))).flat(),
+        spans: (
+          await Promise.all(inAge(spans).map((span) => fetched(span, bounds, dataOf)))
+        ).flat(),
       })),
     );
     const claim = memory && { claim: memory.claim };
@@ -91,7 +99,7 @@ async function* gather(
       // One more than there are workers: its bytes are fetched while they work.
       if (running.length > workers.width) yield await take(running.shift()!);
       await pacer.step();
-      const next = run(part);
+      const next = places === undefined ? run(part) : places.through(() => run(part), signal);
       // Whoever takes it sees the failure; until then it must not count as unhandled.
       next.catch(() => {});
       running.push(next);
@@ -111,12 +119,26 @@ function inAge(spans: readonly OrderedSpan[]): OrderedSpan[] {
   return spans.toSorted((a, b) => a.age - b.age);
 }
 
+/** `goesOn`: the next piece of its stream has the span too. */
+type DataOf = (span: Span, goesOn: boolean) => Promise<SpanData | undefined>;
+
+/** Fetches each span once, however many pieces it reaches into. */
+function spanReader(stats: ScanStats): DataOf {
+  const kept = new Map<Span, ReturnType<DataOf>>();
+  return (span, goesOn) => {
+    const data = kept.get(span) ?? span.data?.() ?? readHere(span, stats);
+    if (goesOn) kept.set(span, data);
+    else kept.delete(span);
+    return data;
+  };
+}
+
 async function fetched(
   { span, low, high }: OrderedSpan,
   piece: Pick<Piece, "minTime" | "maxTime">,
-  stats: ScanStats,
+  dataOf: DataOf,
 ): Promise<PartSpan[]> {
-  const data = await (span.data === undefined ? readHere(span, stats) : span.data());
+  const data = await dataOf(span, piece.maxTime !== undefined && piece.maxTime < high);
   let [minTime, maxTime] = [low, high];
   if (piece.minTime !== undefined && piece.minTime > minTime) minTime = piece.minTime;
   if (piece.maxTime !== undefined && piece.maxTime < maxTime) maxTime = piece.maxTime;

@@ -18,3 +18,5 @@ export function asTenant(tenant: string, options: CallOptions = {}): CallOptions
 
 /** In the metadata of our queriers' calls. Loki's ingesters pass over it. */
 export const OUR_QUERIER = "x-lokits-querier";
+/** Its value from one that puts lines in order and drops repeats itself. */
+export const MERGING = "merging";

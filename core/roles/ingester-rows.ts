@@ -1,18 +1,23 @@
 /**
- * `Querier/Query` for a querier that puts lines in order itself, as ours do: the same messages, but block by block and
- * without a string being made. Loki's ingesters do not know the wish, and send the same lines one by one.
+ * `Querier/Query` for a querier that puts lines in order itself, as ours do: the same messages, but block by block as memory
+ * has them, and without a string being made. Loki's ingesters do not know the wish, and send the same lines one by one.
  */
+
 import { rowsWithin } from "../chunk/merge.ts";
 import { pickRows } from "../chunk/sort.ts";
 import { encodePush } from "../distributor/encode-proto.ts";
 import { printLabels } from "../labels/labels.ts";
+import { Pacer } from "../logql/exec/pacer.ts";
 import { compilePipeline } from "../logql/stages/pipeline.ts";
 import { parseLogQuery } from "../logql/syntax/parse.ts";
-import type { Block } from "../model/block.ts";
+import type { Block, StreamBlock } from "../model/block.ts";
 import type { PushStream } from "../model/push.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { LogSource, Select } from "../ports/log-source.ts";
 import type { ServedCall } from "../ports/rpc.ts";
 import type { QUERY_REQUEST } from "../rpc/logproto.ts";
 import type { MessageOf } from "../rpc/message.ts";
+import { tenantOfCall } from "./caller.ts";
 import { type MemoryParts, scopeOfRequest } from "./ingester-scope.ts";
 import { AS_PUSHED } from "./sent-streams.ts";
 
@@ -30,11 +35,17 @@ export async function* rowsOf(
   const expr = parseLogQuery(request.selector);
   const pipeline = compilePipeline(expr, { search: parts.search });
   const { start: from = 0n, end: through = 0n } = request;
-  const { scanner } = scopeOfRequest(request, call, parts);
-  const asked = { matchers: expr.matchers, from, through, signal: call.signal };
+  const { source } = scopeOfRequest(request, call, parts);
+  const asked = {
+    tenant: tenantOfCall(call),
+    matchers: expr.matchers,
+    from,
+    through,
+    signal: call.signal,
+  };
   let waiting: PushStream[] = [];
   let bytes = 0;
-  for await (const { stream, block } of scanner.scan({ ...asked, direction: "forward" })) {
+  for await (const { stream, block } of blocksOf(source, asked, parts.clock)) {
     const rows = pipeline
       .forStream(stream)
       .run(block, rowsWithin(block, from, through))
@@ -52,6 +63,21 @@ export async function* rowsOf(
     }
   }
   if (waiting.length > 0) yield encodePush(waiting);
+}
+
+async function* blocksOf(
+  source: LogSource,
+  select: Select,
+  clock: Clock,
+): AsyncGenerator<StreamBlock> {
+  const pacer = new Pacer(clock, select.signal);
+  for (const { stream, spans } of await source.streams(select)) {
+    for (const handle of (await Promise.all(spans.map((span) => span.open()))).flat()) {
+      if (handle.maxTime < select.from || handle.minTime >= select.through) continue;
+      await pacer.step();
+      yield { stream, block: await handle.read() };
+    }
+  }
 }
 
 function sizeOf({ starts, ends, metadata }: Block, row: number): number {

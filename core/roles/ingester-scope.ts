@@ -34,6 +34,7 @@ interface Asked {
 }
 
 interface MemoryScope {
+  readonly source: LogSource;
   readonly scanner: SourceScanner;
   readonly limits: Limits;
 }
@@ -50,7 +51,7 @@ export function scopeOfRequest(
     filter === undefined
       ? sharded
       : new FilteredSource(sharded, { of: async () => filter, problemsOf: async () => [] });
-  return { scanner: new SourceScanner(tenant, [left]), limits: limits.of(tenant) };
+  return { source: left, scanner: new SourceScanner(tenant, [left]), limits: limits.of(tenant) };
 }
 
 function filterOf(

@@ -4,7 +4,7 @@ import type { RpcHandlers } from "../ports/rpc.ts";
 import type { StreamRateSource } from "../ports/stream-rates.ts";
 import { answering, streaming } from "../rpc/call.ts";
 import { QUERIER, STREAM_DATA } from "../rpc/methods.ts";
-import { OUR_QUERIER, tenantOfCall } from "./caller.ts";
+import { MERGING, OUR_QUERIER, tenantOfCall } from "./caller.ts";
 import { ingesterIndex } from "./ingester-index.ts";
 import { linesOf } from "./ingester-lines.ts";
 import { rowsOf } from "./ingester-rows.ts";
@@ -19,7 +19,7 @@ export function serveIngester(ingester: Ingester, parts: MemoryParts): RpcHandle
   return {
     ...servePusher(ingester),
     ...streaming(QUERIER.query, (request, call) =>
-      (OUR_QUERIER in call.metadata ? rowsOf : linesOf)(request, call, parts),
+      (call.metadata[OUR_QUERIER] === MERGING ? rowsOf : linesOf)(request, call, parts),
     ),
     ...streaming(QUERIER.samples, (request, call) => samplesOf(request, call, parts)),
     ...streaming(QUERIER.tail, (request, call) => tailOf(request, call, { ...parts, follow })),

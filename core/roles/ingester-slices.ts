@@ -1,48 +1,54 @@
 /**
- * The lines that ingesters have for a query, in slices of time. Loki's ingesters send lines of all streams together, so a
- * slice is fetched as a whole when the first of its streams is wanted; the others find theirs there.
+ * The lines that ingesters have for a query, in slices. Loki's ingesters send lines of all streams together, so a slice is
+ * fetched as a whole when the first of its streams is wanted; the others find theirs there.
  */
+
+import { trimmed, uniteCopies } from "../chunk/copies.ts";
 import { mergeBlocks } from "../chunk/merge.ts";
 import { sortedByTime } from "../chunk/sort.ts";
+import type { Semaphore } from "../concurrency/semaphore.ts";
 import { quote } from "../golang/quote.ts";
 import { printLabels } from "../labels/labels.ts";
 import { escapeRegex } from "../logql/plan/push-down.ts";
 import type { Block, StreamBlock, StreamId } from "../model/block.ts";
+import { TooLarge } from "../model/errors.ts";
+import { addWarning } from "../model/stats.ts";
 import { msCeilOf, msOf } from "../model/time.ts";
-import type { BlockHandle, Select, Span, StreamSpans } from "../ports/log-source.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { Select, Span, StreamSpans } from "../ports/log-source.ts";
 import type { CallOptions, RpcPeer } from "../ports/rpc.ts";
-import { ask } from "../rpc/call.ts";
+import { ask, one } from "../rpc/call.ts";
 import { DIRECTIONS } from "../rpc/logproto.ts";
 import { QUERIER } from "../rpc/methods.ts";
 import { errorOf } from "../rpc/status.ts";
+import { LISTING_MS } from "../store/listings.ts";
+import { handleOf } from "../store/open-span.ts";
 import { selectorOf } from "./asked-of-peers.ts";
+import { cutSlices, type Slice, type SliceBounds } from "./cut-slices.ts";
 import type { KnownStreams } from "./known-streams.ts";
 import { sentStreams } from "./sent-streams.ts";
-import { StreamRows } from "./stream-rows.ts";
 
 /** What a slice should weigh, all copies of its lines together. */
 export const SLICE_BYTES = 8 << 20;
-/** More slices than this are not worth their calls. */
-const SLICES_MAX = 256;
-const SLICE_NS_MIN = 1_000_000_000n;
+/** Of that, what is little: it waits for no place. */
+const LITTLE_SHARE = 1 / 8;
 /** As many as there are: Loki's ingesters count in 31 bits. */
 const ALL_ENTRIES = 2 ** 31 - 1;
+/** For so long at least our ingesters keep what they have stored. The store was asked when the query began. */
+const KEPT_MS = 2 * LISTING_MS;
+const LATE =
+  "the query has run for over two minutes: lines that ingesters stored meanwhile may be missing";
+const NOT_FEW = new TooLarge("more lines pass than a slice holds");
 
 export interface SliceParts {
   readonly known: KnownStreams;
+  readonly clock: Clock;
   readonly sliceBytes: number;
+  /** Bounds the slices of all queries that are on their way. */
+  readonly places: Semaphore;
   /** Puts a question to as many ingesters as have everything among them. */
   ask<T>(question: (peer: RpcPeer, options: CallOptions) => Promise<T>): Promise<T[]>;
   series(): Promise<readonly StreamId[]>;
-}
-
-interface Bounds {
-  readonly from: bigint;
-  readonly through: bigint;
-}
-
-interface Weighed extends Bounds {
-  readonly bytes: number;
 }
 
 /** By the text of their labels. */
@@ -51,136 +57,136 @@ type Fetched = Map<string, StreamBlock>;
 export class Slices {
   readonly #select: Select;
   readonly #parts: SliceParts;
-  /** With the filters that lines must pass in any case. */
-  readonly #query: string;
+  /** Those that lines must pass in any case. */
+  readonly #filters: string;
+  readonly #startMs: number;
 
   constructor(select: Select, parts: SliceParts) {
     this.#select = select;
     this.#parts = parts;
-    this.#query = selectorOf(select) + filtersOf(select);
+    this.#filters = filtersOf(select);
+    this.#startMs = parts.clock.ticksMs();
   }
 
   async streams(): Promise<StreamSpans[]> {
-    const { from, through } = this.#select;
-    const slices = await this.#cut([{ from, through }], SLICES_MAX);
-    if (slices.length === 0) return [];
-    // Fast path: what fits into one slice is fetched at once, and says which streams there are.
-    if (slices.length === 1) {
-      const fetched = await this.#fetch(slices[0]!);
-      return [...fetched.values()].map(({ stream, block }) => ({ stream, spans: [spanOf(block)] }));
-    }
-    const streams = await this.#parts.series();
-    const bytes = Math.ceil(this.#parts.sliceBytes / Math.max(1, streams.length));
-    const lazy = slices.map((slice) => new LazySlice(slice, () => this.#fetch(slice)));
-    return streams.map((stream) => ({
-      stream,
-      spans: lazy.map((slice) => slice.span(stream, bytes)),
-    }));
-  }
-
-  /** Halves of the time until each weighs little enough; those without lines are left out. */
-  async #cut(times: readonly Bounds[], most: number): Promise<Bounds[]> {
-    const filled = (await Promise.all(times.map((time) => this.#weigh(time)))).flat();
-    const each = most / filled.length;
-    const slices = filled.map(({ from, through, bytes }) => {
-      const width = through - from;
-      const isSmall = bytes <= this.#parts.sliceBytes || width < 2n * SLICE_NS_MIN;
-      if (isSmall || each < 2) return [{ from, through }];
-      const middle = from + width / 2n;
-      return this.#cut(
-        [
-          { from, through: middle },
-          { from: middle, through },
-        ],
-        each,
-      );
+    const { matchers, from, through, wants = () => true, byStream = false } = this.#select;
+    const { sliceBytes: bytesMax, series } = this.#parts;
+    const bytes = await this.#weigh(this.#select);
+    if (bytes === undefined) return [];
+    const few = await this.#fewLines(bytes);
+    if (few)
+      return Array.from(few.values(), ({ stream, block }) => ({ stream, spans: [spanOf(block)] }));
+    const whole = { matchers, from, through, bytes, streams: (await series()).filter(wants) };
+    const slices = await cutSlices(whole, { bytesMax, byStream, weigh: (it) => this.#weigh(it) });
+    const spans = new Map(whole.streams.map((stream) => [stream, [] as Span[]]));
+    slices.forEach((slice, number) => {
+      const lazySpan = lazySpans(slice, number, () => this.#inTurn(() => this.#fetchLater(slice)));
+      for (const stream of slice.streams) spans.get(stream)!.push(lazySpan(stream));
     });
-    return (await Promise.all(slices)).flat();
+    return Array.from(spans, ([stream, own]) => ({ stream, spans: own }));
   }
 
-  /** Nothing for a time without lines. Sizes are estimates, so a line on the very edge is not left to them. */
-  async #weigh({ from, through }: Bounds): Promise<Weighed[]> {
-    const wider = { from: msOf(from) - 1, through: msCeilOf(through) + 1 };
-    const request = { matchers: selectorOf(this.#select), ...wider };
+  /** All in one call, where that is no more than a slice. How many lines pass a filter is only known by trying. */
+  async #fewLines(bytes: number): Promise<Fetched | undefined> {
+    const { sliceBytes } = this.#parts;
+    const little = LITTLE_SHARE * sliceBytes;
+    if (bytes <= little) return await this.#fetch(this.#select);
+    if (bytes <= sliceBytes) return await this.#inTurn(() => this.#fetch(this.#select));
+    if (this.#filters === "") return undefined;
+    return await this.#fetch(this.#select, little).catch((error) => {
+      if (error === NOT_FEW) return undefined;
+      throw error;
+    });
+  }
+
+  #fetchLater(slice: Slice): Promise<Fetched> {
+    const { stats } = this.#select;
+    if (stats && this.#parts.clock.ticksMs() - this.#startMs > KEPT_MS) addWarning(stats, LATE);
+    return this.#fetch(slice);
+  }
+
+  #inTurn(fetch: () => Promise<Fetched>): Promise<Fetched> {
+    return this.#parts.places.through(fetch, this.#select.signal);
+  }
+
+  /** Undefined where there are no lines. Sizes are estimates, so a line on the very edge is not left to them. */
+  async #weigh(bounds: SliceBounds): Promise<number | undefined> {
+    const wider = { from: msOf(bounds.from) - 1, through: msCeilOf(bounds.through) + 1 };
+    const request = { matchers: selectorOf(bounds), ...wider };
     const answers = await this.#parts.ask((peer, options) =>
       ask(peer, QUERIER.stats, request, options),
     );
-    if (answers.every(({ streams }) => streams === 0)) return [];
-    return [{ from, through, bytes: answers.reduce((sum, answer) => sum + answer.bytes, 0) }];
+    if (answers.every(({ streams }) => streams === 0)) return undefined;
+    return answers.reduce((sum, answer) => sum + answer.bytes, 0);
   }
 
-  async #fetch({ from: start, through: end }: Bounds): Promise<Fetched> {
+  /** Throws NOT_FEW when an ingester sends more than so many bytes. */
+  async #fetch(bounds: SliceBounds, bytesMax = Infinity): Promise<Fetched> {
     const { path, request } = QUERIER.query;
-    const direction = DIRECTIONS.forward;
-    const question = { selector: this.#query, limit: ALL_ENTRIES, start, end, direction };
-    const bytes = request.encode(question);
+    const question = request.encode({
+      ...{ selector: selectorOf(bounds) + this.#filters, start: bounds.from, end: bounds.through },
+      ...{ limit: ALL_ENTRIES, direction: DIRECTIONS.forward },
+    });
     const answers = await this.#parts.ask(async (peer, options) => {
-      const rows = new Map<StreamId, StreamRows>();
+      const pieces = new Map<StreamId, Block[]>();
+      let bytes = 0;
       try {
-        for await (const message of peer.stream(path, once(bytes), options)) {
-          for (const { stream, block } of sentStreams(message, this.#parts.known)) {
-            let own = rows.get(stream);
-            if (own === undefined) rows.set(stream, (own = new StreamRows()));
-            own.add(block);
-          }
+        for await (const message of peer.stream(path, one(question), options)) {
+          bytes += message.length;
+          if (bytes > bytesMax) break;
+          this.#addPieces(pieces, message);
         }
       } catch (error) {
         throw errorOf(error);
       }
-      return rows;
+      if (bytes > bytesMax) throw NOT_FEW;
+      return pieces;
     });
     const fetched: Fetched = new Map();
-    for (const [stream, rows] of answers.flatMap((answer) => [...answer])) {
+    for (const [stream, pieces] of answers.flatMap((answer) => [...answer])) {
       const key = printLabels(stream.labels);
-      const [copy, known] = [sortedByTime(rows.take()), fetched.get(key)];
-      fetched.set(key, { stream, block: known ? united(known.block, copy) : copy });
+      const [copy, known] = [sortedByTime(mergeBlocks(pieces).block), fetched.get(key)];
+      fetched.set(key, { stream, block: known ? uniteCopies([known.block, copy]).block : copy });
     }
     return fetched;
   }
-}
 
-/** Mostly one copy has all: then the text of the other is not held. */
-function united(known: Block, copy: Block): Block {
-  const { block } = mergeBlocks([known, copy]);
-  return block.rows === known.rows ? known : block;
-}
-
-/** A slice that is fetched when its first stream is opened. */
-class LazySlice {
-  readonly #bounds: Bounds;
-  readonly #fetch: () => Promise<Fetched>;
-  #fetched: Promise<Fetched> | undefined;
-
-  constructor(bounds: Bounds, fetch: () => Promise<Fetched>) {
-    this.#bounds = bounds;
-    this.#fetch = fetch;
+  #addPieces(pieces: Map<StreamId, Block[]>, message: Uint8Array): void {
+    for (const { stream, block } of sentStreams(message, this.#parts.known)) {
+      if (block.rows === 0 || this.#select.wants?.(stream) === false) continue;
+      if (!pieces.has(stream)) pieces.set(stream, []);
+      pieces.get(stream)!.push(trimmed(block));
+    }
   }
+}
 
-  span(stream: StreamId, bytes: number): Span {
-    const { from, through } = this.#bounds;
+/** Gives the span of each stream of a slice, which is fetched when the first of them is opened. */
+function lazySpans(
+  { from, through, streams, bytes: all }: Slice,
+  slice: number,
+  fetch: () => Promise<Fetched>,
+): (stream: StreamId) => Span {
+  const bytes = Math.ceil(all / streams.length);
+  let fetching: Promise<Fetched> | undefined;
+  return ({ labels }) => {
+    let wasOpened = false;
     const open = async () => {
-      this.#fetched ??= this.#fetch();
-      const fetched = await this.#fetched;
-      const key = printLabels(stream.labels);
+      // Readers keep their spans to the end, so lines are handed out once, and fetched anew for who comes again.
+      const own = wasOpened ? fetch() : (fetching ??= fetch());
+      wasOpened = true;
+      const [fetched, key] = [await own, printLabels(labels)];
       const block = fetched.get(key)?.block;
-      // Nobody opens a span twice, and the scan keeps its spans to the end.
       fetched.delete(key);
       return block === undefined ? [] : [handleOf(block)];
     };
-    return { minTime: from, maxTime: through - 1n, bytes, isFilling: true, open };
-  }
+    return { minTime: from, maxTime: through - 1n, bytes, slice, isFilling: true, open };
+  };
 }
 
 function spanOf(block: Block): Span {
   const handle = handleOf(block);
   const { minTime, maxTime, bytes } = handle;
-  return { minTime, maxTime, bytes, isFilling: true, open: async () => [handle] };
-}
-
-function handleOf(block: Block): BlockHandle {
-  const { times, rows, text } = block;
-  const [minTime, maxTime] = [times[0]!, times[rows - 1]!];
-  return { minTime, maxTime, rows, bytes: text.length, read: () => block };
+  return { minTime, maxTime, bytes, slice: 0, isFilling: true, open: async () => [handle] };
 }
 
 /** What a line must have in its text, so that others stay where they are. */
@@ -192,8 +198,4 @@ function filtersOf({ needles = [] }: Select): string {
         : ` |~ ${quote(texts.map(escapeRegex).join("|"))}`,
     )
     .join("");
-}
-
-async function* once<T>(value: T): AsyncGenerator<T> {
-  yield value;
 }

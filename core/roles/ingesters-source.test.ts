@@ -1,11 +1,14 @@
 /** Ingesters asked over the network answer as one that has all lines in this process. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { recordedCorpus } from "../../fixtures/grpc/calls.ts";
 import { portableSearch } from "../bytes/search.ts";
 import { decodeProto } from "../distributor/decode-proto.ts";
+import { elsewhere } from "../http/testing/kept-lines.ts";
 import { IngesterSource } from "../ingester/source.ts";
 import { printLabels } from "../labels/labels.ts";
+import { newScanStats } from "../model/stats.ts";
 import { SINGLE_TENANT } from "../model/tenant.ts";
 import type { LogSource } from "../ports/log-source.ts";
 import type { QueryRequest } from "../ports/query-service.ts";
@@ -24,6 +27,8 @@ interface Given {
   readonly sliceBytes?: number;
   readonly asLoki?: boolean;
   readonly hasMetadata?: boolean;
+  /** Metric queries are read in parts of so many bytes. */
+  readonly partBytes?: number;
 }
 
 /** None, one pair, or also one that is called like a label. */
@@ -37,7 +42,7 @@ function metadataOf({ length }: string) {
 
 /** Each line on as many of the members as are named, one after the other. */
 async function given(copies: readonly (readonly number[])[], more: Given = {}) {
-  const lines = recordedCorpus();
+  const lines = recordedCorpus().map((own, at) => (at % 29 === 5 ? { ...own, line: "" } : own));
   const ingesters = new TestIngesters(3, { now: END, ...more });
   const known = new KnownStreams();
   const alone = new TestIngesters(1, { now: END });
@@ -56,8 +61,15 @@ async function given(copies: readonly (readonly number[])[], more: Given = {}) {
     await push(alone, 0, line);
   }
   const { limits, clock } = ingesters;
+  const inParts = more.partBytes && { partBytes: more.partBytes, workers: elsewhere(clock) };
   const querier = (source: LogSource) =>
-    new Querier({ sources: [source], limits: { of: () => limits }, clock, search: portableSearch });
+    new Querier({
+      sources: [source],
+      limits: { of: () => limits },
+      clock,
+      search: portableSearch,
+      ...inParts,
+    });
   return {
     ingesters,
     cluster: querier(ingesters.source),
@@ -87,12 +99,20 @@ const QUERIES = [
   asked('{app=~"auth|checkout"} |~ "token|order" | logfmt'),
   asked('sum by (app) (count_over_time({cluster="myeks"}[5m]))'),
   asked('sum by (level) (rate({app="auth"} | logfmt [10m]))'),
+  asked('sum(count_over_time({cluster="myeks"} |= "e" [5m]))', { shards: ["1_of_2"] }),
+  asked('sum(count_over_time({cluster="myeks"}[24h]))'),
   asked('topk(2, sum by (app) (bytes_over_time({cluster="myeks"}[5m])))'),
 ];
 
 const WAYS: readonly Given[] = [
   ...[{}, { sliceBytes: 40_000 }, { sliceBytes: 40_000, hasMetadata: true }],
   ...[{}, { sliceBytes: 40_000 }].map((way) => ({ ...way, hasMetadata: true, asLoki: true })),
+  ...[false, true].map((asLoki) => ({
+    sliceBytes: 10_000,
+    partBytes: 5000,
+    hasMetadata: true,
+    asLoki,
+  })),
 ];
 
 for (const way of WAYS) {
@@ -106,6 +126,34 @@ for (const way of WAYS) {
     }
   });
 }
+
+const ALL = {
+  tenant: SINGLE_TENANT,
+  matchers: [{ name: "cluster", op: "=", value: "myeks" } as const],
+  from: START,
+  through: END,
+};
+
+test("who reads stream by stream gets each in one slice, and as often as it is opened", async () => {
+  const { ingesters } = await given(QUORUMS, { sliceBytes: 75_000 });
+  const found = await ingesters.source.streams({ ...ALL, byStream: true });
+  const spans = found.flatMap((stream) => stream.spans);
+  assert.equal(spans.length, found.length);
+  assert.ok(new Set(spans.map(({ slice }) => slice)).size > 1);
+  const [[first], [again]] = [await spans[0]!.open(), await spans[0]!.open()];
+  assert.equal(again!.rows, first!.rows);
+});
+
+test("a slice that is fetched when memory may have let go of it comes with a warning", async () => {
+  const { ingesters } = await given(QUORUMS, { sliceBytes: 10_000 });
+  const stats = newScanStats();
+  const [{ spans } = assert.fail()] = await ingesters.source.streams({ ...ALL, stats });
+  await spans[0]!.open();
+  assert.equal(stats.warnings.length, 0);
+  await ingesters.clock.advance(121_000);
+  await spans[1]!.open();
+  assert.match(stats.warnings.join(), /may be missing/);
+});
 
 test("a cluster knows the labels, series and sizes that one process knows", async () => {
   const { cluster, process } = await given([[0, 1, 2]]);
@@ -159,8 +207,7 @@ test("ingesters are spared what ended long ago, unless they have lines of that t
   const { ingesters } = await given([[0, 1, 2]]);
   const { clock, source } = ingesters;
   const within = new IngestersWithin(source, { withinMs: 3_600_000, clock });
-  const asked = { tenant: SINGLE_TENANT, matchers: [], from: START, through: END };
-  const isFound = async () => (await within.series(asked)).length > 0;
+  const isFound = async () => (await within.series(ALL)).length > 0;
   assert.ok(await isFound());
   await clock.advance(2 * 3_600_000);
   assert.ok(await isFound(), "they are old, and still in memory");

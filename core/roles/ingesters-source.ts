@@ -2,6 +2,7 @@
  * The ingesters of a ring as one source of lines. They are asked by Loki's own calls, so it does not matter whose they
  * are; as many have to answer as have everything among them.
  */
+import { Semaphore } from "../concurrency/semaphore.ts";
 import { uniteTexts } from "../index/texts.ts";
 import { labelsOf } from "../labels/labels.ts";
 import { distinctStreams, numbersByLabels } from "../labels/stream-numbers.ts";
@@ -17,7 +18,7 @@ import { ask } from "../rpc/call.ts";
 import { QUERIER } from "../rpc/methods.ts";
 import type { PeerPool } from "../rpc/peer-pool.ts";
 import { indexedSelectorOf, selectorOf } from "./asked-of-peers.ts";
-import { asTenant, OUR_QUERIER } from "./caller.ts";
+import { asTenant, MERGING, OUR_QUERIER } from "./caller.ts";
 import { SLICE_BYTES, Slices } from "./ingester-slices.ts";
 import { KnownStreams } from "./known-streams.ts";
 import { volumesOf } from "./peer-volumes.ts";
@@ -31,22 +32,29 @@ export interface IngestersParts {
   readonly sliceBytes?: number;
 }
 
+/** One thread takes them apart: more would only wait in memory. */
+const SLICES_AT_ONCE = 3;
+
 /** Asks one ingester. */
 export type AskPeer<T> = (peer: RpcPeer, options: CallOptions) => Promise<T>;
 
 export class IngestersSource implements LogSource {
   readonly #parts: IngestersParts;
   readonly #known = new KnownStreams();
+  readonly #places = new Semaphore(SLICES_AT_ONCE);
 
   constructor(parts: IngestersParts) {
     this.#parts = parts;
   }
 
   async streams(select: Select): Promise<StreamSpans[]> {
+    const quick = new Set<string>();
     const slices = new Slices(select, {
       known: this.#known,
       sliceBytes: this.#parts.sliceBytes ?? SLICE_BYTES,
-      ask: (question) => this.#ask(select, question),
+      clock: this.#parts.clock,
+      places: this.#places,
+      ask: (question) => this.#ask(select, question, quick),
       series: () => this.series(select),
     });
     return await slices.streams();
@@ -135,13 +143,14 @@ export class IngestersSource implements LogSource {
   #ask<T>(
     { tenant, signal }: Pick<Select, "tenant" | "signal">,
     question: AskPeer<T>,
+    quick?: Set<string>,
   ): Promise<T[]> {
     const { ring, peers, clock } = this.#parts;
     const member: AskMember<T> = ({ address }, ending) =>
       question(
         peers.at(address),
-        asTenant(tenant, { signal: ending, metadata: { [OUR_QUERIER]: "1" } }),
+        asTenant(tenant, { signal: ending, metadata: { [OUR_QUERIER]: MERGING } }),
       );
-    return askQuorum(ring.everybody("read"), member, { signal, clock });
+    return askQuorum(ring.everybody("read"), member, { signal, clock, quick });
   }
 }

@@ -94,6 +94,6 @@ async function* encoded<T, U>(
   for await (const message of messages) yield change(message);
 }
 
-async function* one<T>(message: T): AsyncGenerator<T> {
+export async function* one<T>(message: T): AsyncGenerator<T> {
   yield message;
 }

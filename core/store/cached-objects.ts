@@ -3,6 +3,7 @@
  * Loki's roles use too, and tsdb index files. A cache is not believed: its bytes are held against a checksum, and a chunk
  * that it says a replica has stored is looked for in the store.
  */
+import { shared } from "../bytes/copy.ts";
 import { crc32c } from "../bytes/crc32c.ts";
 import { ByteCursor } from "../bytes/cursor.ts";
 import { ByteWriter } from "../bytes/writer.ts";
@@ -29,7 +30,8 @@ export function cachedObjects(store: ObjectStore, caches: ObjectCaches): ObjectS
     const chunk = chunkNamed(name);
     if (chunk === undefined) return await store.get(name, options);
     const [known] = await cache.get([chunk.key]);
-    if (known !== undefined && crc32c(known) === chunk.checksum) return new Uint8Array(known);
+    if (known !== undefined && crc32c(known) === chunk.checksum)
+      return options.shared ? shared(known) : new Uint8Array(known);
     const bytes = await store.get(name, options);
     if (bytes !== undefined) void cache.put(chunk.key, bytes);
     return bytes;

@@ -45,7 +45,8 @@ class ShardedSource implements LogSource {
   }
 
   async streams(select: Select): Promise<StreamSpans[]> {
-    return (await this.#source.streams(select)).filter(({ stream }) => this.#has(stream));
+    const wants = (stream: StreamId) => this.#has(stream);
+    return (await this.#source.streams({ ...select, wants })).filter(({ stream }) => wants(stream));
   }
 
   /** Names and values are not divided: nobody asks for parts of them. */

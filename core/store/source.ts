@@ -31,7 +31,7 @@ import { weigh } from "./weigh.ts";
 
 /** Bytes that a chunk object takes for each KiB of lines, for bounding what is fetched ahead. */
 const PACKED_PER_KB = 300;
-/** What a chunk is taken to hold whose index does not say it. */
+/** What a chunk is taken to hold whose index does not say it, until some have been fetched. */
 const TYPICAL_KB = 1024;
 
 export interface StoreParts {
@@ -47,6 +47,7 @@ export class StoreSource implements LogSource {
   readonly #parts: StoreParts;
   readonly #small: SmallChunks;
   readonly #recent = new RecentBlocks();
+  #typicalKb = TYPICAL_KB;
 
   constructor(parts: StoreParts) {
     this.#parts = parts;
@@ -121,11 +122,13 @@ export class StoreSource implements LogSource {
 
   #span(select: Select, stream: StreamId, ref: ChunkRef, share = 1): Span {
     let held = 0;
-    const kb = ref.entries === 0 ? TYPICAL_KB : ref.kb;
+    const kb = ref.entries === 0 ? Math.ceil(this.#typicalKb) : ref.kb;
     const place = { tenant: select.tenant, fingerprint: stream.fingerprint, ref };
     const data = async () => {
       const found = await this.#wanted(select, stream, place);
       held = found?.chunk.length ?? 0;
+      if (held > 0)
+        this.#typicalKb += (Math.max(TYPICAL_KB, held / PACKED_PER_KB) - this.#typicalKb) / 8;
       return found?.share === undefined ? found : { ...found, share: found.share / share };
     };
     return {
