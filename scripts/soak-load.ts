@@ -23,6 +23,7 @@ import { judgeGrowth, mean, quantile, spread, startSoaked } from "./soaked-serve
 const { values } = parseArgs({ options: { seconds: { type: "string", default: "1800" } } });
 const seconds = Number(values.seconds);
 const GROWTH_MAX = 1.05;
+const READY_MS = 50;
 const WARM_SECONDS = Math.min(300, seconds / 5);
 /** As fast as the server takes them without queries, to know how much that is. */
 const TOP_SECONDS = 20;
@@ -64,7 +65,8 @@ const server = await startSoaked(folder, [
 const { url, child, samples } = server;
 const stop = new AbortController();
 const failures = new Map<string, number>();
-const waits: Record<string, number[]> = { "/ready": [] };
+const ready: number[] = [];
+const waits: Record<string, number[]> = { "/ready": ready };
 const pushed = { bytes: 0, bodies: 0 };
 /** Bytes a second; infinite at first. */
 let rate = Number.POSITIVE_INFINITY;
@@ -88,13 +90,16 @@ for (let passed = 0; passed < seconds; ) {
   const recent = samples.slice(-30);
   const [rss, late] = [mean(recent.map(({ rss }) => rss)), recent.map(({ busyMs }) => busyMs)];
   console.log(
-    `${passed} s: resident ${rss.toFixed(0)} MB, loop kept ${Math.max(...late).toFixed(0)} ms at most, ${megabytes(pushed.bytes)} pushed`,
+    `${passed} s: resident ${rss.toFixed(0)} MB, loop kept ${Math.max(...late).toFixed(0)} ms at most, ${megabytes(pushed.bytes)} pushed; /ready ${spread(ready)}`,
   );
 }
 stop.abort();
 await Promise.all(work);
 const growth = judgeGrowth(samples, WARM_SECONDS);
 for (const [name, times] of Object.entries(waits)) console.log(`${name}: ${spread(times)}`);
+console.log(
+  `/ready: ${ready.filter((ms) => ms > READY_MS).length} of ${ready.length} over ${READY_MS} ms`,
+);
 const needle = waits.needle ?? [];
 const ratio = quantile(needle, 0.99) / quantile(needle, 0.5);
 console.log(`needle: p99 is ${ratio.toFixed(1)} times the median`);

@@ -4,6 +4,7 @@
  * failedexpired", and on a label `foo.*` is no longer anchored. Users see these answers from Loki, so
  * they get the same from us.
  */
+import { Lately } from "../model/lately.ts";
 import type { Node } from "./node.ts";
 import { parseRegex } from "./parse.ts";
 import { compileRegex, type Regex } from "./regex.ts";
@@ -33,16 +34,11 @@ const CONCAT_MAX = 3;
 
 /** The filters that stand for a pattern. Throws BadRequest in Go's words when it is none. */
 export function simplifyRegex(pattern: string, mode: SimplifyMode): Simplified {
-  const key = `${mode} ${pattern}`;
-  const simplified = lately.get(key) ?? simplifyAnew(pattern, mode);
-  if (lately.size === LATELY_MAX) lately.clear();
-  lately.set(key, simplified);
-  return simplified;
+  return lately.get(`${mode} ${pattern}`, () => simplifyAnew(pattern, mode));
 }
 
 /** Each part of a query asks for the same, and has the automaton that those before it built. Few, for one may take megabytes. */
-const lately = new Map<string, Simplified>();
-const LATELY_MAX = 4;
+const lately = new Lately<Simplified>(4);
 
 function simplifyAnew(pattern: string, mode: SimplifyMode): Simplified {
   const whole = mode === "label" ? compileRegex(pattern, { anchored: true }) : undefined;

@@ -12,8 +12,6 @@ interface Entry<T> {
   readonly fetching: AbortController;
   /** Who waits for it; once it is there nobody does. */
   waiting: number;
-  /** Bytes, once it is there. */
-  size: number;
   value?: T;
 }
 
@@ -38,7 +36,7 @@ export class ChunkCache<T extends Sized> {
     this.#entries.delete(key);
     this.#entries.set(key, entry);
     // Fast path: what is there has nothing to call off.
-    if (signal === undefined || entry.size > 0) {
+    if (signal === undefined || entry.value !== undefined) {
       entry.waiting++;
       return await entry.found;
     }
@@ -58,7 +56,7 @@ export class ChunkCache<T extends Sized> {
     const entry = this.#entries.get(key);
     if (entry === undefined) return;
     this.#entries.delete(key);
-    this.#bytes -= entry.size;
+    this.#bytes -= entry.value?.size ?? 0;
   }
 
   /** Forgets what was used longest ago for as long as that is stale, down to so many bytes. */
@@ -72,7 +70,7 @@ export class ChunkCache<T extends Sized> {
 
   #started(key: string, fetch: (signal: AbortSignal) => Promise<T | undefined>): Entry<T> {
     const fetching = new AbortController();
-    const entry: Entry<T> = { found: fetch(fetching.signal), fetching, waiting: 0, size: 0 };
+    const entry: Entry<T> = { found: fetch(fetching.signal), fetching, waiting: 0 };
     this.#entries.set(key, entry);
     entry.found.then(
       (value) => {
@@ -93,7 +91,7 @@ export class ChunkCache<T extends Sized> {
     entry.waiting++;
     return new Promise((resolve, reject) => {
       const leave = () => {
-        if (--entry.waiting === 0 && entry.size === 0) {
+        if (--entry.waiting === 0 && entry.value === undefined) {
           if (this.#entries.get(key) === entry) this.forget(key);
           entry.fetching.abort(signal.reason);
         }
@@ -116,12 +114,11 @@ export class ChunkCache<T extends Sized> {
 
   #hold(entry: Entry<T>, value: T): void {
     entry.value = value;
-    entry.size = value.size;
     this.#bytes += value.size;
-    for (const [oldest, { size: held }] of this.#entries) {
+    for (const [oldest, { value: held }] of this.#entries) {
       if (this.#bytes <= this.#bytesMax) return;
       // One that is still on its way holds nothing yet, and somebody waits for it.
-      if (held > 0) this.forget(oldest);
+      if (held !== undefined) this.forget(oldest);
     }
   }
 }

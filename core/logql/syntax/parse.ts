@@ -3,10 +3,12 @@
  * is refused in its words: syntax-error.ts finds those, for a parse that fails knows only that it did.
  */
 // The parser generator: https://ohmjs.org. The grammar comes to it ready-made, so that loading costs little.
+
 import * as ohm from "ohm-js";
 import { utf8Size } from "../../bytes/text.ts";
 import { quote } from "../../golang/quote.ts";
 import { BadRequest } from "../../model/errors.ts";
+import { Lately } from "../../model/lately.ts";
 import type { Matcher } from "../../model/matcher.ts";
 import type { Expr, LogExpr } from "./ast.ts";
 import { buildQuery } from "./build.ts";
@@ -83,17 +85,12 @@ export function parseSelector(
 }
 
 /** Trees of texts that came lately: dashboards and rules send the same again and again, and nobody changes a tree. */
-const trees = new Map<string, Expr>();
-const TREES_MAX = 512;
+const trees = new Lately<Expr>(512);
 const KEPT_CHARS_MAX = 1024;
 
 function parseTree(text: string, options: ParseOptions): Expr {
   if (text.length > KEPT_CHARS_MAX) return parseAnew(text, options);
-  const key = `${options.approxTopk} ${text}`;
-  const tree = trees.get(key) ?? parseAnew(text, options);
-  if (trees.size === TREES_MAX) trees.clear();
-  trees.set(key, tree);
-  return tree;
+  return trees.get(`${options.approxTopk} ${text}`, () => parseAnew(text, options));
 }
 
 function parseAnew(text: string, options: ParseOptions): Expr {
