@@ -1,9 +1,11 @@
 /** Blocks of replicas, which mostly have the same entries and are cut in other places: stretches of them, and their union. */
+
 import { viewOf } from "../bytes/copy.ts";
 import { compareTimes, lanesOf } from "../bytes/lanes.ts";
 import type { Block } from "../model/block.ts";
 import { mergeBlocks, rowsWithin } from "./merge.ts";
 import { pairsOf, samePairs } from "./same-entry.ts";
+import { copyRows } from "./sort.ts";
 
 /** The rows [first, end) as views, over the same text. */
 export function sliceRows(block: Block, first: number, end: number): Block {
@@ -37,8 +39,18 @@ export function trimmed(block: Block): Block {
 export function uniteCopies(blocks: readonly Block[]): { block: Block; duplicates: number } {
   const block = blocks.reduce((most, other) => (other.rows > most.rows ? other : most));
   if (!blocks.every((other) => other === block || isStretchOf(other, block)))
-    return mergeBlocks(blocks.map(trimmed));
+    return mergeBlocks(blocks.map(compact));
   return { block, duplicates: blocks.reduce((sum, { rows }) => sum + rows, 0) - block.rows };
+}
+
+/** A merge copies all of the text and of the symbols, which may be those of a whole chunk. */
+function compact(block: Block): Block {
+  const { scattered, metadata, rows, starts } = block;
+  if (!scattered && (metadata?.symbols.length ?? 0) <= rows) return trimmed(block);
+  return copyRows(
+    block,
+    starts.subarray(0, rows).map((_, row) => row),
+  );
 }
 
 /** Whether the whole has just these entries in their time, in the same order. */

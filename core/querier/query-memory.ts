@@ -3,7 +3,9 @@
  * others leave none it gives all back, waits for its turn with the first right to memory, and starts over: so one
  * at least always goes on. Who waits for too long is told to come again, and who is too large alone what to do.
  */
+
 import type { MemoryPool, MemoryShare } from "../concurrency/memory-pool.ts";
+import { Places } from "../concurrency/places.ts";
 import { Semaphore } from "../concurrency/semaphore.ts";
 import { LimitExceeded, MemoryShort } from "../model/errors.ts";
 import type { Clock } from "../ports/clock.ts";
@@ -32,14 +34,15 @@ const [PLACE_BYTES, PLACES_MIN] = [24 << 20, 3];
 
 export class QueryMemory {
   /** For parts of metric queries: the pieces of one that a frontend has cut would else take the room from each other. */
-  readonly places: Semaphore;
+  readonly places: Places;
   readonly #parts: QueryMemoryParts;
   /** Whoever is inside has the first right. */
   readonly #first = new Semaphore(1);
 
   constructor(parts: QueryMemoryParts) {
     this.#parts = parts;
-    this.places = new Semaphore(Math.max(PLACES_MIN, Math.floor(parts.pool.allowed / PLACE_BYTES)));
+    const count = Math.max(PLACES_MIN, Math.floor(parts.pool.allowed / PLACE_BYTES));
+    this.places = new Places(count, parts.clock);
   }
 
   /** For work that cannot start over, and needs little. Whoever asks closes it. */

@@ -3,7 +3,7 @@
  * side by side wherever there are workers, and what they collect is joined in a fixed order.
  */
 
-import type { Semaphore } from "../concurrency/semaphore.ts";
+import type { Places } from "../concurrency/places.ts";
 import type { Gather, GatherContext } from "../logql/exec/context.ts";
 import type { LeafRun } from "../logql/exec/leaf.ts";
 import type { MetricPart, MetricWork } from "../logql/exec/metric-work.ts";
@@ -27,7 +27,7 @@ export interface GatherParts {
   readonly workers: PartWorkers;
   readonly memoryBytesMax: number;
   /** Bounds the parts of all queries that are under way. */
-  readonly places?: Semaphore | undefined;
+  readonly places?: Places | undefined;
   /** Bytes of lines that a part has; more only where they cannot be told apart. */
   readonly partBytes?: number;
 }
@@ -36,6 +36,8 @@ export interface GatherParts {
 const POST_MS = 5;
 /** What lies in memory is copied for another thread in one turn of this one: of such lines a part has a share. */
 const HELD_SHARE = 1 / 4;
+/** A part that fetches less waits for no place. */
+const PLACED_BYTES = 256 << 10;
 
 export function gatherOver(parts: GatherParts): Gather {
   return (work, context, leaves) => gather(work, context, leaves, parts);
@@ -59,8 +61,9 @@ async function* gather(
   }
   const need = outlineNeedOf(work);
   const dataOf = spanReader(stats);
-  const run = async ({ pieces, lineBytes }: Part): Promise<MetricResult> => {
-    const packed = pieces.reduce((sum, { spans }) => sum + packedBytes(spans), 0);
+  const run = async (part: Part): Promise<MetricResult> => {
+    const { pieces, lineBytes } = part;
+    const packed = packedBytes(part);
     memory?.hold(packed);
     const streams = await Promise.all(
       pieces.map(async ({ stream: { labels, fingerprint }, spans, ...bounds }) => ({
@@ -99,7 +102,8 @@ async function* gather(
       // One more than there are workers: its bytes are fetched while they work.
       if (running.length > workers.width) yield await take(running.shift()!);
       await pacer.step();
-      const next = places === undefined ? run(part) : places.through(() => run(part), signal);
+      const isFree = places === undefined || packedBytes(part) < PLACED_BYTES;
+      const next = isFree ? run(part) : places.through(() => run(part), signal);
       // Whoever takes it sees the failure; until then it must not count as unhandled.
       next.catch(() => {});
       running.push(next);
@@ -111,8 +115,8 @@ async function* gather(
   }
 }
 
-function packedBytes(spans: readonly OrderedSpan[]): number {
-  return spans.reduce((sum, { span }) => sum + span.bytes, 0);
+function packedBytes({ pieces }: Part): number {
+  return pieces.flatMap(({ spans }) => spans).reduce((sum, { span }) => sum + span.bytes, 0);
 }
 
 function inAge(spans: readonly OrderedSpan[]): OrderedSpan[] {

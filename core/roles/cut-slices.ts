@@ -28,6 +28,8 @@ export interface Slice extends SliceBounds {
 export interface Cutting {
   readonly bytesMax: number;
   readonly byStream: boolean;
+  /** Whether ingesters take a question with so long a selector. */
+  fits(bounds: SliceBounds): boolean;
   /** Undefined where there are no lines. */
   weigh(bounds: SliceBounds): Promise<number | undefined>;
 }
@@ -45,7 +47,7 @@ export async function cutSlices(whole: Slice, cutting: Cutting): Promise<Slice[]
 
 async function halved(slice: Slice, cutting: Cutting, most: number): Promise<Slice[]> {
   if (slice.bytes <= cutting.bytesMax || most < 2) return [slice];
-  const halves = (cutting.byStream && halvesByLabel(slice)) || halvesByTime(slice);
+  const halves = (cutting.byStream && halvesByLabel(slice, cutting)) || halvesByTime(slice);
   if (halves.length === 0) return [slice];
   const weighed = halves.map(async (half) => {
     const bytes = await cutting.weigh(half);
@@ -65,20 +67,21 @@ function halvesByTime(slice: Slice): Slice[] {
   ];
 }
 
-/** Undefined when no label tells the streams apart. */
-function halvesByLabel(slice: Slice): Slice[] | undefined {
+/** Undefined when no label tells the streams apart, or its values are too much to list. */
+function halvesByLabel(slice: Slice, { fits }: Cutting): Slice[] | undefined {
   const [name, values] = finestLabel(slice.streams);
   if (values.length < 2) return undefined;
   // The empty value, of streams without the label, is never among them.
   const listed = new Set(values.sort().slice(values.length >> 1));
   const value = Array.from(listed, escapeRegex).join("|");
-  return (["=~", "!~"] as const).map((op) => ({
+  const halves = (["=~", "!~"] as const).map((op) => ({
     ...slice,
     matchers: [...slice.matchers, { name, op, value }],
     streams: slice.streams.filter(
       ({ labels }) => listed.has(labelValue(labels, name)) === (op === "=~"),
     ),
   }));
+  return halves.every(fits) ? halves : undefined;
 }
 
 function finestLabel(streams: readonly StreamId[]): [name: string, values: string[]] {

@@ -3,10 +3,11 @@
  * fetched as a whole when the first of its streams is wanted; the others find theirs there.
  */
 
+import { utf8Size } from "../bytes/text.ts";
 import { trimmed, uniteCopies } from "../chunk/copies.ts";
 import { mergeBlocks } from "../chunk/merge.ts";
 import { sortedByTime } from "../chunk/sort.ts";
-import type { Semaphore } from "../concurrency/semaphore.ts";
+import type { Places } from "../concurrency/places.ts";
 import { quote } from "../golang/quote.ts";
 import { printLabels } from "../labels/labels.ts";
 import { escapeRegex } from "../logql/plan/push-down.ts";
@@ -32,6 +33,8 @@ import { sentStreams } from "./sent-streams.ts";
 export const SLICE_BYTES = 8 << 20;
 /** Of that, what is little: it waits for no place. */
 const LITTLE_SHARE = 1 / 8;
+/** Loki 2.9 parses no query of this size. */
+const QUERY_BYTES_END = 5120;
 /** As many as there are: Loki's ingesters count in 31 bits. */
 const ALL_ENTRIES = 2 ** 31 - 1;
 /** For so long at least our ingesters keep what they have stored. The store was asked when the query began. */
@@ -45,7 +48,7 @@ export interface SliceParts {
   readonly clock: Clock;
   readonly sliceBytes: number;
   /** Bounds the slices of all queries that are on their way. */
-  readonly places: Semaphore;
+  readonly places: Places;
   /** Puts a question to as many ingesters as have everything among them. */
   ask<T>(question: (peer: RpcPeer, options: CallOptions) => Promise<T>): Promise<T[]>;
   series(): Promise<readonly StreamId[]>;
@@ -77,7 +80,14 @@ export class Slices {
     if (few)
       return Array.from(few.values(), ({ stream, block }) => ({ stream, spans: [spanOf(block)] }));
     const whole = { matchers, from, through, bytes, streams: (await series()).filter(wants) };
-    const slices = await cutSlices(whole, { bytesMax, byStream, weigh: (it) => this.#weigh(it) });
+    if (whole.streams.length === 0) return [];
+    const fits = (it: SliceBounds) => utf8Size(this.#queryOf(it)) < QUERY_BYTES_END;
+    const slices = await cutSlices(whole, {
+      bytesMax,
+      byStream,
+      fits,
+      weigh: (it) => this.#weigh(it),
+    });
     const spans = new Map(whole.streams.map((stream) => [stream, [] as Span[]]));
     slices.forEach((slice, number) => {
       const lazySpan = lazySpans(slice, number, () => this.#inTurn(() => this.#fetchLater(slice)));
@@ -105,6 +115,10 @@ export class Slices {
     return this.#fetch(slice);
   }
 
+  #queryOf(bounds: SliceBounds): string {
+    return selectorOf(bounds) + this.#filters;
+  }
+
   #inTurn(fetch: () => Promise<Fetched>): Promise<Fetched> {
     return this.#parts.places.through(fetch, this.#select.signal);
   }
@@ -124,7 +138,7 @@ export class Slices {
   async #fetch(bounds: SliceBounds, bytesMax = Infinity): Promise<Fetched> {
     const { path, request } = QUERIER.query;
     const question = request.encode({
-      ...{ selector: selectorOf(bounds) + this.#filters, start: bounds.from, end: bounds.through },
+      ...{ selector: this.#queryOf(bounds), start: bounds.from, end: bounds.through },
       ...{ limit: ALL_ENTRIES, direction: DIRECTIONS.forward },
     });
     const answers = await this.#parts.ask(async (peer, options) => {

@@ -2,7 +2,7 @@
  * The ingesters of a ring as one source of lines. They are asked by Loki's own calls, so it does not matter whose they
  * are; as many have to answer as have everything among them.
  */
-import { Semaphore } from "../concurrency/semaphore.ts";
+import { Places } from "../concurrency/places.ts";
 import { uniteTexts } from "../index/texts.ts";
 import { labelsOf } from "../labels/labels.ts";
 import { distinctStreams, numbersByLabels } from "../labels/stream-numbers.ts";
@@ -41,10 +41,11 @@ export type AskPeer<T> = (peer: RpcPeer, options: CallOptions) => Promise<T>;
 export class IngestersSource implements LogSource {
   readonly #parts: IngestersParts;
   readonly #known = new KnownStreams();
-  readonly #places = new Semaphore(SLICES_AT_ONCE);
+  readonly #places: Places;
 
   constructor(parts: IngestersParts) {
     this.#parts = parts;
+    this.#places = new Places(SLICES_AT_ONCE, parts.clock);
   }
 
   async streams(select: Select): Promise<StreamSpans[]> {
