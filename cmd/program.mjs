@@ -25,6 +25,9 @@ export const SERVER_ENGINE = {
   BUN_JSC_minEdenToOldGenerationRatio: "0.26",
   // None below 32 MiB: threads hold little and go through much.
   BUN_JSC_largeHeapSize: "33554432",
+  // The part of the time in which the program goes on meanwhile.
+  BUN_JSC_minimumMutatorUtilization: "0.5",
+  BUN_JSC_maximumMutatorUtilization: "0.9",
   // Milliseconds after which the system has free pages back.
   MIMALLOC_PURGE_DELAY: "25",
 };

@@ -55,7 +55,7 @@ export interface PartialSuccess {
 }
 
 /** Work on one push without a turn for others: several come in at once. */
-const STRETCH_MS = 4;
+const STRETCH_MS = 2;
 
 const LARGE_BYTES = 64 << 10;
 
@@ -132,10 +132,10 @@ export class Distributor {
       this.#takeRate(tenant, limits, validated);
       const known: PushStream[] = [];
       for (const stream of validated.streams) {
-        known.push(discovered(stream, limits));
         // What is found in the lines of a large push takes longer than all else.
         const turn = pacer.step();
         if (turn !== undefined) await turn;
+        known.push(discovered(stream, limits));
       }
       const stored = this.#divided(tenant, known, limits);
       const refused = await pusher.push(tenant, stored).then(nothing, refusalOf);

@@ -57,7 +57,7 @@ export interface IngesterParts {
 }
 
 /** Observing without a turn for others, milliseconds. */
-const OBSERVE_MS = 4;
+const OBSERVE_MS = 2;
 
 const ALONE = { ingesters: 1, replicationFactor: 1 };
 

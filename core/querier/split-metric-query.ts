@@ -33,7 +33,7 @@ export interface GatherParts {
 }
 
 /** Work without a turn for others before the next part is sent off, milliseconds. */
-const POST_MS = 5;
+const POST_MS = 2;
 /** What lies in memory is copied for another thread in one turn of this one: of such lines a part has a share. */
 const HELD_SHARE = 1 / 4;
 /** A part that fetches less waits for no place. */

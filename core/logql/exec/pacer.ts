@@ -2,7 +2,7 @@
 import type { Clock } from "../../ports/clock.ts";
 
 /** Work without a turn for others, milliseconds. */
-const STRETCH_MS = 6;
+const STRETCH_MS = 4;
 
 export class Pacer {
   readonly #clock: Clock;

@@ -12,6 +12,8 @@ ENV BUN_JSC_heapGrowthMaxIncrease=0.4
 ENV BUN_JSC_smallHeapGrowthFactor=1.4
 ENV BUN_JSC_minEdenToOldGenerationRatio=0.26
 ENV BUN_JSC_largeHeapSize=33554432
+ENV BUN_JSC_minimumMutatorUtilization=0.5
+ENV BUN_JSC_maximumMutatorUtilization=0.9
 ENV MIMALLOC_PURGE_DELAY=25
 EXPOSE 3100 9095 7946
 HEALTHCHECK --interval=10s --timeout=5s --start-period=5m CMD ["/usr/bin/lokits", "serve", "-health"]
