@@ -35,8 +35,12 @@ const ROLES = [
 await withCluster(["ingester-0", "distributor", "gateway"], 1, push);
 await withCluster(ROLES, 3, async (cluster) => {
   await Bun.sleep(IDLE_MS);
-  const idle = await costOf(cluster, "distributor-1", () => Bun.sleep(IDLE_MS));
-  console.log(`an idle member: ${((100 * idle.cpuMs) / idle.ms).toFixed(1)} % of a core`);
+  // The first also looks after ingesters; the last is no member.
+  const idling = ["distributor-1", "index-gateway", "gateway"].map(async (role) => {
+    const idle = await costOf(cluster, role, () => Bun.sleep(IDLE_MS));
+    console.log(`an idle ${role}: ${((100 * idle.cpuMs) / idle.ms).toFixed(1)} % of a core`);
+  });
+  await Promise.all(idling);
   await push(cluster);
   for (const { name, logql: query, params } of QUESTIONS) {
     const { ms, cpuMs } = await costOf(cluster, "querier", () =>
@@ -67,7 +71,7 @@ async function withCluster(
     limits_config: { per_stream_rate_limit: "1GB", per_stream_rate_limit_burst: "1GB" },
     // What a querier takes by itself in a container of 512 MiB.
     querier: { max_inflight_query_bytes: "85MB" },
-    storage_config: { skip_cache_bytes: "42MB" },
+    storage_config: { skip_cache_bytes: "42MB", chunk_cache_bytes: "32MB" },
     // A push that is sent again on a busy machine would count twice.
     ingester_client: { remote_timeout: "1m", pool_config: { remote_timeout: "1m" } },
   };

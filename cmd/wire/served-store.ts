@@ -1,4 +1,5 @@
 /** The buckets of a server, with the cache of their index files and the metrics of their requests. */
+
 import { resolve } from "node:path";
 import { DiskObjectStore } from "../../adapters/disk/object-store.ts";
 import type { Config } from "../../core/config/config.ts";
@@ -21,6 +22,7 @@ import { LISTING_MS } from "../../core/store/listings.ts";
 import { PrefixedStore } from "../../core/store/prefixed.ts";
 import { bucketsOf } from "./bucket.ts";
 import { behindCaches } from "./caches.ts";
+import { memoryLimit } from "./memory.ts";
 import { runtime } from "./runtime.ts";
 import { IN_IDLE_TIME, skipCacheBytes, skippingOf } from "./skip-files.ts";
 import type { ConfiguredStore, PeriodStore } from "./store-config.ts";
@@ -91,7 +93,7 @@ export class ServedStore {
       skipCacheBytes: skipCacheBytes(config) / storage.stores.length,
       ...IN_IDLE_TIME,
       ...skippingOf(config),
-      cacheBytes: config.bytes("storage_config.chunk_cache_bytes") / storage.stores.length,
+      cacheBytes: chunkCacheBytes(config) / storage.stores.length,
       impatient: true,
     });
     this.#syncs = this.buckets.all.flatMap(({ files }, index) => {
@@ -156,4 +158,10 @@ function cacheFolder(
   const [first] = [...(store.periods ?? [])];
   const day = new Date(first?.fromMs ?? 0).toISOString().slice(0, 10);
   return new PrefixedStore(folder, `${first?.objectStore ?? "store"}_${day}/`);
+}
+
+/** Of a small process the default would be too much. */
+function chunkCacheBytes(config: Config): number {
+  const key = "storage_config.chunk_cache_bytes";
+  return Math.min(config.bytes(key), config.isDefault(key) ? memoryLimit() / 16 : Infinity);
 }

@@ -117,7 +117,9 @@ export const STORAGE: readonly Row[] = [
     "size",
     "64MB",
     "store.chunk-cache-bytes",
-    { ours: "chunks that stay in memory, packed, for the next query" },
+    {
+      ours: "chunks that stay in memory, packed, for the next query; the default gives way to a 16th of the memory",
+    },
   ],
   [
     "skip_cache_bytes",
