@@ -42,7 +42,11 @@ export async function openUdpTransport(options: UdpTransportOptions): Promise<Li
     // A packet that does not get away is one that is lost on its way.
     send: (to, packet) => {
       const target = splitAddress(to);
-      packets.send(packet, target.port, target.host, () => {});
+      try {
+        packets.send(packet, target.port, target.host, () => {});
+      } catch {
+        // The socket was closed while the packet was sealed, or a member has named a port that is none.
+      }
     },
     dial: async (to): Promise<GossipStream> => {
       const socket = await dial(to, { timeoutMs: dialTimeoutMs });

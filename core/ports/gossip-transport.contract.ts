@@ -49,6 +49,17 @@ export function gossipTransportContract(name: string, open: OpenTransport, sizeM
     await assert.rejects(one.dial(gone.address), { name: "Unavailable" });
     await one.close();
   });
+
+  test(`${name} loses a packet that it cannot send, without a failure`, async () => {
+    const [one, other] = [await open(), await open()];
+    for (const port of ["0", "65536", ""]) {
+      const to = other.address.replace(/\d+$/, port);
+      assert.doesNotThrow(() => one.send(to, utf8("to no port")));
+    }
+    await one.close();
+    assert.doesNotThrow(() => one.send(other.address, utf8("too late")));
+    await other.close();
+  });
 }
 
 async function readSize(stream: GossipStream, size: number): Promise<Uint8Array> {
