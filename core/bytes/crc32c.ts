@@ -3,6 +3,7 @@
  * of 256 (slicing). The loop is there twice: as a WebAssembly kernel for what is long, at about
  * twice the speed, and as plain code for what is short and for runtimes that compile no WebAssembly.
  */
+import { FOLD_FUNCTION, FOLD_REACH } from "./crc32c-fold.ts";
 import { startKernel } from "./wat.ts";
 
 const POLYNOMIAL = 0x82f63b78;
@@ -10,6 +11,8 @@ const TABLES = makeTables(16);
 
 /** Below this, copying into the kernel costs more than the kernel saves. */
 const KERNEL_SIZE_MIN = 256;
+/** From this size on bytes are folded first (crc32c-fold.ts). */
+const FOLD_SIZE_MIN = 3 * FOLD_REACH;
 
 /** CRC-32C of bytes[start, end). `seed` is the CRC of what came before, 0 for nothing. */
 export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length, seed = 0): number {
@@ -20,7 +23,8 @@ export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length, seed = 
   for (let at = start; at < end; at += WINDOW_SIZE) {
     const piece = bytes.subarray(at, Math.min(end, at + WINDOW_SIZE));
     kernel.memory.set(piece, WINDOW);
-    crc = kernel.crc32c(WINDOW, WINDOW + piece.length, crc);
+    const sum = piece.length < FOLD_SIZE_MIN ? kernel.crc32c : kernel.fold;
+    crc = sum(WINDOW, WINDOW + piece.length, crc);
   }
   return crc >>> 0;
 }
@@ -107,20 +111,24 @@ function xorOf(terms: string[]): string {
 interface CrcKernel {
   readonly memory: Uint8Array;
   readonly crc32c: (at: number, end: number, crc: number) => number;
+  readonly fold: CrcKernel["crc32c"];
 }
 
-const WINDOW = CRC32C_TABLES_SIZE;
-const WINDOW_SIZE = 65_536 - CRC32C_TABLES_SIZE;
+/** Behind the zeros that folding reads. */
+const WINDOW = CRC32C_TABLES_SIZE + 64 * Math.ceil(FOLD_REACH / 64);
+const WINDOW_SIZE = 65_536 - WINDOW;
 
 /** Undefined before the first use, null where there is no WebAssembly. */
 let kernel: CrcKernel | null | undefined;
 
 function startCrc(): CrcKernel | undefined {
-  const started = startKernel(`(module (memory (export "memory") 1) ${CRC32C_FUNCTION})`);
+  const started = startKernel(
+    `(module (memory (export "memory") 1) ${CRC32C_FUNCTION} ${FOLD_FUNCTION})`,
+  );
   if (started === undefined) return undefined;
   const memory = new Uint8Array((started["memory"] as WebAssembly.Memory).buffer);
   installCrc32cTables(memory);
-  return { memory, crc32c: started["crc32c"] as CrcKernel["crc32c"] };
+  return { ...(started as Omit<CrcKernel, "memory">), memory };
 }
 
 type Table = Int32Array;

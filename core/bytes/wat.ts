@@ -285,4 +285,5 @@ const OPCODES: Readonly<Record<string, readonly number[]>> = {
   "memory.fill": [0xfc, 0x0b],
   "v128.load": [0xfd, 0x00],
   "v128.store": [0xfd, 0x0b],
+  "v128.xor": [0xfd, 0x51],
 };

@@ -1,0 +1,51 @@
+/**
+ * Makes long bytes short without changing their CRC-32C, by exclusive or alone. Castagnoli's polynomial divides
+ *
+ *     x^209 + x^144 + x^54 + x^39 + x^14 + 1
+ *
+ * and so it divides its 32nd power, which has the same terms with a word of four bytes for each bit. To add a multiple changes
+ * no remainder: a word may be set to zero if it is added to those 65, 155, 170, 195 and 209 words later. What is left in the
+ * end are zeros, which do not count, and a little over 209 words.
+ */
+
+const WORD = 4;
+/** In bytes. The nearest comes last: it was written a moment ago. */
+const DISTANCES = [209, 195, 170, 155, 65].map((words) => WORD * words);
+
+/** So many bytes are left at least, and so many zeros must stand before the first. */
+export const FOLD_REACH = DISTANCES[0]!;
+
+/** Sixteen bytes at `$at`, which goes `FOLD_REACH` behind those that they are added to. */
+const earlier = (distance: number) => `(v128.load offset=${FOLD_REACH - distance} (local.get $at))`;
+
+/** Adds to the bytes from `$rest` on what is so far before them, of those that were folded only. */
+function carry(distance: number): string {
+  return `
+  (local.set $at (i32.sub (local.get $rest) (i32.const ${distance})))
+  (loop $word
+    (i32.store offset=${distance} (local.get $at)
+      (i32.xor (i32.load offset=${distance} (local.get $at)) (i32.load (local.get $at))))
+    (local.set $at (i32.add (local.get $at) (i32.const ${WORD})))
+    (br_if $word (i32.lt_u (local.get $at) (local.get $rest))))`;
+}
+
+/**
+ * `fold(at, end, crc)` in WebAssembly text: gives what `$crc32c` of the same module gives, and spoils the bytes. They are
+ * `FOLD_REACH` and sixteen at least.
+ */
+export const FOLD_FUNCTION = `
+(func $fold (export "fold") (param $at i32) (param $end i32) (param $crc i32) (result i32)
+  (local $rest i32) (local $last i32)
+  ;; What came before goes into the first word, so that the rest begins with an empty register.
+  (i32.store (local.get $at)
+    (i32.xor (i32.load (local.get $at)) (i32.xor (local.get $crc) (i32.const -1))))
+  (local.set $at (i32.sub (local.get $at) (i32.const ${FOLD_REACH})))
+  (local.set $last (i32.sub (local.get $end) (i32.const ${2 * FOLD_REACH + 16})))
+  (loop $sixteen
+    (v128.store offset=${FOLD_REACH} (local.get $at)
+      ${DISTANCES.reduce((sum, distance) => `(v128.xor ${sum} ${earlier(distance)})`, earlier(0))})
+    (local.set $at (i32.add (local.get $at) (i32.const 16)))
+    (br_if $sixteen (i32.le_u (local.get $at) (local.get $last))))
+  (local.set $rest (i32.add (local.get $at) (i32.const ${FOLD_REACH})))
+  ${DISTANCES.map(carry).join("")}
+  (call $crc32c (local.get $rest) (local.get $end) (i32.const -1)))`;
