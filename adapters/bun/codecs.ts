@@ -22,8 +22,8 @@ const IS_BUN = "Bun" in globalThis;
 /** Node before 22.15 has none: it reads by core's decoder. */
 const HAS_ZSTD = typeof zlib.zstdDecompressSync === "function";
 
-/** Of the benchmark's blocks Loki's level, 3, makes 0.5 % less and takes a quarter longer. */
-const LEVEL = 2;
+/** Of the benchmark's blocks Loki's level, 3, makes 1.2 % less and takes over a third longer. */
+const LEVEL = 1;
 /** Blocks of chunks lose 12 % by it at 30 MB/s; level 19 takes 17 % at 2 MB/s. */
 const LEVEL_HARD = 12;
 const [ZSTD, ZSTD_HARD] = [zstdParams(LEVEL), zstdParams(LEVEL_HARD)];

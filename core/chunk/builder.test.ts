@@ -130,16 +130,38 @@ test("a rebuilt chunk has the symbols of its rows in their new order", async () 
   assert.deepEqual(symbols, ["early", "y", "late", "x"]);
 });
 
+test("of a large chunk only the blocks that overlap are made anew", async () => {
+  const rows = [1n, 2n, 3n, 5n, 4n, 6n, 7n, 8n].map(
+    (time): GivenRow => [time, "12345", [["k", `${time}`]]],
+  );
+  let compressed = 0;
+  const compress: Codecs["compress"] = (...args) => {
+    compressed++;
+    return portableCodecs.compress(...args);
+  };
+  const codecs = { ...portableCodecs, compress };
+  const builder = builderOf(rows, { blockSize: 26, targetSize: 100, codecs });
+  const stored = (await readRows(await builder.close())).flat();
+  assert.deepEqual(
+    stored,
+    rows.toSorted(([a], [b]) => Number(a - b)),
+  );
+  assert.equal(compressed, 4 + 2 + 1, "all blocks, two again, the symbols");
+});
+
 test("what goes in comes out, whatever the order, encoding and sizes", async () => {
   const row = fc.tuple(
     fc.bigInt({ min: -20n, max: 20n }),
     fc.string({ maxLength: 12 }),
     fc.array(fc.tuple(fc.constantFrom("k", "l"), fc.constantFrom("v", "w")), { maxLength: 2 }),
   );
-  const encodings = fc.constantFrom(ENCODINGS.none, ENCODINGS.snappy, ENCODINGS.lz4);
+  const options = fc.record({
+    encoding: fc.constantFrom(ENCODINGS.none, ENCODINGS.snappy, ENCODINGS.lz4),
+    targetSize: fc.constantFrom(0, 10),
+  });
   await fc.assert(
-    fc.asyncProperty(fc.array(row, { maxLength: 40 }), encodings, async (rows, encoding) => {
-      const builder = builderOf(rows, { encoding });
+    fc.asyncProperty(fc.array(row, { maxLength: 40 }), options, async (rows, given) => {
+      const builder = builderOf(rows, given);
       const held = await readHandles(builder);
       const chunk = await builder.close();
       const blocks = await readRows(chunk);

@@ -258,10 +258,23 @@ export class ChunkBuilder {
     return this.#write();
   }
 
-  /** Appends all rows anew in time order, each entry once, so that blocks follow one another. */
+  /**
+   * Appends rows anew in time order, each entry once, so that blocks follow one another. Of a small chunk all: replicas that
+   * got them in another order then store the same object. Large ones end at different rows anyway, and keep the blocks that
+   * overlap no other.
+   */
   async #rebuild(turn?: Turn): Promise<void> {
     const fresh = new ChunkBuilder(this.#options);
+    const { targetSize } = this.#options;
+    const isLarge = targetSize > 0 && 2 * this.#packedSize > targetSize;
+    if (isLarge) fresh.#symbols = this.#symbols;
     for (const run of overlappingRuns(this.#blocks)) {
+      if (isLarge && run.length === 1) {
+        fresh.cut();
+        fresh.#blocks.push(run[0]!);
+        fresh.#packedSize += run[0]!.packed().packed.length;
+        continue;
+      }
       const blocks: Block[] = [];
       for (const each of run) {
         blocks.push(await each.read(this.#symbols.list));

@@ -131,8 +131,9 @@ export class HeadBlock {
   /** The bytes of a block of these rows, before compression. A view, unless rows came out of order. */
   payload(): Uint8Array {
     if (this.#ascending) return this.#text.subarray(0, this.#textSize);
-    const sorted = new HeadBlock(this.#format, this.#symbols);
-    const block = this.block();
+    const room = { textSize: this.#text.length, rows: this.#rows };
+    const sorted = new HeadBlock(this.#format, this.#symbols, room);
+    const block = sortedByTime(this.#arrived());
     for (let row = 0; row < block.rows; row++) sorted.append(block, row);
     return sorted.payload();
   }

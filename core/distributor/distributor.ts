@@ -124,13 +124,14 @@ export class Distributor {
   /** Stores what may be; gives what was refused of it. */
   async #store(tenant: Tenant, streams: readonly PushStream[], limits: Limits): Promise<Validated> {
     const { clock, meter, pusher } = this.#options;
-    const pacer = new Pacer(clock, undefined, STRETCH_MS);
     countReceived(meter, tenant, streams, limits);
     if (this.#isBlocked(tenant, streams, limits)) return NOTHING;
     const validated = validate(streams, { tenant, limits, now: clock.now(), meter });
     if (validated.streams.length > 0) {
       this.#takeRate(tenant, limits, validated);
       const known: PushStream[] = [];
+      // Only from here: a push that gives a turn may be overtaken, and its lines must then be sorted in.
+      const pacer = new Pacer(clock, undefined, STRETCH_MS);
       for (const stream of validated.streams) {
         // What is found in the lines of a large push takes longer than all else.
         const turn = pacer.step();
