@@ -3,7 +3,7 @@
  * is never one string of its whole size.
  */
 import { formatFloat } from "../golang/float.ts";
-import { jsonLabels, jsonStreamLabels, jsonText } from "../golang/json-text.ts";
+import { escapeHtmlInJson, jsonLabels, jsonStreamLabels, jsonText } from "../golang/json-text.ts";
 import type { Labels } from "../model/labels.ts";
 import type { MatrixSeries, QueryResult, ResultEntry, ResultStream } from "../model/result.ts";
 import type { Direction, QueryAnswer } from "../ports/query-service.ts";
@@ -12,6 +12,7 @@ import { warningsMember } from "./warnings.ts";
 
 /** Characters that a piece has at least, but for the last one. */
 const PIECE_CHARS = 256 * 1024;
+const PART_CHARS = PIECE_CHARS / 8;
 
 export interface EncodeOptions {
   /** `X-Loki-Response-Encoding-Flags: categorize-labels`: say where each label came from. */
@@ -74,16 +75,31 @@ function* list<T>(items: readonly T[], encode: (item: T) => Iterable<string>): G
 
 function* encodeStream(stream: ResultStream, options: EncodeOptions): Generator<string> {
   yield `{"stream":${jsonStreamLabels(stream.labels)},"values":[`;
-  let part = "";
-  for (let index = 0; index < stream.entries.length; index++) {
-    part += `${part === "" ? "" : ","}${encodeEntry(stream.entries[index]!, options)}`;
-    if (part.length < PIECE_CHARS) continue;
-    yield part;
-    part = "";
-    // The comma before the next entry, when there is one, is ours to write.
-    if (index + 1 < stream.entries.length) yield ",";
+  const { entries } = stream;
+  for (let first = 0; first < entries.length; ) {
+    if (first > 0) yield ",";
+    if (options.categorize) {
+      yield encodeEntry(entries[first++]!, options);
+      continue;
+    }
+    // The runtime writes many in one call in half the time.
+    const pairs = pairsFrom(entries, first);
+    first += pairs.length;
+    yield escapeHtmlInJson(JSON.stringify(pairs)).slice(1, -1);
   }
-  yield `${part}]}`;
+  yield "]}";
+}
+
+/** Times and lines, as many as a part of a piece has. */
+function pairsFrom(entries: readonly ResultEntry[], first: number): string[][] {
+  const pairs: string[][] = [];
+  for (let at = first, chars = 0; at < entries.length && chars < PART_CHARS; at++) {
+    const { time, line } = entries[at]!;
+    const digits = `${time}`;
+    pairs.push([digits, line]);
+    chars += digits.length + line.length;
+  }
+  return pairs;
 }
 
 /** `["<ns>","line"]`, and with categories the labels of the entry's own. */

@@ -72,7 +72,7 @@ function chunkHandle(
     try {
       const block = recent?.get(meta) ?? readBlock(chunk, table, meta, symbols, codecs);
       if (block instanceof Promise) return block.catch(blame);
-      if (stats !== undefined) recent?.keep(meta, block, stats.decompressedBytes);
+      if (stats !== undefined) recent?.keep(meta, block, stats);
       return block;
     } catch (error) {
       return blame(error);

@@ -11,7 +11,7 @@ const BLOCKS_MAX = 64;
 export class RecentBlocks {
   readonly #tables = new WeakMap<Uint8Array, ChunkTable>();
   /** The one that was used last at the end. */
-  readonly #blocks = new Map<BlockMeta, Block>();
+  readonly #blocks = new Map<BlockMeta, { readonly block: Block; readonly query: object }>();
   #bytes = 0;
 
   /** Throws Corrupt. */
@@ -23,22 +23,25 @@ export class RecentBlocks {
 
   /** `meta` is of a table from here. */
   get(meta: BlockMeta): Block | undefined {
-    const block = this.#blocks.get(meta);
-    if (block === undefined) return undefined;
-    this.#blocks.delete(meta);
-    this.#blocks.set(meta, block);
-    return block;
+    return this.#blocks.get(meta)?.block;
   }
 
-  /** `readBytes` is what its query has decoded by now: a long scan would only push out its own blocks. */
-  keep(meta: BlockMeta, block: Block, readBytes: number): void {
-    if (readBytes > BYTES_MAX || this.#blocks.has(meta)) return;
-    this.#blocks.set(meta, block);
-    this.#bytes += block.text.buffer.byteLength;
-    for (const [oldest, { text }] of this.#blocks) {
-      if (this.#bytes <= BYTES_MAX && this.#blocks.size <= BLOCKS_MAX) return;
-      this.#blocks.delete(oldest);
-      this.#bytes -= text.buffer.byteLength;
+  /** `query` stands for who has read it: a long scan must not push out its own first blocks, with which it would begin again. */
+  keep(meta: BlockMeta, block: Block, query: object): void {
+    this.#forget(meta);
+    const size = block.text.buffer.byteLength;
+    if (size > BYTES_MAX) return;
+    for (const [oldest, kept] of this.#blocks) {
+      if (this.#bytes + size <= BYTES_MAX && this.#blocks.size < BLOCKS_MAX) break;
+      if (kept.query === query) return;
+      this.#forget(oldest);
     }
+    this.#blocks.set(meta, { block, query });
+    this.#bytes += size;
+  }
+
+  #forget(meta: BlockMeta): void {
+    this.#bytes -= this.get(meta)?.text.buffer.byteLength ?? 0;
+    this.#blocks.delete(meta);
   }
 }

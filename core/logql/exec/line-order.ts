@@ -54,13 +54,13 @@ export class Distinct {
 
   /** Whether it is the first line with its values. */
   takes({ labels }: LabelSet): boolean {
-    return this.#stages.every(({ names, seen }) => {
+    for (const { names, seen } of this.#stages) {
       const key = JSON.stringify(names.map((name) => labelValue(labels, name)));
       if (seen.has(key)) return false;
       this.#hold(80 + 2 * key.length);
       seen.add(key);
-      return true;
-    });
+    }
+    return true;
   }
 }
 

@@ -13,6 +13,8 @@ export class LabelSet {
   /** By label, where it came from: in the first row that had these labels, unless rows are told apart by it. */
   readonly #categories: Uint8Array;
   #key: string | undefined;
+  #metadata: Labels | undefined;
+  #parsed: Labels | undefined;
 
   constructor(labels: Labels, categories: Uint8Array) {
     this.labels = labels;
@@ -31,12 +33,14 @@ export class LabelSet {
   }
 
   get metadata(): Labels {
-    return this.#of(METADATA);
+    this.#metadata ??= this.#of(METADATA);
+    return this.#metadata;
   }
 
   /** What parsers and label_format made, errors included. */
   get parsed(): Labels {
-    return this.#of(PARSED);
+    this.#parsed ??= this.#of(PARSED);
+    return this.#parsed;
   }
 
   #of(category: number): Labels {
