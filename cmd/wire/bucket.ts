@@ -75,6 +75,7 @@ export interface BucketParts {
   readonly impatient?: boolean;
   /** Undefined where chunks get no skip files. */
   readonly makeSkipFile?: MakeSkipFile | undefined;
+  readonly isQueried?: boolean;
   readonly skipCacheBytes?: number;
   readonly skipFilesLater?: boolean;
   readonly cacheBytes?: number;

@@ -90,6 +90,7 @@ export class ServedStore {
       meter,
       uploader,
       keepings,
+      isQueried: parts.roles.includes("querier"),
       skipCacheBytes: skipCacheBytes(config) / storage.stores.length,
       ...IN_IDLE_TIME,
       ...skippingOf(config),

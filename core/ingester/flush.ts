@@ -204,6 +204,7 @@ export class Flusher {
     const startMs = clock.ticksMs();
     const pacer = new Pacer(clock, undefined, STRETCH_MS);
     const inner = await builder.close(() => pacer.step());
+    await pacer.step();
     const { minTime, maxTime } = builder.bounds();
     const [fromMs, throughMs] = [msOf(minTime), msCeilOf(maxTime)];
     const object = encodeObject({ tenant, fingerprint, fromMs, throughMs, labels, chunk: inner });

@@ -55,6 +55,11 @@ export class Packed<T> {
     this.#bytes = cursor.take(size);
   }
 
+  /** Bytes that `value` has yet to decode. */
+  get unread(): number {
+    return this.#value === undefined ? this.size : 0;
+  }
+
   /** Decoded once. Rejects with Corrupt. */
   value(codecs: Codecs): Promise<T> {
     this.#value ??= this.#unpack(codecs);

@@ -152,6 +152,15 @@ export class SkipFile {
     });
   }
 
+  /** About how many bytes `outline` has yet to decode. */
+  unread({ fields }: OutlineNeed): number {
+    let bytes = this.#outline.unread;
+    if (fields === undefined) return bytes;
+    for (const name of fields.names === "all" ? this.#columns.keys() : fields.names)
+      bytes += this.#columns.get(name)?.unread ?? 0;
+    return bytes;
+  }
+
   /** The lines without their text. Undefined when something is needed that is not here, or damaged. */
   async outline(need: OutlineNeed, codecs: Codecs): Promise<Outline | undefined> {
     if (isAnyOf(this.#missing, need.metadata)) return undefined;

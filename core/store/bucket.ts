@@ -50,6 +50,7 @@ export interface BucketOptions {
   readonly makeSkipFile?: MakeSkipFile | undefined;
   /** Chunks do not wait for it. */
   readonly skipFilesLater?: boolean | undefined;
+  readonly isQueried?: boolean | undefined;
   /** Bytes of skip files that stay in memory. */
   readonly skipCacheBytes?: number | undefined;
   /** Bytes of chunks that stay in memory for the next query; none when left out. */
@@ -95,6 +96,7 @@ export class Bucket implements ChunkSink {
       form,
       meter,
       clock,
+      isQueried: options.isQueried,
       skipCacheBytes: options.skipCacheBytes,
       makeSkipFile,
       skipFilesLater,

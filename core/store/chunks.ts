@@ -29,6 +29,7 @@ export interface ChunkStoreOptions {
   readonly makeSkipFile?: MakeSkipFile | undefined;
   /** Chunks do not wait for them: each is read again when there is time. */
   readonly skipFilesLater?: boolean | undefined;
+  readonly isQueried?: boolean | undefined;
   readonly skipCacheBytes?: number | undefined;
   readonly clock?: Clock;
   /** Bytes of chunks that stay in memory for the next query; none when left out. */
@@ -62,8 +63,8 @@ export class ChunkStore {
 
   constructor(options: ChunkStoreOptions) {
     this.#options = options;
-    const { objects, clock, makeSkipFile: make, skipCacheBytes } = options;
-    this.skips = new SkipFiles({ objects, clock, make, cacheBytes: skipCacheBytes });
+    const { objects, clock, makeSkipFile: make, skipCacheBytes, isQueried } = options;
+    this.skips = new SkipFiles({ objects, clock, make, cacheBytes: skipCacheBytes, isQueried });
     this.#skipless = new Later((place) => this.#skipStored(place), clock);
     const { cacheBytes = 0 } = options;
     this.#cache = cacheBytes > 0 ? new ChunkCache(cacheBytes) : undefined;

@@ -126,3 +126,12 @@ test("a query that is called off does not fail another that waits for the same f
   assert.ok(await skips.get(place, {}));
   await first;
 });
+
+test("a file that is made stays in memory only where queries are answered", async () => {
+  const { chunks, objects, place, keys } = await given();
+  const key = (await keys())[0]!;
+  const skips = new SkipFiles({ objects, make: () => objects.get(key), isQueried: true });
+  await skips.add(place, new Uint8Array());
+  assert.equal(skips.held(place)?.blocks, 1);
+  assert.equal(chunks.skips.held(place), undefined);
+});

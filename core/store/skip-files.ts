@@ -40,6 +40,8 @@ export interface SkipFilesParts {
   /** Without it none are made, and those that are there are used. */
   readonly make?: MakeSkipFile | undefined;
   readonly cacheBytes?: number | undefined;
+  /** Whether queries are answered here: then a file that is made stays in memory for them. */
+  readonly isQueried?: boolean | undefined;
   /** Without it what was not there once is not looked for again. */
   readonly clock?: Clock | undefined;
 }
@@ -63,7 +65,7 @@ export class SkipFiles {
 
   /** Makes and keeps the file of a chunk that is there; false when it has none, since the chunk does without. */
   async add(place: ChunkPlace, chunk: Uint8Array): Promise<boolean> {
-    const { make, objects } = this.#parts;
+    const { make, objects, isQueried } = this.#parts;
     if (make === undefined) return false;
     try {
       const bytes = await make(chunk);
@@ -71,6 +73,7 @@ export class SkipFiles {
       const key = keyOf(place);
       await objects.put(key, bytes);
       this.#known.forget(key);
+      if (isQueried) await this.#known.get(key, async () => this.#looked(bytes));
       this.#hasSome = true;
       return true;
     } catch (error) {
@@ -104,7 +107,8 @@ export class SkipFiles {
   async get(place: ChunkPlace, { signal }: CallOptions): Promise<SkipFile | undefined> {
     if (!this.#hasSome && !(await this.#areSome())) return undefined;
     const key = keyOf(place);
-    const look = (own: AbortSignal) => this.#look(key, own);
+    const look = async (own: AbortSignal) =>
+      this.#looked(await this.#parts.objects.get(key, { signal: own }));
     try {
       const looked = (await this.#known.get(key, look, signal))!;
       looked.usedMs = this.#nowMs();
@@ -137,8 +141,7 @@ export class SkipFiles {
     }
   }
 
-  async #look(key: string, signal: AbortSignal): Promise<Looked> {
-    const bytes = await this.#parts.objects.get(key, { signal });
+  #looked(bytes: Uint8Array | undefined): Looked {
     const file = bytes && soundFile(bytes);
     const atMs = this.#nowMs();
     this.#known.shrink(KEPT_BYTES, ({ usedMs }) => atMs - usedMs > UNUSED_MS);

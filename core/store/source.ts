@@ -1,6 +1,7 @@
 /** What is in a bucket, as a LogSource: the index says which chunks there are, each of them is a span. */
 
 import { compileMatcher } from "../labels/matcher.ts";
+import { Pacer } from "../logql/exec/pacer.ts";
 import type { StreamId } from "../model/block.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
 import { Away, Corrupt, LimitExceeded } from "../model/errors.ts";
@@ -20,7 +21,8 @@ import type {
 } from "../ports/log-source.ts";
 import type { Meter } from "../ports/meter.ts";
 import type { CallOptions } from "../ports/object-store.ts";
-import { type Wanted, wantedOf } from "../skip/text-filter.ts";
+import type { SkipFile } from "../skip/skip-file.ts";
+import { wantedBy } from "../skip/text-filter.ts";
 import type { ChunkStore } from "./chunks.ts";
 import type { Indexes, IndexQuery } from "./indexes.ts";
 import { openSpan } from "./open-span.ts";
@@ -33,6 +35,8 @@ import { weigh } from "./weigh.ts";
 const PACKED_PER_KB = 300;
 /** What a chunk is taken to hold whose index does not say it, until some have been fetched. */
 const TYPICAL_KB = 1024;
+/** Dozens of outlines are asked for at once: each of this size is decoded in a turn of its own. */
+const TURN_BYTES = 16 << 10;
 
 export interface StoreParts {
   readonly chunks: ChunkStore;
@@ -67,14 +71,19 @@ export class StoreSource implements LogSource {
           "narrow the time range or the selector",
       );
     }
-    return found.map(({ stream, chunks }) => {
+    const pacer = new Pacer(this.#parts.clock, select.signal);
+    const streams: StreamSpans[] = [];
+    for (const { stream, chunks } of found) {
       const spans: Span[] = [];
       for (const ref of chunks) {
         const share = this.#shareOf(select, stream, ref);
         if (share > 0) spans.push(this.#span(select, stream, ref, share));
       }
-      return { stream, spans };
-    });
+      streams.push({ stream, spans });
+      const turn = pacer.step();
+      if (turn !== undefined) await turn;
+    }
+    return streams;
   }
 
   /** Which part of a chunk is worth a look, where a skip file in memory says it: a span costs ten times as much. */
@@ -161,7 +170,7 @@ export class StoreSource implements LogSource {
     if (skip === undefined) return await this.#fetch(select, place);
     let only: readonly number[] = skip.candidates(wanted);
     if (only.length > 0 && select.test !== undefined) {
-      const outline = await skip.outline(select.test.need, this.#parts.codecs);
+      const outline = await this.#outlineOf(skip, select.test.need);
       const rows = outline && select.test.wanted(stream, outline);
       if (rows !== undefined) only = skip.withRows(only, rows);
     }
@@ -178,10 +187,15 @@ export class StoreSource implements LogSource {
   ): Promise<Outline | undefined> {
     const { skips } = this.#parts.chunks;
     const skip = skips.held(place) ?? (await skips.get(place, callOf(select)));
-    const outline = skip && (await skip.outline(need, this.#parts.codecs));
+    const outline = skip && (await this.#outlineOf(skip, need));
     if (outline !== undefined && select.stats !== undefined)
       select.stats.blocksSkipped += skip!.blocks;
     return outline;
+  }
+
+  async #outlineOf(skip: SkipFile, need: OutlineNeed): Promise<Outline | undefined> {
+    if (skip.unread(need) >= TURN_BYTES) await this.#parts.clock.sleep(0);
+    return await skip.outline(need, this.#parts.codecs);
   }
 
   /** The chunk's bytes. One bad object costs its own lines, not the query: the answer names it. */
@@ -205,15 +219,6 @@ export class StoreSource implements LogSource {
       return undefined;
     }
   }
-}
-
-/** By the needles of a query, for all of its chunks. */
-const wantedOfNeedles = new WeakMap<object, Wanted>();
-
-function wantedBy({ needles }: Select): Wanted {
-  if (needles === undefined) return [];
-  if (!wantedOfNeedles.has(needles)) wantedOfNeedles.set(needles, wantedOf(needles));
-  return wantedOfNeedles.get(needles)!;
 }
 
 function callOf({ signal }: Select): CallOptions {
