@@ -133,6 +133,7 @@ export class HeadBlock {
     if (this.#ascending) return this.#text.subarray(0, this.#textSize);
     const room = { textSize: this.#text.length, rows: this.#rows };
     const sorted = new HeadBlock(this.#format, this.#symbols, room);
+    // Not `block`, which would keep the text from being released.
     const block = sortedByTime(this.#arrived());
     for (let row = 0; row < block.rows; row++) sorted.append(block, row);
     return sorted.payload();

@@ -78,20 +78,21 @@ function* encodeStream(stream: ResultStream, options: EncodeOptions): Generator<
   const { entries } = stream;
   for (let first = 0; first < entries.length; ) {
     if (first > 0) yield ",";
-    if (options.categorize) {
-      yield encodeEntry(entries[first++]!, options);
-      continue;
-    }
-    // The runtime writes many in one call in half the time.
-    const pairs = pairsFrom(entries, first);
-    first += pairs.length;
-    yield escapeHtmlInJson(JSON.stringify(pairs)).slice(1, -1);
+    const part = (options.categorize ? categorizedPart : plainPart)(entries, first);
+    first += part.count;
+    yield part.text;
   }
   yield "]}";
 }
 
-/** Times and lines, as many as a part of a piece has. */
-function pairsFrom(entries: readonly ResultEntry[], first: number): string[][] {
+/** Entries with commas between them, of about `PART_CHARS` characters. */
+interface Part {
+  readonly text: string;
+  readonly count: number;
+}
+
+/** The runtime writes many in one call sooner than each by itself. */
+function plainPart(entries: readonly ResultEntry[], first: number): Part {
   const pairs: string[][] = [];
   for (let at = first, chars = 0; at < entries.length && chars < PART_CHARS; at++) {
     const { time, line } = entries[at]!;
@@ -99,7 +100,15 @@ function pairsFrom(entries: readonly ResultEntry[], first: number): string[][] {
     pairs.push([digits, line]);
     chars += digits.length + line.length;
   }
-  return pairs;
+  return { text: escapeHtmlInJson(JSON.stringify(pairs)).slice(1, -1), count: pairs.length };
+}
+
+/** Measured as written: labels may be far longer than their line. */
+function categorizedPart(entries: readonly ResultEntry[], first: number): Part {
+  let [text, at] = ["", first];
+  for (; at < entries.length && text.length < PART_CHARS; at++)
+    text += `${at === first ? "" : ","}${encodeEntry(entries[at]!, { categorize: true })}`;
+  return { text, count: at - first };
 }
 
 /** `["<ns>","line"]`, and with categories the labels of the entry's own. */
