@@ -1,6 +1,4 @@
 /** The ingester of this process as other processes call it, and those of others as this one reads them. */
-import { ReplayedSource } from "../../core/ingester/replayed-source.ts";
-import { IngesterSource } from "../../core/ingester/source.ts";
 import type { LimitsOf } from "../../core/model/limits.ts";
 import type { LogSource } from "../../core/ports/log-source.ts";
 import type { RpcHandlers } from "../../core/ports/rpc.ts";
@@ -17,11 +15,10 @@ import type { IngesterParts } from "./ingester.ts";
 import { runtime } from "./runtime.ts";
 
 export function ingesterCalls(
-  { ingester, life, uploaded }: IngesterParts,
+  { ingester, source, uploaded }: IngesterParts,
   limits: LimitsOf,
 ): RpcHandlers {
   const { search, clock } = runtime;
-  const source = new ReplayedSource(new IngesterSource(ingester), life.replayed);
   return serveIngester(ingester, { source, limits, search, clock, uploaded });
 }
 
@@ -47,7 +44,7 @@ export function sourcesOf(
   const all = new IngestersWithin(asked, { withinMs, clock: runtime.clock });
   const named = new NamedChunks({ buckets, index, names: (select) => all.chunkNames(select) });
   if (memory === undefined) return { ingester: all, store, named };
-  const own = new ReplayedSource(new IngesterSource(memory.ingester), memory.life.replayed);
+  const own = memory.source;
   if (!rings.isShared) return { ingester: own, store, named: store };
   const { id } = rings.place("ingester");
   const isAlone = () => ring.instances().every((instance) => instance.id === id);

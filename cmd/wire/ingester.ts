@@ -6,8 +6,11 @@ import type { IngesterAdmin, ServiceState, ShutdownMarker } from "../../core/htt
 import { Ingester } from "../../core/ingester/ingester.ts";
 import { IngesterLife, type IngesterPhase } from "../../core/ingester/lifecycle.ts";
 import { reasonAgainst } from "../../core/ingester/readiness.ts";
+import { ReplayedSource } from "../../core/ingester/replayed-source.ts";
+import { IngesterSource } from "../../core/ingester/source.ts";
 import type { PatternStore } from "../../core/patterns/pattern-store.ts";
 import type { Journal } from "../../core/ports/journal.ts";
+import type { LogSource } from "../../core/ports/log-source.ts";
 import type { Meter } from "../../core/ports/meter.ts";
 import type { Lifecycler } from "../../core/ring/lifecycler.ts";
 import { type RingCheck, ringProblem } from "../../core/ring/readiness.ts";
@@ -20,6 +23,7 @@ import { packingBeside } from "./packing.ts";
 import { type Rings, sharesRings } from "./rings.ts";
 import { runtime } from "./runtime.ts";
 import { isPrepared, openShutdownMarker, stopIngester } from "./shutdown-marker.ts";
+import { heldSkipFiles } from "./skip-files.ts";
 
 /** Clients and proxies wait so long for an answer. */
 const FLUSH_WAIT_MS = 10_000;
@@ -39,6 +43,8 @@ const STATES: Readonly<Partial<Record<IngesterPhase["name"], ServiceState["state
 export interface IngesterParts {
   readonly ingester: Ingester;
   readonly life: IngesterLife;
+  /** What is in memory, once the WAL is replayed. */
+  readonly source: LogSource;
   readonly uploaded: UploadedChunks;
   readonly buckets: Buckets;
   readonly marker: ShutdownMarker | undefined;
@@ -76,7 +82,9 @@ export function openIngester(settings: AppSettings, told: IngesterTold): Ingeste
   const life = new IngesterLife(ingester, uploaded, disk);
   const folder = loaded.config.text("ingester.shutdown_marker_path");
   const marker = openShutdownMarker(folder, meter);
-  return { ingester, life, uploaded, buckets, marker, journal, place };
+  const skips = heldSkipFiles(loaded.config, { ingester, buckets });
+  const source = new ReplayedSource(new IngesterSource(ingester, skips), life.replayed);
+  return { ingester, life, source, uploaded, buckets, marker, journal, place };
 }
 
 /** Nobody sends it anything from the first moment on, and it is asked until it has nothing that others lack. */

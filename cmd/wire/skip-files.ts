@@ -1,13 +1,18 @@
 /** Makes skip files on other threads, where the configuration wants them. */
 
 import type { Config } from "../../core/config/config.ts";
-import type { SkipResult } from "../../core/querier/tasks.ts";
+import { HeldSkipFiles } from "../../core/ingester/held-skip-files.ts";
+import type { Ingester } from "../../core/ingester/ingester.ts";
+import type { SkipResult, SkipTask } from "../../core/querier/tasks.ts";
+import type { Buckets } from "../../core/store/buckets.ts";
 import type { MakeSkipFile } from "../../core/store/skip-files.ts";
 import { memoryLimit } from "./memory.ts";
 import { runtime } from "./runtime.ts";
 
 /** Bytes of lines for each byte of a chunk, about. */
 const LINES_PER_PACKED = 4;
+/** The file of a block takes as long as so many scans of it: one is worth a thread. */
+const HELD_WEIGHT = 10;
 
 export function makeSkipFile(chunk: Uint8Array): Promise<Uint8Array | undefined> {
   return make(chunk, false);
@@ -19,10 +24,26 @@ export const IN_IDLE_TIME = {
   skipFilesLater: true,
 } as const;
 
-async function make(chunk: Uint8Array, isIdle: boolean): Promise<Uint8Array | undefined> {
-  const lineBytes = LINES_PER_PACKED * chunk.length;
-  const result = await runtime.workers.run({ kind: "skip", chunk, isIdle, lineBytes });
+async function make(lines: SkipTask["lines"], isIdle: boolean): Promise<Uint8Array | undefined> {
+  const lineBytes =
+    lines instanceof Uint8Array
+      ? LINES_PER_PACKED * lines.length
+      : HELD_WEIGHT * lines.reduce((sum, { bytes }) => sum + bytes, 0);
+  const result = await runtime.workers.run({ kind: "skip", lines, isIdle, lineBytes });
   return (result as SkipResult).bytes;
+}
+
+/** Those of what an ingester has in memory, where the configuration wants any. */
+export function heldSkipFiles(
+  config: Config,
+  { ingester, buckets }: { readonly ingester: Ingester; readonly buckets: Buckets },
+): HeldSkipFiles | undefined {
+  if (!config.bool("storage_config.skip_files")) return undefined;
+  return new HeldSkipFiles(ingester, {
+    make: (blocks) => make(blocks, true),
+    stored: async (place) => buckets.bucketOf(place.ref)?.chunks.skips.get(place, {}),
+    bytesMax: skipCacheBytes(config),
+  });
 }
 
 /** What says that a bucket gets none; nothing where it does. */

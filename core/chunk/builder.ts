@@ -82,6 +82,11 @@ export class ChunkBuilder {
     return builder;
   }
 
+  /** Those that are cut. The list only grows: a chunk that is put in order has another one. */
+  get blocks(): readonly CutBlock[] {
+    return this.#blocks;
+  }
+
   get rows(): number {
     return this.#blocks.reduce((sum, { rows }) => sum + rows, this.#head.rows);
   }

@@ -1,4 +1,4 @@
-/** What is in memory, as a LogSource: every chunk is a span, whether it is open, full or already stored. */
+/** What is in memory, as a LogSource: every chunk has its spans, whether it is open, full or already stored. */
 
 import { sortTexts } from "../index/texts.ts";
 import { labelValue } from "../labels/labels.ts";
@@ -6,18 +6,13 @@ import { Pacer } from "../logql/exec/pacer.ts";
 import type { StreamId } from "../model/block.ts";
 import type { Labels } from "../model/labels.ts";
 import { msCeilOf, msOf } from "../model/time.ts";
-import type {
-  BlockHandle,
-  HeldBlock,
-  LogSource,
-  Select,
-  Span,
-  StreamSpans,
-  StreamVolume,
-} from "../ports/log-source.ts";
+import type { LogSource, Select, StreamSpans, StreamVolume } from "../ports/log-source.ts";
+import { isSelective } from "../skip/consult.ts";
 import { weigh } from "../store/weigh.ts";
 import { STRETCH_MS } from "./flush.ts";
 import { heldInside, type Inner, indexedSize, innerOf } from "./held.ts";
+import type { HeldSkipFiles } from "./held-skip-files.ts";
+import { spansOf } from "./held-spans.ts";
 import type { Ingester } from "./ingester.ts";
 import type { MemChunk, Stream } from "./stream.ts";
 
@@ -26,21 +21,29 @@ const STREAMS_PER_VALUE = 4;
 
 export class IngesterSource implements LogSource {
   readonly #ingester: Ingester;
+  readonly #skips: HeldSkipFiles | undefined;
 
-  constructor(ingester: Ingester) {
+  constructor(ingester: Ingester, skips?: HeldSkipFiles) {
     this.#ingester = ingester;
+    this.#skips = skips;
   }
 
   async streams(select: Select): Promise<StreamSpans[]> {
     const found: StreamSpans[] = [];
-    const pacer = new Pacer(this.#ingester.parts.clock, select.signal, STRETCH_MS);
+    const { clock, codecs } = this.#ingester.parts;
+    const pacer = new Pacer(clock, select.signal, STRETCH_MS);
+    const consulting = { select, clock, codecs };
+    // Who reads every line anyway has no use for skip files, and none are made for them.
+    const skips = select.isCounting || isSelective(select) ? this.#skips : undefined;
     // What leaves memory during a turn is in the store, which is asked afterwards.
     for (const stream of [...this.#matching(select)]) {
       const turn = pacer.step();
       if (turn !== undefined) await turn;
-      const spans = stream.chunks
-        .filter((chunk) => isIn(chunk, select))
-        .map((chunk) => spanOf(chunk, select));
+      const spans = stream.chunks.flatMap((chunk) => {
+        if (!isIn(chunk, select)) return [];
+        const held = { tenant: select.tenant, stream, chunk };
+        return spansOf(held, skips?.runsOf(held) ?? [], consulting);
+      });
       if (spans.length > 0) found.push({ stream, spans });
     }
     return found;
@@ -184,36 +187,4 @@ function refOf({ builder }: MemChunk) {
   const { minTime, maxTime } = builder.bounds();
   const kb = indexedSize(builder.uncompressedSize) / 1024;
   return { fromMs: msOf(minTime), throughMs: msCeilOf(maxTime), kb, entries: builder.rows };
-}
-
-/** The blocks are taken now: entries that come while the query runs must not appear out of order. */
-function spanOf({ builder, storedAs }: MemChunk, { stats }: Select): Span {
-  const handles = builder.handles().map((handle) => counted(handle, stats));
-  if (stats !== undefined) stats.ingesterChunks++;
-  const { minTime, maxTime } = builder.bounds();
-  return {
-    minTime,
-    maxTime,
-    bytes: 0,
-    lineBytes: builder.uncompressedSize,
-    storedAs,
-    isFilling: true,
-    open: async () => handles,
-    data: async () => ({ kind: "held", blocks: handles.map(heldBlock) }),
-  };
-}
-
-function heldBlock({ minTime, maxTime, rows, bytes, content }: BlockHandle): HeldBlock {
-  return { minTime, maxTime, rows, bytes, content: content!() };
-}
-
-function counted(handle: BlockHandle, stats: Select["stats"]): BlockHandle {
-  if (stats === undefined) return handle;
-  const { rows, bytes } = handle;
-  const read = () => {
-    stats.headLines += rows;
-    stats.headBytes += bytes;
-    return handle.read();
-  };
-  return { ...handle, read };
 }

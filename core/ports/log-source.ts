@@ -32,6 +32,8 @@ export interface Select {
   readonly needles?: readonly (readonly string[])[];
   /** Tells of more lines that they are of no use, for a source that has outlines at hand. */
   readonly test?: RowTest | undefined;
+  /** Outlines will be asked for: a source that makes them only for those who do may begin. */
+  readonly isCounting?: boolean;
   /** Other streams are of no use: a source may leave them out. */
   readonly wants?: (stream: StreamId) => boolean;
   /** Streams are read one after the other, not side by side in the order of time. */

@@ -59,8 +59,11 @@ test("of chunks that overlap at their ends no more than those is read", async ()
 
 test("a stored chunk that memory still has is read there alone", async () => {
   const given = lines(() => 170_000);
-  const found = await counted(await querierOf(given, { ...STORED, retained: true }, 1000));
-  assert.deepEqual([found.count, found.headLines, found.chunksDownloaded], [150, 150, 0]);
+  for (const skips of [false, true]) {
+    const found = await counted(await querierOf(given, { ...STORED, retained: true, skips }, 1000));
+    const read = skips ? 0 : 150;
+    assert.deepEqual([found.count, found.headLines, found.chunksDownloaded], [150, read, 0]);
+  }
 });
 
 test("each line counts once, wherever a run of chunks is cut and whoever else has it", async () => {

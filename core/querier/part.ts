@@ -1,8 +1,8 @@
 /** Runs one task of a query, of any kind (tasks.ts), here or on another thread. */
-import { makeSkipFile } from "../skip/skip-file.ts";
 import { doFilterPart } from "./filter-part.ts";
 import { doMetricPart } from "./metric-part.ts";
 import type { PartTools } from "./part-source.ts";
+import { doSkipPart } from "./skip-part.ts";
 import type { PartResult, PartTask } from "./tasks.ts";
 import { doTextPart } from "./text-part.ts";
 
@@ -19,7 +19,7 @@ export async function doPart(
     case "text":
       return await doTextPart(task, tools, signal);
     case "skip":
-      return { bytes: await makeSkipFile(task.chunk, tools) };
+      return await doSkipPart(task, tools);
     case "pack":
       return { packed: await tools.codecs.compress(task.encoding, task.bytes, task) };
   }

@@ -53,13 +53,10 @@ async function* gather(
   const signal = AbortSignal.any(asked === undefined ? [left.signal] : [asked, left.signal]);
   const window = { ...work.scan, direction: "forward" } as const;
   const answers = [];
-  const needles = needlesOfWork(work);
-  for (const source of sources) {
-    answers.push(
-      await source.streams({ tenant, ...window, stats, signal, needles, byStream: true }),
-    );
-  }
   const need = outlineNeedOf(work);
+  const manner = { needles: needlesOfWork(work), byStream: true, isCounting: need !== undefined };
+  for (const source of sources)
+    answers.push(await source.streams({ tenant, ...window, stats, signal, ...manner }));
   const dataOf = spanReader(stats);
   const run = async (part: Part): Promise<MetricResult> => {
     const { pieces, lineBytes } = part;

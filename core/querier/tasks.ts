@@ -10,7 +10,7 @@ import type { LogExpr } from "../logql/syntax/ast.ts";
 import type { Block, StreamId } from "../model/block.ts";
 import type { ScanStats } from "../model/stats.ts";
 import type { Encoding } from "../ports/codecs.ts";
-import type { Span, SpanData } from "../ports/log-source.ts";
+import type { HeldBlock, Span, SpanData } from "../ports/log-source.ts";
 import type { Workers } from "../ports/workers.ts";
 
 export type PartTask = MetricTask | FilterTask | SkipTask | PackTask | TextTask;
@@ -70,10 +70,10 @@ export interface FilterResult {
   readonly stats: ScanStats;
 }
 
-/** A chunk that gets a skip file. */
+/** A chunk that gets a skip file, or blocks in memory. */
 export interface SkipTask {
   readonly kind: "skip";
-  readonly chunk: Uint8Array;
+  readonly lines: Uint8Array | readonly HeldBlock[];
   /** Nobody waits for it: it has the time that others leave. */
   readonly isIdle: boolean;
   readonly lineBytes: number;

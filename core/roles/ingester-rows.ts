@@ -8,6 +8,7 @@ import { pickRows } from "../chunk/sort.ts";
 import { encodePush } from "../distributor/encode-proto.ts";
 import { printLabels } from "../labels/labels.ts";
 import { Pacer } from "../logql/exec/pacer.ts";
+import { needlesOf } from "../logql/stages/needles.ts";
 import { compilePipeline } from "../logql/stages/pipeline.ts";
 import { parseLogQuery } from "../logql/syntax/parse.ts";
 import type { Block, StreamBlock } from "../model/block.ts";
@@ -42,6 +43,7 @@ export async function* rowsOf(
     from,
     through,
     signal: call.signal,
+    needles: needlesOf(expr.stages),
   };
   let waiting: PushStream[] = [];
   let bytes = 0;

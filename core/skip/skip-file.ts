@@ -27,21 +27,37 @@ export function isSkipFile(head: Uint8Array): boolean {
   return head.length >= 4 && new ByteCursor(head).u32() === MAGIC;
 }
 
+export interface SkipTools {
+  readonly codecs: Codecs;
+  readonly search: ByteSearch;
+}
+
 /** The skip file of a chunk; undefined for one that has none. Throws Corrupt when a block is damaged. */
 export async function makeSkipFile(
   chunk: Uint8Array,
-  { codecs, search }: { readonly codecs: Codecs; readonly search: ByteSearch },
+  tools: SkipTools,
 ): Promise<Uint8Array | undefined> {
+  const { codecs } = tools;
   const table = readTable(chunk);
   const symbols = await readSymbols(chunk, table, codecs);
   const blocks: Block[] = [];
   for (const meta of table.blocks)
     blocks.push(await readBlock(chunk, table, meta, symbols, codecs));
+  const bytes = await skipFileOf(blocks, tools);
+  for (const { text } of blocks) if (text.buffer !== chunk.buffer) release(text);
+  return bytes;
+}
+
+/** The same of blocks that are decoded. Those that touch must have no entry in common. */
+export async function skipFileOf(
+  blocks: readonly Block[],
+  { codecs, search }: SkipTools,
+): Promise<Uint8Array | undefined> {
   const all = inTimeOrder(blocks);
   const outline = encodeOutline(all);
   if (outline === undefined) return undefined;
   const fields = fieldsOf(all, search);
-  const out = new ByteWriter(chunk.length >> 1);
+  const out = new ByteWriter(blocks.reduce((sum, { text }) => sum + text.length, 0) >> 3);
   out.u32(MAGIC);
   out.u32(0);
   out.uvarint(outline.rows);
@@ -61,7 +77,6 @@ export async function makeSkipFile(
     out.raw(filter);
   }
   out.patch32(4, crc32c(out.view(), HEAD_SIZE));
-  for (const { text } of blocks) if (text.buffer !== chunk.buffer) release(text);
   return out.take();
 }
 

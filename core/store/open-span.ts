@@ -105,3 +105,8 @@ export function handleOf(block: Block): BlockHandle {
   const [minTime, maxTime] = [times[0]!, times[rows - 1]!];
   return { minTime, maxTime, rows, bytes: text.length, read: () => block };
 }
+
+/** Of a block in memory, as plain data. */
+export function heldBlock({ minTime, maxTime, rows, bytes, content }: BlockHandle): HeldBlock {
+  return { minTime, maxTime, rows, bytes, content: content!() };
+}

@@ -21,7 +21,7 @@ import type {
 } from "../ports/log-source.ts";
 import type { Meter } from "../ports/meter.ts";
 import type { CallOptions } from "../ports/object-store.ts";
-import type { SkipFile } from "../skip/skip-file.ts";
+import { blocksLeft, isSelective, outlineInstead, shareLeft } from "../skip/consult.ts";
 import { wantedBy } from "../skip/text-filter.ts";
 import type { ChunkStore } from "./chunks.ts";
 import type { Indexes, IndexQuery } from "./indexes.ts";
@@ -35,8 +35,6 @@ import { weigh } from "./weigh.ts";
 const PACKED_PER_KB = 300;
 /** What a chunk is taken to hold whose index does not say it, until some have been fetched. */
 const TYPICAL_KB = 1024;
-/** Dozens of outlines are asked for at once: each of this size is decoded in a turn of its own. */
-const TURN_BYTES = 16 << 10;
 
 export interface StoreParts {
   readonly chunks: ChunkStore;
@@ -88,13 +86,9 @@ export class StoreSource implements LogSource {
 
   /** Which part of a chunk is worth a look, where a skip file in memory says it: a span costs ten times as much. */
   #shareOf(select: Select, { fingerprint }: StreamId, ref: ChunkRef): number {
-    const wanted = wantedBy(select);
-    if (wanted.length === 0) return 1;
+    if (wantedBy(select).length === 0) return 1;
     const skip = this.#parts.chunks.skips.held({ tenant: select.tenant, fingerprint, ref });
-    if (skip === undefined) return 1;
-    const { length } = skip.candidates(wanted);
-    if (length === 0 && select.stats !== undefined) select.stats.blocksSkipped += skip.blocks;
-    return length && length / skip.blocks;
+    return skip === undefined ? 1 : shareLeft(skip, select);
   }
 
   labelNames(select: Select): Promise<string[]> {
@@ -164,17 +158,10 @@ export class StoreSource implements LogSource {
     stream: StreamId,
     place: ChunkPlace,
   ): Promise<StoredSpan | undefined> {
-    const wanted = wantedBy(select);
-    if (wanted.length === 0 && select.test === undefined) return await this.#fetch(select, place);
+    if (!isSelective(select)) return await this.#fetch(select, place);
     const skip = await this.#parts.chunks.skips.get(place, callOf(select));
     if (skip === undefined) return await this.#fetch(select, place);
-    let only: readonly number[] = skip.candidates(wanted);
-    if (only.length > 0 && select.test !== undefined) {
-      const outline = await this.#outlineOf(skip, select.test.need);
-      const rows = outline && select.test.wanted(stream, outline);
-      if (rows !== undefined) only = skip.withRows(only, rows);
-    }
-    if (select.stats !== undefined) select.stats.blocksSkipped += skip.blocks - only.length;
+    const only = await blocksLeft(skip, stream, { ...this.#parts, select });
     if (only.length === 0) return undefined;
     const found = await this.#fetch(select, place);
     return found && { ...found, only, share: only.length / skip.blocks };
@@ -187,15 +174,7 @@ export class StoreSource implements LogSource {
   ): Promise<Outline | undefined> {
     const { skips } = this.#parts.chunks;
     const skip = skips.held(place) ?? (await skips.get(place, callOf(select)));
-    const outline = skip && (await this.#outlineOf(skip, need));
-    if (outline !== undefined && select.stats !== undefined)
-      select.stats.blocksSkipped += skip!.blocks;
-    return outline;
-  }
-
-  async #outlineOf(skip: SkipFile, need: OutlineNeed): Promise<Outline | undefined> {
-    if (skip.unread(need) >= TURN_BYTES) await this.#parts.clock.sleep(0);
-    return await skip.outline(need, this.#parts.codecs);
+    return skip && (await outlineInstead(skip, need, { ...this.#parts, select }));
   }
 
   /** The chunk's bytes. One bad object costs its own lines, not the query: the answer names it. */

@@ -2,6 +2,7 @@
 import { portableSearch } from "../../bytes/search.ts";
 import { portableCodecs } from "../../compress/table.ts";
 import { Flusher } from "../../ingester/flush.ts";
+import { HeldSkipFiles } from "../../ingester/held-skip-files.ts";
 import { Ingester } from "../../ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../../ingester/settings.ts";
 import { IngesterSource } from "../../ingester/source.ts";
@@ -16,6 +17,7 @@ import { UNMETERED } from "../../ports/meter.ts";
 import { inlineWorkers } from "../../ports/workers.ts";
 import { doPart } from "../../querier/part.ts";
 import { Querier } from "../../querier/service.ts";
+import { doSkipPart } from "../../querier/skip-part.ts";
 import type { PartWorkers } from "../../querier/tasks.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { SIM_SCHEMA } from "../../sim/schema.ts";
@@ -102,12 +104,30 @@ export async function querierOf(
   await push(ingester, first, cut);
   await new Flusher(ingester, bucket).sweep({ force: true });
   if (cut.twice) await push(ingester, first, cut);
-  await push(ingester, given.slice(count), cut);
+  const memory = new IngesterSource(ingester, cut.skips ? heldSkips(ingester, bucket) : undefined);
+  const middle = (count + given.length) >> 1;
+  for (const some of [given.slice(count, middle), given.slice(middle)]) {
+    await push(ingester, some, cut);
+    if (!cut.skips) continue;
+    // Blocks in memory get theirs after a query.
+    const all = { matchers: [], from: 0n, through: 2n * EPOCH, isCounting: true };
+    await memory.streams({ tenant: SINGLE_TENANT, ...all });
+    await clock.advance(2000);
+  }
   // What is flushed stays in memory for a while. Without it all lines come from the bucket.
   const isGone = cut.flushed === 10 && !cut.twice && !cut.retained;
-  const sources = [...(isGone ? [] : [new IngesterSource(ingester)]), bucket.source];
+  const sources = [...(isGone ? [] : [memory]), bucket.source];
   const inParts = partBytes === undefined ? {} : { partBytes, workers: elsewhere(clock) };
   return new Querier({ sources, limits: LIMITS, clock, search: portableSearch, ...inParts });
+}
+
+export function heldSkips(ingester: Ingester, bucket: Bucket): HeldSkipFiles {
+  const tools = { codecs: portableCodecs, search: portableSearch };
+  return new HeldSkipFiles(ingester, {
+    make: async (lines) => (await doSkipPart({ lines }, tools)).bytes,
+    stored: (place) => bucket.chunks.skips.get(place, {}),
+    bytesMax: 1 << 24,
+  });
 }
 
 /** Pushes lines in the order of time, so that those of one moment come in the order given. */

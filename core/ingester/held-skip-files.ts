@@ -1,0 +1,127 @@
+/**
+ * Skip files for blocks in memory, where most queries look. They are made behind a query that has read the blocks, so that
+ * the next one need not: lines that nobody asks for cost nothing. Each is of a run of blocks, and goes with its chunk.
+ *
+ *     chunk   [ block block block | block | block block ][ head ]
+ *               run                 run     not yet
+ */
+import type { CutBlock } from "../chunk/cut-block.ts";
+import type { Tenant } from "../model/tenant.ts";
+import type { HeldBlock } from "../ports/log-source.ts";
+import { SkipFile } from "../skip/skip-file.ts";
+import { Later } from "../store/later.ts";
+import { heldBlock } from "../store/open-span.ts";
+import type { ChunkPlace } from "../store/sink.ts";
+import type { Ingester } from "./ingester.ts";
+import type { MemChunk, Stream } from "./stream.ts";
+
+/** When there is no room, what has left memory is looked for no more often than this. */
+const RECOUNT_MS = 10_000;
+
+export interface HeldSkipParts {
+  /** Undefined for blocks that have none. */
+  make(blocks: readonly HeldBlock[]): Promise<Uint8Array | undefined>;
+  /** That of a chunk in the store, once it has one. */
+  stored(place: ChunkPlace): Promise<SkipFile | undefined>;
+  /** Beyond so many bytes no more are made. */
+  readonly bytesMax: number;
+}
+
+export interface HeldChunk {
+  readonly tenant: Tenant;
+  readonly stream: Stream;
+  readonly chunk: MemChunk;
+}
+
+/** The blocks of a chunk after the run before, up to `end`. */
+export interface Run {
+  readonly end: number;
+  readonly file: SkipFile | undefined;
+}
+
+const NO_RUNS: readonly Run[] = [];
+
+export class HeldSkipFiles {
+  readonly #ingester: Ingester;
+  readonly #parts: HeldSkipParts;
+  /** A chunk that is put in order has another list of blocks, and so no runs. */
+  readonly #runs = new WeakMap<readonly CutBlock[], readonly Run[]>();
+  readonly #asked = new WeakSet<MemChunk>();
+  readonly #later: Later<HeldChunk>;
+  /** Too many rather than too few: files of chunks that have left count until the next look. */
+  #bytes = 0;
+  #countedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(ingester: Ingester, parts: HeldSkipParts) {
+    this.#ingester = ingester;
+    this.#parts = parts;
+    this.#later = new Later(
+      (held) => this.#extend(held).finally(() => this.#asked.delete(held.chunk)),
+      ingester.parts.clock,
+    );
+  }
+
+  /** The runs that a chunk begins with. For its other blocks there will be one later. */
+  runsOf(held: HeldChunk): readonly Run[] {
+    const { chunk } = held;
+    const { blocks } = chunk.builder;
+    if (blocks.length === 0) return NO_RUNS;
+    const runs = this.#runs.get(blocks) ?? NO_RUNS;
+    if (endOf(runs) < blocks.length && !this.#asked.has(chunk)) {
+      this.#asked.add(chunk);
+      this.#later.add(held);
+    }
+    return runs;
+  }
+
+  async #extend({ tenant, stream: { fingerprint }, chunk }: HeldChunk): Promise<void> {
+    const { builder, storedAs: ref } = chunk;
+    const { blocks } = builder;
+    const runs = this.#runs.get(blocks) ?? NO_RUNS;
+    if (!this.#hasRoom()) return;
+    if (ref !== undefined) {
+      const file = await this.#parts.stored({ tenant, fingerprint, ref });
+      if (file?.blocks === blocks.length) this.#keep(blocks, NO_RUNS, { end: file.blocks, file });
+    } else if (!chunk.closed) {
+      // One that is closed is stored soon, and gets a file then.
+      const first = endOf(runs);
+      const end = endOfRun(blocks, first);
+      const bytes = await this.#parts.make(builder.handles().slice(first, end).map(heldBlock));
+      this.#keep(blocks, runs, { end, file: bytes && new SkipFile(bytes) });
+    }
+  }
+
+  #keep(blocks: readonly CutBlock[], before: readonly Run[], run: Run): void {
+    this.#runs.set(blocks, [...before, run]);
+    this.#bytes += run.file?.size ?? 0;
+  }
+
+  #hasRoom(): boolean {
+    const nowMs = this.#ingester.parts.clock.ticksMs();
+    if (this.#bytes >= this.#parts.bytesMax && nowMs - this.#countedMs >= RECOUNT_MS) {
+      this.#countedMs = nowMs;
+      this.#bytes = 0;
+      for (const instance of this.#ingester.instances())
+        for (const stream of instance.streams()) this.#bytes += this.#bytesOf(stream);
+    }
+    return this.#bytes < this.#parts.bytesMax;
+  }
+
+  #bytesOf({ chunks }: Stream): number {
+    let bytes = 0;
+    for (const { builder } of chunks)
+      for (const { file } of this.#runs.get(builder.blocks) ?? NO_RUNS) bytes += file?.size ?? 0;
+    return bytes;
+  }
+}
+
+function endOf(runs: readonly Run[]): number {
+  return runs.at(-1)?.end ?? 0;
+}
+
+/** Blocks that touch may have an entry in common, which an outline would have twice: they are of different runs. */
+function endOfRun(blocks: readonly CutBlock[], first: number): number {
+  let end = first + 1;
+  while (end < blocks.length && blocks[end]!.minTime !== blocks[end - 1]!.maxTime) end++;
+  return end;
+}

@@ -1,0 +1,20 @@
+/** Makes the skip file of a chunk, or of blocks in memory. */
+import type { Block } from "../model/block.ts";
+import { makeSkipFile, type SkipTools, skipFileOf } from "../skip/skip-file.ts";
+import { openSpan } from "../store/open-span.ts";
+import { BlockTexts } from "./block-texts.ts";
+import type { SkipResult, SkipTask } from "./tasks.ts";
+
+export async function doSkipPart(
+  { lines }: Pick<SkipTask, "lines">,
+  tools: SkipTools,
+): Promise<SkipResult> {
+  if (lines instanceof Uint8Array) return { bytes: await makeSkipFile(lines, tools) };
+  const texts = new BlockTexts(tools, []);
+  const blocks: Block[] = [];
+  for (const handle of await openSpan({ kind: "held", blocks: lines }, texts))
+    blocks.push(await handle.read());
+  const bytes = await skipFileOf(blocks, tools);
+  for (const block of blocks) texts.release(block);
+  return { bytes };
+}

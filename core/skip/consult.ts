@@ -1,0 +1,69 @@
+/** What a query asks of a skip file, be its blocks in a bucket or in memory. */
+import type { StreamId } from "../model/block.ts";
+import type { Outline, OutlineNeed } from "../model/outline.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { Codecs } from "../ports/codecs.ts";
+import type { Select } from "../ports/log-source.ts";
+import type { SkipFile } from "./skip-file.ts";
+import { wantedBy } from "./text-filter.ts";
+
+/** Dozens of outlines are asked for at once: each of this size is decoded in a turn of its own. */
+const TURN_BYTES = 16 << 10;
+
+export interface Consulting {
+  readonly select: Select;
+  readonly codecs: Codecs;
+  readonly clock: Clock;
+}
+
+/** Whether a skip file could tell of some blocks that they are of no use. */
+export function isSelective(select: Select): boolean {
+  return wantedBy(select).length > 0 || select.test !== undefined;
+}
+
+/** Which part of the blocks the filters leave. Where that is none, all count as skipped. */
+export function shareLeft(skip: SkipFile, select: Select): number {
+  const wanted = wantedBy(select);
+  if (wanted.length === 0) return 1;
+  const { length } = skip.candidates(wanted);
+  if (length === 0 && select.stats !== undefined) select.stats.blocksSkipped += skip.blocks;
+  return length && length / skip.blocks;
+}
+
+/** Numbers of the blocks that may have what is looked for. The others count as skipped. */
+export async function blocksLeft(
+  skip: SkipFile,
+  stream: StreamId,
+  consulting: Consulting,
+): Promise<readonly number[]> {
+  const { test, stats } = consulting.select;
+  let left: readonly number[] = skip.candidates(wantedBy(consulting.select));
+  if (left.length > 0 && test !== undefined) {
+    const outline = await inTurn(skip, test.need, consulting);
+    const rows = outline && test.wanted(stream, outline);
+    if (rows !== undefined) left = skip.withRows(left, rows);
+  }
+  if (stats !== undefined) stats.blocksSkipped += skip.blocks - left.length;
+  return left;
+}
+
+/** The outline in place of the blocks, which count as skipped. Undefined when it lacks what is needed. */
+export async function outlineInstead(
+  skip: SkipFile,
+  need: OutlineNeed,
+  consulting: Consulting,
+): Promise<Outline | undefined> {
+  const { stats } = consulting.select;
+  const outline = await inTurn(skip, need, consulting);
+  if (outline !== undefined && stats !== undefined) stats.blocksSkipped += skip.blocks;
+  return outline;
+}
+
+async function inTurn(
+  skip: SkipFile,
+  need: OutlineNeed,
+  { clock, codecs }: Consulting,
+): Promise<Outline | undefined> {
+  if (skip.unread(need) >= TURN_BYTES) await clock.sleep(0);
+  return await skip.outline(need, codecs);
+}
