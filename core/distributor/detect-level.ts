@@ -8,7 +8,8 @@ import type { Labels } from "../model/labels.ts";
 import { DETECTED_LEVEL, LEVEL_NAMES, LEVEL_WORDS } from "../model/levels.ts";
 import type { Limits } from "../model/limits.ts";
 import { addMetadata, withOnePair } from "./added-metadata.ts";
-import { firstOf, isJson, lineOf, objectsOf, pairsOf, valueIn } from "./line-fields.ts";
+import { firstOf, isJson, lineEnd, lineOf, objectsOf, pairsOf, valueIn } from "./line-fields.ts";
+import { plainLevel } from "./plain-level.ts";
 
 /** Where the number of a level from OpenTelemetry is kept, and the levels in their order. */
 const SEVERITY_NUMBER = "severity_number";
@@ -30,11 +31,7 @@ export function withLevels(block: Block, labels: Labels, names: LevelNames): Blo
   // Fast path: most senders give no metadata.
   if (block.metadata === undefined) {
     const level = ofStream === undefined ? undefined : normalLevel(ofStream);
-    return withOnePair(
-      block,
-      DETECTED_LEVEL,
-      (row) => level ?? detectLevel(lineOf(block, row), names),
-    );
+    return withOnePair(block, DETECTED_LEVEL, (row) => level ?? levelOfRow(block, row, names));
   }
   return addMetadata(block, (row, own) => {
     const level =
@@ -42,9 +39,14 @@ export function withLevels(block: Block, labels: Labels, names: LevelNames): Blo
       ofStream ??
       firstOf(fields, (name) => own(name) ?? "") ??
       levelOfSeverity(own(SEVERITY_NUMBER)) ??
-      detectLevel(lineOf(block, row), names);
+      levelOfRow(block, row, names);
     return [[DETECTED_LEVEL, normalLevel(level)]];
   });
+}
+
+function levelOfRow(block: Block, row: number, names: LevelNames): string {
+  const plain = plainLevel(block.text, block.starts[row]!, lineEnd(block, row));
+  return plain ?? detectLevel(lineOf(block, row), names);
 }
 
 /** OpenTelemetry's numbers: four for each level, from 1 on. */

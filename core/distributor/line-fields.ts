@@ -5,9 +5,13 @@ import type { Block } from "../model/block.ts";
 /** Longest line that is looked into whole; of a longer one the beginning. */
 const LINE_MAX = 16_384;
 
-export function lineOf({ text, starts, ends }: Block, row: number): string {
-  const start = starts[row]!;
-  return fromUtf8(text, start, Math.min(ends[row]!, start + LINE_MAX));
+export function lineOf(block: Block, row: number): string {
+  return fromUtf8(block.text, block.starts[row]!, lineEnd(block, row));
+}
+
+/** Where the part of a line ends that is looked into. */
+export function lineEnd({ starts, ends }: Block, row: number): number {
+  return Math.min(ends[row]!, starts[row]! + LINE_MAX);
 }
 
 export function isJson(line: string): boolean {
