@@ -61,5 +61,5 @@ export const DEFAULT_INGESTER: IngesterSettings = {
   indexUploadPeriodMs: 15 * 60_000,
   indexSeenMs: 0,
   indexUploadBytes: 16 << 20,
-  fullChunksBytes: 32 << 20,
+  fullChunksBytes: 8 << 20,
 };

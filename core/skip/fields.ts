@@ -11,7 +11,7 @@ import { Names } from "../logql/stages/names.ts";
 import { StreamBase } from "../logql/stages/stream-base.ts";
 import type { Block } from "../model/block.ts";
 import { Corrupt } from "../model/errors.ts";
-import type { FieldParser, Fields, OddLine } from "../model/fields.ts";
+import type { FieldParser, Fields } from "../model/fields.ts";
 import type { ByteSearch } from "../ports/byte-search.ts";
 import { FieldColumn } from "./field-column.ts";
 
@@ -28,8 +28,18 @@ const PAIRS_MIN = 2;
 
 const PARSERS: readonly FieldParser[] = ["json", "logfmt"];
 
+/** Fields as they are found, before they are written. */
+export interface FoundFields extends Omit<Fields, "odd"> {
+  readonly odd: readonly OddLine[];
+}
+
+interface OddLine {
+  readonly row: number;
+  readonly line: Uint8Array;
+}
+
 /** `blocks` are all rows of the chunk in the order of its outline. Undefined when their lines are no tables. */
-export function fieldsOf(blocks: readonly Block[], search: ByteSearch): Fields | undefined {
+export function fieldsOf(blocks: readonly Block[], search: ByteSearch): FoundFields | undefined {
   const first = blocks.find(({ rows }) => rows > 0);
   if (first === undefined) return undefined;
   for (const parser of PARSERS) {
@@ -41,7 +51,7 @@ export function fieldsOf(blocks: readonly Block[], search: ByteSearch): Fields |
   return undefined;
 }
 
-function readAll(blocks: readonly Block[], reader: FieldReader): Fields | undefined {
+function readAll(blocks: readonly Block[], reader: FieldReader): FoundFields | undefined {
   return blocks.every((block) => reader.read(block)) ? reader.fields() : undefined;
 }
 
@@ -104,7 +114,7 @@ class FieldReader {
     if (!isKept) this.#columns[id] = null;
   }
 
-  fields(): Fields {
+  fields(): FoundFields {
     const missing = new Set<string>();
     const columns = this.#columns.flatMap((column, id) => {
       const name = this.#names.text(id);
@@ -116,7 +126,7 @@ class FieldReader {
 }
 
 /** All but the columns, which are sections of their own. */
-export function encodeFields({ parser, missing, odd }: Fields): Uint8Array {
+export function encodeFields({ parser, missing, odd }: FoundFields): Uint8Array {
   const out = new ByteWriter();
   out.u8(PARSERS.indexOf(parser));
   out.uvarint(missing.size);
@@ -140,11 +150,16 @@ export function decodeFields(encoded: Uint8Array, rows: number): Omit<Fields, "c
   const missing = new Set(Array.from({ length: names }, () => cursor.string()));
   const count = cursor.uvarint();
   if (count > cursor.left) throw new Corrupt(`fields claim ${count} odd lines`);
-  const odd = Array.from({ length: count }, () => {
+  const column = () => new Uint32Array(count);
+  const odd = { rows: column(), text: encoded, starts: column(), ends: column() };
+  for (let index = 0; index < count; index++) {
     const row = cursor.uvarint();
     if (row >= rows) throw new Corrupt(`an odd line is of row ${row} of ${rows}`);
-    return { row, line: cursor.take(cursor.uvarint()) };
-  });
+    const { length } = cursor.take(cursor.uvarint());
+    odd.rows[index] = row;
+    odd.starts[index] = cursor.at - length;
+    odd.ends[index] = cursor.at;
+  }
   if (cursor.left > 0) throw new Corrupt(`${cursor.left} bytes after the fields`);
   return { parser, missing, odd };
 }

@@ -4,7 +4,7 @@
  */
 import { utf8 } from "../../bytes/text.ts";
 import type { Block } from "../../model/block.ts";
-import type { FieldParser, Fields, OddLine } from "../../model/fields.ts";
+import { type FieldParser, type Fields, NO_ODD_LINES } from "../../model/fields.ts";
 import type { Outline, OutlineNeed } from "../../model/outline.ts";
 import type { ValueColumn } from "../../model/value-column.ts";
 
@@ -46,7 +46,7 @@ const TABLE_MAX = 1 << 22;
 /** Of each column the number of the value, and a line that is not made of them. */
 interface Kind {
   readonly values: readonly number[];
-  readonly odd?: OddLine;
+  readonly odd?: Uint8Array;
 }
 
 /** What the rows of a chunk were parted by lately, and into what. It goes with their outline. */
@@ -73,13 +73,15 @@ export function kindsOf({ times }: Outline, given: KindColumns): RowKinds | unde
 
 function partRows(rows: number, given: KindColumns): RowKinds | undefined {
   const { metadata, fields, words } = given;
-  const { columns: ofFields = [], odd = [] } = fields ?? {};
+  const { columns: ofFields = [], odd = NO_ODD_LINES } = fields ?? {};
   const columns = [...metadata, ...ofFields, ...words];
   const firstWord = columns.length - words.length;
   let kinds: Kind[] = [{ values: columns.map(() => 0) }];
-  const hasWord = (kind: number, word: number) => kinds[kind]!.values[firstWord + word] === 1;
-  const linesOf = () => linesOfKinds(kinds, given);
-  if (columns.length === 0 && odd.length === 0) return { lines: linesOf(), hasWord };
+  const found = () => ({
+    lines: linesOfKinds(kinds, given),
+    hasWord: wordsOf(kinds, firstWord, words.length),
+  });
+  if (columns.length === 0 && odd.rows.length === 0) return found();
   const numbers = new Uint32Array(rows);
   // Columns of few values first: the table of pairs stays small.
   const order = Array.from(columns.keys()).sort((a, b) => sizeOf(columns[a]) - sizeOf(columns[b]));
@@ -88,11 +90,19 @@ function partRows(rows: number, given: KindColumns): RowKinds | undefined {
     if (next === undefined) return undefined;
     kinds = next;
   }
-  for (const line of odd) {
-    const { values } = kinds[numbers[line.row]!]!;
-    numbers[line.row] = kinds.push({ values, odd: line }) - 1;
-  }
-  return { numbers, lines: linesOf(), hasWord };
+  odd.rows.forEach((row, index) => {
+    const line = odd.text.subarray(odd.starts[index], odd.ends[index]);
+    numbers[row] = kinds.push({ values: kinds[numbers[row]!]!.values, odd: line }) - 1;
+  });
+  return { numbers, ...found() };
+}
+
+/** It is kept with the outline, and the kinds need not be. */
+function wordsOf(kinds: readonly Kind[], first: number, count: number): RowKinds["hasWord"] {
+  const has = new Uint8Array(kinds.length * count);
+  for (let at = 0; at < has.length; at++)
+    has[at] = kinds[Math.floor(at / count)]!.values[first + (at % count)]!;
+  return (kind, word) => has[kind * count + word] === 1;
 }
 
 /** Parts the kinds by the values of one more column, and numbers the rows anew. */
@@ -126,7 +136,7 @@ export function linesOfColumn(column: ValueColumn, parser: FieldParser): Block {
   const kinds = column.values.map((_, index) => ({ values: [index + 1] }));
   return linesOfKinds(kinds, {
     metadata: [],
-    fields: { parser, columns: [column], odd: [] },
+    fields: { parser, columns: [column], odd: NO_ODD_LINES },
     words: [],
   });
 }
@@ -184,7 +194,7 @@ function writeLines(
 ): Uint8Array<ArrayBuffer> {
   let size = 2 * kinds.length;
   for (const { values, odd } of kinds) {
-    if (odd !== undefined) size += odd.line.length;
+    if (odd !== undefined) size += odd.length;
     else
       for (let column = 0; column < pairs.length; column++) {
         const value = values[first + column]!;
@@ -197,8 +207,8 @@ function writeLines(
     const { values, odd } = kinds[kind]!;
     const start = at;
     if (odd !== undefined) {
-      text.set(odd.line, at);
-      bounds[kind + 1] = at += odd.line.length;
+      text.set(odd, at);
+      bounds[kind + 1] = at += odd.length;
       continue;
     }
     for (let column = 0; column < pairs.length; column++) {
