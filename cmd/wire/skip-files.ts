@@ -41,7 +41,7 @@ export function heldSkipFiles(
   if (!config.bool("storage_config.skip_files")) return undefined;
   return new HeldSkipFiles(ingester, {
     make: (blocks) => make(blocks, true),
-    stored: async (place) => buckets.bucketOf(place.ref)?.chunks.skips.get(place, {}),
+    stored: (ref) => buckets.bucketOf(ref)?.chunks.skips,
     bytesMax: skipCacheBytes(config),
   });
 }

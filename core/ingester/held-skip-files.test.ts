@@ -42,7 +42,7 @@ function given({ bytesMax = 1 << 20, chunkRetainPeriodMs = 0 } = {}) {
       made.push(lines.length);
       return (await doSkipPart({ lines }, { codecs, search })).bytes;
     },
-    stored: (place) => bucket.chunks.skips.get(place, {}),
+    stored: () => bucket.chunks.skips,
     bytesMax,
   });
   const sources = [new IngesterSource(ingester, skips), bucket.source];

@@ -6,12 +6,13 @@
  *               run                 run     not yet
  */
 import type { CutBlock } from "../chunk/cut-block.ts";
+import type { ChunkRef } from "../model/chunk-ref.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type { HeldBlock } from "../ports/log-source.ts";
 import { SkipFile } from "../skip/skip-file.ts";
 import { Later } from "../store/later.ts";
 import { heldBlock } from "../store/open-span.ts";
-import type { ChunkPlace } from "../store/sink.ts";
+import type { SkipFiles } from "../store/skip-files.ts";
 import type { Ingester } from "./ingester.ts";
 import type { MemChunk, Stream } from "./stream.ts";
 
@@ -21,8 +22,8 @@ const RECOUNT_MS = 10_000;
 export interface HeldSkipParts {
   /** Undefined for blocks that have none. */
   make(blocks: readonly HeldBlock[]): Promise<Uint8Array | undefined>;
-  /** That of a chunk in the store, once it has one. */
-  stored(place: ChunkPlace): Promise<SkipFile | undefined>;
+  /** Those of the bucket that has a chunk. */
+  stored(ref: ChunkRef): SkipFiles | undefined;
   /** Beyond so many bytes no more are made. */
   readonly bytesMax: number;
 }
@@ -63,11 +64,15 @@ export class HeldSkipFiles {
 
   /** The runs that a chunk begins with. For its other blocks there will be one later. */
   runsOf(held: HeldChunk): readonly Run[] {
-    const { chunk } = held;
-    const { blocks } = chunk.builder;
-    if (blocks.length === 0) return NO_RUNS;
+    const { tenant, stream, chunk } = held;
+    const { builder, storedAs: ref } = chunk;
+    const { blocks } = builder;
     const runs = this.#runs.get(blocks) ?? NO_RUNS;
-    if (endOf(runs) < blocks.length && !this.#asked.has(chunk)) {
+    if (endOf(runs) === blocks.length) return runs;
+    const file =
+      ref && this.#parts.stored(ref)?.held({ tenant, fingerprint: stream.fingerprint, ref });
+    if (file?.blocks === blocks.length) return [{ end: file.blocks, file }];
+    if (!this.#asked.has(chunk)) {
       this.#asked.add(chunk);
       this.#later.add(held);
     }
@@ -76,24 +81,18 @@ export class HeldSkipFiles {
 
   async #extend({ tenant, stream: { fingerprint }, chunk }: HeldChunk): Promise<void> {
     const { builder, storedAs: ref } = chunk;
+    // A process that only ingests has it in memory from now on.
+    if (ref !== undefined) await this.#parts.stored(ref)?.get({ tenant, fingerprint, ref }, {});
+    // One that is closed is stored soon, and gets a file then.
+    if (chunk.closed || !this.#hasRoom()) return;
     const { blocks } = builder;
     const runs = this.#runs.get(blocks) ?? NO_RUNS;
-    if (!this.#hasRoom()) return;
-    if (ref !== undefined) {
-      const file = await this.#parts.stored({ tenant, fingerprint, ref });
-      if (file?.blocks === blocks.length) this.#keep(blocks, NO_RUNS, { end: file.blocks, file });
-    } else if (!chunk.closed) {
-      // One that is closed is stored soon, and gets a file then.
-      const first = endOf(runs);
-      const end = endOfRun(blocks, first);
-      const bytes = await this.#parts.make(builder.handles().slice(first, end).map(heldBlock));
-      this.#keep(blocks, runs, { end, file: bytes && new SkipFile(bytes) });
-    }
-  }
-
-  #keep(blocks: readonly CutBlock[], before: readonly Run[], run: Run): void {
-    this.#runs.set(blocks, [...before, run]);
-    this.#bytes += run.file?.size ?? 0;
+    const first = endOf(runs);
+    const end = endOfRun(blocks, first);
+    const bytes = await this.#parts.make(builder.handles().slice(first, end).map(heldBlock));
+    const file = bytes && new SkipFile(bytes);
+    this.#runs.set(blocks, [...runs, { end, file }]);
+    this.#bytes += file?.size ?? 0;
   }
 
   #hasRoom(): boolean {

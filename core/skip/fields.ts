@@ -29,7 +29,8 @@ const PAIRS_MIN = 2;
 const PARSERS: readonly FieldParser[] = ["json", "logfmt"];
 
 /** Fields as they are found, before they are written. */
-export interface FoundFields extends Omit<Fields, "odd"> {
+export interface FoundFields extends Omit<Fields, "columns" | "odd"> {
+  readonly columns: readonly FieldColumn[];
   readonly odd: readonly OddLine[];
 }
 
@@ -107,7 +108,8 @@ class FieldReader {
     const id = labels.id(slot);
     let column = this.#columns[id];
     if (column === null) return;
-    if (column === undefined) this.#columns[id] = column = new FieldColumn(this.#rows);
+    if (column === undefined)
+      this.#columns[id] = column = new FieldColumn(this.#names.text(id), this.#rows);
     const isKept =
       labels.isPlain(slot) &&
       column.set(this.#row, this.#machine.row.text, labels.start(slot), labels.end(slot));
@@ -117,9 +119,8 @@ class FieldReader {
   fields(): FoundFields {
     const missing = new Set<string>();
     const columns = this.#columns.flatMap((column, id) => {
-      const name = this.#names.text(id);
-      if (column === null) missing.add(name);
-      return column ? [column.column(name)] : [];
+      if (column === null) missing.add(this.#names.text(id));
+      return column ?? [];
     });
     return { parser: this.#parser, columns, missing, odd: this.#odd };
   }

@@ -15,7 +15,7 @@ import { decodeFields, encodeFields, fieldsOf } from "./fields.ts";
 import { decodeOutline, encodeOutline, inTimeOrder } from "./outline.ts";
 import { Packed, writePacked } from "./packed.ts";
 import { filterOf, mayHave, type Wanted } from "./text-filter.ts";
-import { counted, readColumn, writeColumn } from "./value-column.ts";
+import { counted, readColumn } from "./value-column.ts";
 import { encodeWords, WordRows } from "./words.ts";
 
 /** `LKS7` */
@@ -66,7 +66,11 @@ export async function skipFileOf(
   await writePacked(out, outline.bytes, codecs);
   await writePacked(out, encodeWords(all, search), codecs);
   await writePacked(out, fields && encodeFields(fields), codecs);
-  await writeFieldColumns(out, fields?.columns ?? [], codecs);
+  out.uvarint(fields?.columns.length ?? 0);
+  for (const column of fields?.columns ?? []) {
+    out.string(column.name);
+    await writePacked(out, column.encode(), codecs);
+  }
   // Where blocks overlap, rows in time order are of no block.
   const areApart = all.length === blocks.filter(({ rows }) => rows > 0).length;
   out.uvarint(blocks.length);
@@ -78,21 +82,6 @@ export async function skipFileOf(
   }
   out.patch32(4, crc32c(out.view(), HEAD_SIZE));
   return out.take();
-}
-
-async function writeFieldColumns(
-  out: ByteWriter,
-  columns: readonly ValueColumn[],
-  codecs: Codecs,
-): Promise<void> {
-  const own = new ByteWriter();
-  out.uvarint(columns.length);
-  for (const column of columns) {
-    own.reset();
-    writeColumn(own, column);
-    out.string(column.name);
-    await writePacked(out, own.view(), codecs);
-  }
 }
 
 /** Memory that a row of an outline takes with its kinds, but for its metadata. */

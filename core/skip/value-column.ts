@@ -64,12 +64,17 @@ export function writeColumns(out: ByteWriter, columns: readonly ValueColumn[]): 
 }
 
 /** Without its name. */
-export function writeColumn(out: ByteWriter, { values, numbers }: ValueColumn): void {
+function writeColumn(out: ByteWriter, { values, numbers }: ValueColumn): void {
   out.uvarint(values.length);
   for (const value of values) {
     out.uvarint(utf8Size(value));
     out.text(value);
   }
+  writeNumbers(out, numbers);
+}
+
+/** What follows the values of a column. */
+export function writeNumbers(out: ByteWriter, numbers: ValueColumn["numbers"]): void {
   out.raw(numbers instanceof Uint8Array ? numbers : encodeWide(numbers));
 }
 

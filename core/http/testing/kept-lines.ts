@@ -125,7 +125,7 @@ export function heldSkips(ingester: Ingester, bucket: Bucket): HeldSkipFiles {
   const tools = { codecs: portableCodecs, search: portableSearch };
   return new HeldSkipFiles(ingester, {
     make: async (lines) => (await doSkipPart({ lines }, tools)).bytes,
-    stored: (place) => bucket.chunks.skips.get(place, {}),
+    stored: () => bucket.chunks.skips,
     bytesMax: 1 << 24,
   });
 }
