@@ -58,7 +58,8 @@ export class HeldSkipFiles {
     this.#parts = parts;
     this.#later = new Later(
       (held) => this.#extend(held).finally(() => this.#asked.delete(held.chunk)),
-      ingester.parts.clock,
+      // The query that has asked has the processor first.
+      { clock: ingester.parts.clock, waitsMax: () => 1 },
     );
   }
 

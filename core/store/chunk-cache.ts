@@ -15,14 +15,19 @@ interface Entry<T> {
   value?: T;
 }
 
+type Stays<T> = (oldest: T, newcomer: T) => boolean;
+
 export class ChunkCache<T extends Sized> {
   readonly #bytesMax: number;
   /** By key, the one that was used last at the end. */
   readonly #entries = new Map<string, Entry<T>>();
+  readonly #stays: Stays<T>;
   #bytes = 0;
 
-  constructor(bytesMax: number) {
+  /** `stays` says of the value that was used longest ago that the one which has just come is not worth its place. */
+  constructor(bytesMax: number, stays: Stays<T> = () => false) {
     this.#bytesMax = bytesMax;
+    this.#stays = stays;
   }
 
   /** What `fetch` gives, at most once at a time for each key. Neither failures nor what is not there are kept. */
@@ -77,7 +82,7 @@ export class ChunkCache<T extends Sized> {
         if (this.#entries.get(key) !== entry) return;
         // What is larger than all the space would drive out the others and not stay.
         if (value === undefined || value.size > this.#bytesMax) this.forget(key);
-        else this.#hold(entry, value);
+        else this.#hold(key, entry, value);
       },
       () => {
         if (this.#entries.get(key) === entry) this.forget(key);
@@ -112,13 +117,13 @@ export class ChunkCache<T extends Sized> {
     });
   }
 
-  #hold(entry: Entry<T>, value: T): void {
+  #hold(key: string, entry: Entry<T>, value: T): void {
     entry.value = value;
     this.#bytes += value.size;
     for (const [oldest, { value: held }] of this.#entries) {
       if (this.#bytes <= this.#bytesMax) return;
       // One that is still on its way holds nothing yet, and somebody waits for it.
-      if (held !== undefined) this.forget(oldest);
+      if (held !== undefined) this.forget(this.#stays(held, value) ? key : oldest);
     }
   }
 }

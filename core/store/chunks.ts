@@ -65,7 +65,9 @@ export class ChunkStore {
     this.#options = options;
     const { objects, clock, makeSkipFile: make, skipCacheBytes, isQueried } = options;
     this.skips = new SkipFiles({ objects, clock, make, cacheBytes: skipCacheBytes, isQueried });
-    this.#skipless = new Later((place) => this.#skipStored(place), clock);
+    // A flush needs the memory first, unless queries read text for want of the files.
+    const waitsMax = () => (this.skips.areWanted ? 0 : 10);
+    this.#skipless = new Later((place) => this.#skipStored(place), { clock, waitsMax });
     const { cacheBytes = 0 } = options;
     this.#cache = cacheBytes > 0 ? new ChunkCache(cacheBytes) : undefined;
   }

@@ -2,19 +2,26 @@
 import type { Clock } from "../ports/clock.ts";
 
 const WAITING_MAX = 10_000;
-/** Work begins when nothing has come for so long, or after so many times that: a flush needs the memory first. */
-const [QUIET_MS, WAITS_MAX] = [500, 10];
+/** Work begins when nothing has come for so long. */
+const QUIET_MS = 500;
+
+export interface LaterManner {
+  /** Without it work begins at once. */
+  readonly clock: Clock | undefined;
+  /** How often it waits for quiet at most. */
+  waitsMax(): number;
+}
 
 export class Later<T> {
   readonly #work: (item: T) => Promise<void>;
-  readonly #clock: Clock | undefined;
+  readonly #manner: LaterManner;
   readonly #waiting: T[] = [];
   #isWorking = false;
 
-  /** Failures of `work` are dropped. Without a clock it begins at once. */
-  constructor(work: (item: T) => Promise<void>, clock: Clock | undefined) {
+  /** Failures of `work` are dropped. */
+  constructor(work: (item: T) => Promise<void>, manner: LaterManner) {
     this.#work = work;
-    this.#clock = clock;
+    this.#manner = manner;
   }
 
   add(item: T): void {
@@ -24,9 +31,10 @@ export class Later<T> {
 
   async #catchUp(): Promise<void> {
     this.#isWorking = true;
-    for (let waits = 0, seen = 0; waits < WAITS_MAX && seen < this.#waiting.length; waits++) {
+    const { clock, waitsMax } = this.#manner;
+    for (let waits = 0, seen = 0; waits < waitsMax() && seen < this.#waiting.length; waits++) {
       seen = this.#waiting.length;
-      await this.#clock?.sleep(QUIET_MS);
+      await clock?.sleep(QUIET_MS);
     }
     while (this.#waiting.length > 0) await this.#work(this.#waiting.pop()!).catch(() => {});
     this.#isWorking = false;

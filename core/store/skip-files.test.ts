@@ -11,7 +11,7 @@ import { portableCodecs } from "../compress/table.ts";
 import { ENCODINGS } from "../ports/codecs.ts";
 import { SimClock } from "../sim/clock.ts";
 import { MemoryObjectStore } from "../sim/store.ts";
-import { makeSkipFile } from "../skip/skip-file.ts";
+import { makeSkipFile, SkipFile } from "../skip/skip-file.ts";
 import { wantedOf } from "../skip/text-filter.ts";
 import { ChunkStore } from "./chunks.ts";
 import { SKIP_PREFIX, SkipFiles } from "./skip-files.ts";
@@ -134,4 +134,29 @@ test("a file that is made stays in memory only where queries are answered", asyn
   await skips.add(place, new Uint8Array());
   assert.equal(skips.held(place)?.blocks, 1);
   assert.equal(chunks.skips.held(place), undefined);
+});
+
+test("a query that comes again over more files than memory holds finds most of them there", async () => {
+  const { objects, place, keys } = await given();
+  const bytes = (await objects.get((await keys())[0]!))!;
+  const places = Array.from({ length: 22 }, (_, checksum) => ({
+    ...place,
+    ref: { ...place.ref, checksum },
+  }));
+  const clock = new SimClock();
+  const cacheBytes = 10 * new SkipFile(bytes).size;
+  const skips = new SkipFiles({ objects, clock, cacheBytes, make: async () => bytes });
+  for (const each of places) await skips.add(each, new Uint8Array());
+  const missed = async (wanted: typeof places) => {
+    let count = 0;
+    for (const each of wanted) {
+      if (skips.held(each) === undefined) count++;
+      assert.ok(await skips.get(each, {}));
+    }
+    return count;
+  };
+  const [some, others] = [places.slice(0, 11), places.slice(11)];
+  assert.deepEqual([await missed(some), await missed(some), await missed(some)], [11, 1, 1]);
+  await clock.advance(30_000);
+  assert.deepEqual([await missed(others), await missed(others)], [11, 1]);
 });

@@ -27,11 +27,18 @@ const NONE_MS = 60_000;
 /** Beyond so many bytes, files leave memory when nobody has asked for them for a while: most queries follow the newest lines. */
 const [KEPT_BYTES, UNUSED_MS] = [64 << 20, 120_000];
 
+/**
+ * A file that was asked for within this time gives its place to none that is fetched. Else a dashboard over a little more than
+ * memory holds would push out each file just before it wants it again.
+ */
+const WANTED_MS = 30_000;
+
 /** What a look for a chunk's file found, and when. */
 interface Looked {
   readonly file: SkipFile | undefined;
   readonly size: number;
   readonly atMs: number;
+  readonly isMadeHere: boolean;
   usedMs: number;
 }
 
@@ -51,16 +58,26 @@ export class SkipFiles {
   readonly #known: ChunkCache<Looked>;
   /** Whether the bucket has any: one without them costs no request a chunk. */
   #hasSome = false;
+  #askedMs = Number.NEGATIVE_INFINITY;
   #listing: { readonly done: Promise<void>; readonly atMs: number } | undefined;
 
   constructor(parts: SkipFilesParts) {
     this.#parts = parts;
-    this.#known = new ChunkCache(parts.cacheBytes ?? CACHE_BYTES);
+    this.#known = new ChunkCache(
+      parts.cacheBytes ?? CACHE_BYTES,
+      ({ usedMs }, { atMs, isMadeHere }) =>
+        parts.clock !== undefined && !isMadeHere && atMs - usedMs < WANTED_MS,
+    );
   }
 
   /** Whether chunks get any here. */
   get areMade(): boolean {
     return this.#parts.make !== undefined;
+  }
+
+  /** Whether a query has looked for one lately. */
+  get areWanted(): boolean {
+    return this.#nowMs() - this.#askedMs < WANTED_MS;
   }
 
   /** Makes and keeps the file of a chunk that is there; false when it has none, since the chunk does without. */
@@ -73,7 +90,7 @@ export class SkipFiles {
       const key = keyOf(place);
       await objects.put(key, bytes);
       this.#known.forget(key);
-      if (isQueried) await this.#known.get(key, async () => this.#looked(bytes));
+      if (isQueried) await this.#known.get(key, async () => this.#looked(bytes, true));
       this.#hasSome = true;
       return true;
     } catch (error) {
@@ -99,12 +116,14 @@ export class SkipFiles {
   /** The file, if it is in memory. */
   held(place: ChunkPlace): SkipFile | undefined {
     const looked = this.#hasSome ? this.#known.held(keyOf(place)) : undefined;
-    if (looked !== undefined) looked.usedMs = this.#nowMs();
+    this.#askedMs = this.#nowMs();
+    if (looked !== undefined) looked.usedMs = this.#askedMs;
     return looked?.file;
   }
 
   /** Undefined when there is none that can be used. */
   async get(place: ChunkPlace, { signal }: CallOptions): Promise<SkipFile | undefined> {
+    this.#askedMs = this.#nowMs();
     if (!this.#hasSome && !(await this.#areSome())) return undefined;
     const key = keyOf(place);
     const look = async (own: AbortSignal) =>
@@ -141,11 +160,11 @@ export class SkipFiles {
     }
   }
 
-  #looked(bytes: Uint8Array | undefined): Looked {
+  #looked(bytes: Uint8Array | undefined, isMadeHere = false): Looked {
     const file = bytes && soundFile(bytes);
     const atMs = this.#nowMs();
     this.#known.shrink(KEPT_BYTES, ({ usedMs }) => atMs - usedMs > UNUSED_MS);
-    return { file, size: file?.size ?? NONE_BYTES, atMs, usedMs: atMs };
+    return { file, size: file?.size ?? NONE_BYTES, atMs, isMadeHere, usedMs: atMs };
   }
 
   #nowMs(): number {
