@@ -11,8 +11,6 @@ import { runtime } from "./runtime.ts";
 
 /** Bytes of lines for each byte of a chunk, about. */
 const LINES_PER_PACKED = 4;
-/** The file of a block takes as long as so many scans of it: one is worth a thread. */
-const HELD_WEIGHT = 10;
 
 export function makeSkipFile(chunk: Uint8Array): Promise<Uint8Array | undefined> {
   return make(chunk, false);
@@ -28,7 +26,7 @@ async function make(lines: SkipTask["lines"], isIdle: boolean): Promise<Uint8Arr
   const lineBytes =
     lines instanceof Uint8Array
       ? LINES_PER_PACKED * lines.length
-      : HELD_WEIGHT * lines.reduce((sum, { bytes }) => sum + bytes, 0);
+      : lines.reduce((sum, { bytes }) => sum + bytes, 0);
   const result = await runtime.workers.run({ kind: "skip", lines, isIdle, lineBytes });
   return (result as SkipResult).bytes;
 }

@@ -29,6 +29,11 @@ function isNeedle(task: PartTask): boolean {
   return data?.kind === "chunk" && (data.share ?? 1) < 1;
 }
 
+/** Whether it is worth the idle thread: a skip file takes ten times as long as a scan. */
+function isIdle(task: PartTask): boolean {
+  return task.kind === "skip" && task.isIdle && 10 * task.lineBytes >= HERE_BYTES;
+}
+
 /**
  * Both give way to the thread that answers. Skip files go before queries: those that lack them take all the processor there
  * is, and would keep them from being made.
@@ -48,8 +53,8 @@ export function partWorkers(tools: PartTools): PartWorkers {
   return {
     width: threads.width,
     run: (task, signal) => {
+      if (isIdle(task)) return idle.run(task, signal);
       if (task.lineBytes < HERE_BYTES) return here(task, signal);
-      if (task.kind === "skip" && task.isIdle) return idle.run(task, signal);
       if (isNeedle(task) && task.lineBytes < hereBytes) return here(task, signal);
       hereBytes = HERE_BYTES;
       return threads.run(task, signal);
