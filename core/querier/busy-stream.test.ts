@@ -6,7 +6,7 @@ import { ask, EPOCH, isSameMatrix, MEMORY, querierOf, SECOND } from "../http/tes
 import { labelsOf } from "../labels/labels.ts";
 import { SINGLE_TENANT } from "../model/tenant.ts";
 import { Random } from "../sim/random.ts";
-import { inReadingOrder, piecesOf } from "./pieces.ts";
+import { inReadingOrder, lineBytesOf, partsOf, piecesOf } from "./pieces.ts";
 import type { Querier } from "./service.ts";
 
 const labels = labelsOf({ app: "x" });
@@ -119,4 +119,18 @@ test("inReadingOrder() reads a slice of ingesters for all streams before the nex
     Array.from(inReadingOrder(streams, 400), (piece) => piece.spans[0]!.low),
     [0n, 0n, 10n, 10n],
   );
+});
+
+test("partsOf() ends with small parts where several threads share them", () => {
+  const span = { minTime: 0n, maxTime: 9n, bytes: 1, lineBytes: 100, open: async () => [] };
+  const streams = Array.from({ length: 70 }, (_, index) => ({
+    stream: { labels, fingerprint: BigInt(index) },
+    spans: [{ age: 0, low: 0n, high: 9n, span }],
+  }));
+  const sizes = (width: number) => {
+    const bounds = { bytes: lineBytesOf(streams), width, bytesMax: 800, heldMax: 800 };
+    return Array.from(partsOf(piecesOf(streams, 800), bounds), ({ pieces }) => pieces.length);
+  };
+  assert.deepEqual(sizes(1), [8, 8, 8, 8, 8, 8, 8, 8, 6]);
+  assert.deepEqual(sizes(2), [8, 8, 7, 6, 6, 5, 4, 4, 3, 3, 2, 2, 2, 2, 2, 2, 2, 2]);
 });

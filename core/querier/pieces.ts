@@ -62,15 +62,30 @@ function sliceOf({ spans }: SpansInOrder): number {
   return spans.find(({ span }) => span.slice !== undefined)?.span.slice ?? -1;
 }
 
+export function lineBytesOf(streams: readonly SpansInOrder[]): number {
+  let bytes = 0;
+  for (const { spans } of streams)
+    for (const { span } of spans) bytes += span.lineBytes ?? span.bytes;
+  return bytes;
+}
+
 export interface Part {
   readonly pieces: readonly Piece[];
   readonly lineBytes: number;
 }
 
-export function* partsOf(
-  all: Iterable<Piece>,
-  { bytesMax, heldMax }: { bytesMax: number; heldMax: number },
-): Generator<Part> {
+export interface PartBounds {
+  /** Bytes of lines of all pieces, and how many threads share them. */
+  readonly bytes: number;
+  readonly width: number;
+  readonly bytesMax: number;
+  readonly heldMax: number;
+}
+
+/** Toward the end parts get smaller, down to a quarter: no thread is left alone with a large one. */
+export function* partsOf(all: Iterable<Piece>, bounds: PartBounds): Generator<Part> {
+  const { width, heldMax } = bounds;
+  let left = bounds.bytes;
   let pieces: Piece[] = [];
   let [lineBytes, held, fetches] = [0, 0, 0];
   for (const piece of all) {
@@ -81,9 +96,12 @@ export function* partsOf(
       if (span.bytes > 0 && span.slice === undefined) fetches++;
       else held += bytes + HELD_SPAN_BYTES;
     }
+    const fair = width === 1 ? Infinity : left / (4 * width);
+    const bytesMax = Math.min(bounds.bytesMax, Math.max(fair, bounds.bytesMax / 4));
     const isSmall = lineBytes < bytesMax && held < heldMax;
     if (isSmall && fetches < PART_SPANS) continue;
     yield { pieces, lineBytes };
+    left -= lineBytes;
     pieces = [];
     [lineBytes, held, fetches] = [0, 0, 0];
   }

@@ -15,7 +15,14 @@ import type { Tenant } from "../model/tenant.ts";
 import type { HeldBlock, Span, SpanData } from "../ports/log-source.ts";
 import { countOutlines } from "./count-outlines.ts";
 import { needlesOfWork, outlineNeedOf } from "./outline-need.ts";
-import { inReadingOrder, type Part, type Piece, partsOf, type SpansInOrder } from "./pieces.ts";
+import {
+  inReadingOrder,
+  lineBytesOf,
+  type Part,
+  type Piece,
+  partsOf,
+  type SpansInOrder,
+} from "./pieces.ts";
 import type { LineSource } from "./scan.ts";
 import { joinStreams, type OrderedSpan } from "./scan-order.ts";
 import { type MetricResult, PART_BYTES, type PartSpan, type PartWorkers } from "./tasks.ts";
@@ -94,7 +101,12 @@ async function* gather(
         pacer: new Pacer(clock, signal),
       });
     }
-    const bounds = { bytesMax: partBytes, heldMax: HELD_SHARE * partBytes };
+    const bounds = {
+      bytes: lineBytesOf(streams),
+      width: workers.width,
+      bytesMax: partBytes,
+      heldMax: HELD_SHARE * partBytes,
+    };
     for (const part of partsOf(inReadingOrder(streams, partBytes), bounds)) {
       // One more than there are workers: its bytes are fetched while they work.
       if (running.length > workers.width) yield await take(running.shift()!);

@@ -47,11 +47,15 @@ export class FoldColumn implements Accumulator {
 
   windows(panes: Panes, points: Points): void {
     const { width } = this.#fold;
-    const [numbers, states, count] = [this.#panes, this.#states, this.#count];
+    const numbers = this.#panes;
+    const states = this.#states;
+    const count = this.#count;
     const suffix = new Float64Array(count * width);
     const back = new Float64Array(width);
     const whole = new Float64Array(width);
-    let [front, middle, end] = [0, 0, 0];
+    let front = 0;
+    let middle = 0;
+    let end = 0;
     let step = count === 0 ? panes.stepCount : panes.stepOf[numbers[0]!]!;
     for (; step < panes.stepCount; step++) {
       for (const last = panes.last[step]!; end < count && numbers[end]! <= last; end++) {

@@ -110,7 +110,8 @@ export class LeafRun {
     const panes = this.panes;
     const origin = { time: 0, hash: hashOf(stream) };
     const shared = sharedSet(labels);
-    let [pane, upper] = [0, panes.edges[0]!];
+    let pane = 0;
+    let upper = panes.edges[0]!;
     for (let index = 0; index < count; index++) {
       const row = rows[index]!;
       origin.time = panes.scale.at(lanes, row);
@@ -130,9 +131,11 @@ export class LeafRun {
     const panes = this.panes;
     const scale = panes.scale;
     const shared = sharedSet(labels);
-    let [pane, upper] = [0, panes.edges[0]!];
+    let pane = 0;
+    let upper = panes.edges[0]!;
     let runSet: LabelSet | undefined;
-    let [runPane, sum] = [0, 0];
+    let runPane = 0;
+    let sum = 0;
     for (let index = 0; index < count; index++) {
       const time = scale.at(lanes, rows[index]!);
       if (time > upper) {
