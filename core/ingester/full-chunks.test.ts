@@ -15,7 +15,7 @@ import { DEFAULT_INGESTER } from "./settings.ts";
 
 const LINE = 1000;
 
-test("full chunks are stored as soon as they take as much memory as they may", async () => {
+test("full chunks are stored as soon as they take as much memory as they may, and fewer after a while", async () => {
   const clock = new SimClock();
   let [stored, uploads] = [0, 0];
   const sink = {
@@ -55,5 +55,12 @@ test("full chunks are stored as soon as they take as much memory as they may", a
   assert.ok(stored >= 5, `${stored} chunks are stored`);
   assert.ok(uploads > 0);
   assert.ok(chunks() <= 3, `${chunks()} chunks are in memory`);
+  const before = stored;
+  for (let row = 130; row < 170; row++) await push(row);
+  await clock.advance(2000);
+  assert.equal(stored, before);
+  await push(170);
+  await clock.advance(1);
+  assert.ok(stored > before);
   await life.stop({ flush: true });
 });

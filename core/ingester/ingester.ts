@@ -28,6 +28,7 @@ import type { Pusher } from "../ports/pusher.ts";
 import { type EntriesToLog, encodeEntries, encodeSeries } from "../wal/record.ts";
 import type { WalWriter } from "../wal/writer.ts";
 import { type AppendContext, type Appended, appendRows } from "./append.ts";
+import { FullChunks } from "./full-chunks.ts";
 import { Instance } from "./instance.ts";
 import { joinRefusals, streamLimitExceeded, streamRefused } from "./refusals.ts";
 import type { IngesterSettings } from "./settings.ts";
@@ -73,12 +74,13 @@ export class Ingester implements Pusher {
   #wal: WalWriter | undefined;
   /** Why pushes are refused; undefined while they are taken. */
   #refusing: string | undefined;
-  /** Packed bytes of chunks that became full since the last sweep. */
-  #filled = 0;
+  /** Since the last sweep. */
+  readonly #full: FullChunks;
   #store: (() => void) | undefined;
 
   constructor(parts: IngesterParts) {
     this.parts = parts;
+    this.#full = new FullChunks(parts.settings.fullChunksBytes, parts.clock);
     this.rates = new StreamRates(parts.clock);
   }
 
@@ -94,7 +96,7 @@ export class Ingester implements Pusher {
 
   /** Says that all chunks which are full now are on their way to the store. */
   sweeping(): void {
-    this.#filled = 0;
+    this.#full.clear();
   }
 
   instances(): Iterable<Instance> {
@@ -147,11 +149,11 @@ export class Ingester implements Pusher {
           ...(appended.rows === undefined ? {} : { selection: appended.rows }),
         });
       }
-      this.#filled += appended.filled;
+      this.#full.add(appended.filled);
       if (appended.lastRefusal !== undefined) errors.push(this.#refusal(tenant, pushed, appended));
     }
-    if (this.#filled >= this.parts.settings.fullChunksBytes) {
-      this.#filled = 0;
+    if (this.#full.areDue()) {
+      this.#full.clear();
       this.#store?.();
     }
     await this.#log(tenant, introduced, groups);

@@ -21,7 +21,7 @@ export interface IngesterSettings {
   readonly indexUploadBytes: number;
   /** Ours: how long other processes may take to see an index file; until then memory keeps what it names. */
   readonly indexSeenMs: number;
-  /** Ours: packed bytes of full chunks after which they are stored, be it before the next check. */
+  /** Ours: packed bytes of full chunks after which they are stored, be it before the next check (full-chunks.ts). */
   readonly fullChunksBytes: number;
 }
 
@@ -61,5 +61,5 @@ export const DEFAULT_INGESTER: IngesterSettings = {
   indexUploadPeriodMs: 15 * 60_000,
   indexSeenMs: 0,
   indexUploadBytes: 16 << 20,
-  fullChunksBytes: 8 << 20,
+  fullChunksBytes: 32 << 20,
 };
