@@ -91,9 +91,14 @@ export class HeldSkipFiles {
     const first = endOf(runs);
     const end = endOfRun(blocks, first);
     const bytes = await this.#parts.make(builder.handles().slice(first, end).map(heldBlock));
-    const file = bytes && new SkipFile(bytes);
+    let counted = 0;
+    const count = () => {
+      this.#bytes += (file?.size ?? 0) - counted;
+      counted = file?.size ?? 0;
+    };
+    const file: SkipFile | undefined = bytes && new SkipFile(bytes, count);
     this.#runs.set(blocks, [...runs, { end, file }]);
-    this.#bytes += file?.size ?? 0;
+    count();
   }
 
   #hasRoom(): boolean {

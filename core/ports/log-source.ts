@@ -7,6 +7,7 @@
 import type { Block, StreamId } from "../model/block.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
 import type { DeleteRequest } from "../model/delete-request.ts";
+import type { Digests } from "../model/digests.ts";
 import type { Matcher } from "../model/matcher.ts";
 import type { Outline, OutlineNeed } from "../model/outline.ts";
 import type { ScanStats } from "../model/stats.ts";
@@ -96,6 +97,8 @@ export interface Span {
    * that is not at hand.
    */
   readonly outline?: (need: OutlineNeed) => Promise<Outline | undefined>;
+  /** What tells whether other spans have the same entries. Undefined when that is not at hand. */
+  readonly digests?: () => Promise<Digests | undefined>;
 }
 
 /** What a span holds: values that `structuredClone` takes. */

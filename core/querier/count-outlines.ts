@@ -32,7 +32,8 @@ export async function countOutlines(
   streams: readonly SpansInOrder[],
   { need, counter, stats, pacer }: Counting,
 ): Promise<readonly SpansInOrder[]> {
-  const promising = new Set(streams.flatMap(({ spans }) => mostlyAlone(spans)));
+  const alone = streams.flatMap(({ spans }) => mostlyAlone(spans));
+  const promising = new Set(alone.filter(({ span }) => span.outline !== undefined));
   if (promising.size === 0) return streams;
   const outlines = startedAhead([...promising], AHEAD, ({ span }) => span.outline!(need));
   const outlineOf = async (span: OrderedSpan | undefined) =>
@@ -46,14 +47,16 @@ export async function countOutlines(
       const outline = ofNext;
       ofNext = await outlineOf(spans[index + 1]);
       // The index knows milliseconds, of which a busy stream's chunks share one; outlines know better.
-      const next = least(ofNext?.minTime ?? spans[index + 1]?.low, spans[index + 2]?.low);
-      const window = outline && windowBetween(outline, reached, next);
+      const next = least(firstOf(spans[index + 1], ofNext), spans[index + 2]?.low);
+      // What was cut off a span is somebody else's.
+      const after = span.low > span.span.minTime ? most(reached, span.low - 1n) : reached;
+      const end = span.high < span.span.maxTime ? span.high + 1n : FAR;
+      const window = outline && windowBetween(outline, after, least(next, end));
       const rows = window && counter.take(stream, outline, window);
       uncounted.push(...(rows === undefined ? [span] : outside(span, window!)));
       stats.decompressedLines += rows ?? 0;
       stats.postFilterLines += rows ?? 0;
-      const high = outline?.maxTime ?? span.high;
-      if (high > reached) reached = high;
+      reached = most(reached, least(outline?.maxTime ?? span.high, end - 1n));
       await pacer.step();
     }
     if (uncounted.length > 0) left.push({ stream, spans: uncounted.sort(byLow) });
@@ -63,6 +66,16 @@ export async function countOutlines(
 
 function least(a = FAR, b = FAR): bigint {
   return a < b ? a : b;
+}
+
+function most(a: bigint, b: bigint): bigint {
+  return a > b ? a : b;
+}
+
+/** No row of the span is before this. */
+function firstOf(span: OrderedSpan | undefined, outline: Outline | undefined): bigint | undefined {
+  if (span === undefined || outline === undefined) return span?.low;
+  return span.low > span.span.minTime ? most(span.low, outline.minTime) : outline.minTime;
 }
 
 /** Whole milliseconds between two moments, without an end where no row is beyond; undefined when there are none. */
@@ -80,16 +93,16 @@ function outside(span: OrderedSpan, { afterMs, lastMs }: MsWindow): OrderedSpan[
   return [
     ...(Number.isFinite(afterMs) ? [{ ...span, high: nsOf(afterMs) }] : []),
     ...(Number.isFinite(lastMs) ? [{ ...span, low: nsOf(lastMs) + 1n }] : []),
-  ];
+  ].filter(({ low, high }) => low <= high);
 }
 
-/** Those that may have an outline, and share no more than half of their time with others, or a millisecond at each end. */
-function mostlyAlone(spans: readonly OrderedSpan[]): OrderedSpan[] {
+/** Those that share no more than half of their time with others, or a millisecond at each end. */
+export function mostlyAlone(spans: readonly OrderedSpan[]): OrderedSpan[] {
   let reached = -FAR;
-  return spans.filter(({ span, low, high }, index) => {
+  return spans.filter(({ low, high }, index) => {
     const alone = least(high, spans[index + 1]?.low) - (reached > low ? reached : low);
     if (high > reached) reached = high;
-    return span.outline !== undefined && alone + 2n * NS_PER_MS >= (high - low) / 2n;
+    return alone + 2n * NS_PER_MS >= (high - low) / 2n;
   });
 }
 

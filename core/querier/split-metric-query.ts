@@ -13,6 +13,7 @@ import { Corrupt } from "../model/errors.ts";
 import { addStats, addWarning, type ScanStats } from "../model/stats.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type { HeldBlock, Span, SpanData } from "../ports/log-source.ts";
+import { batchesWithoutCopies } from "./batches-without-copies.ts";
 import { countOutlines } from "./count-outlines.ts";
 import { needlesOfWork, outlineNeedOf } from "./outline-need.ts";
 import {
@@ -91,16 +92,17 @@ async function* gather(
   const running: Promise<MetricResult>[] = [];
   const pacer = new Pacer(clock, signal, POST_MS);
   try {
-    let streams: readonly SpansInOrder[] = await joinStreams(answers, window, pacer);
-    if (need !== undefined) {
-      const counter = new RowCounter(work, need, { search, clock, leaves });
-      streams = await countOutlines(streams, {
-        need,
-        counter,
-        stats,
-        pacer: new Pacer(clock, signal),
-      });
-    }
+    const all = await joinStreams(answers, window, pacer);
+    const counting = need && {
+      need,
+      counter: new RowCounter(work, need, { search, clock, leaves }),
+      stats,
+      pacer: new Pacer(clock, signal),
+    };
+    const unread: (readonly SpansInOrder[])[] = [];
+    for await (const batch of batchesWithoutCopies(all, pacer))
+      unread.push(counting === undefined ? batch : await countOutlines(batch, counting));
+    const streams = unread.flat();
     const bounds = {
       bytes: lineBytesOf(streams),
       width: workers.width,

@@ -14,9 +14,13 @@ const NUMBER_MAX = 0xffffffff;
 const LOW = 4_294_967_296;
 const NS_PER_MS = 1_000_000;
 
+export type RowTimes = Pick<Outline, "startMs" | "times">;
+
 export interface EncodedOutline {
   readonly bytes: Uint8Array;
   readonly rows: number;
+  /** Undefined without rows. */
+  readonly times: RowTimes | undefined;
   /** Names of structured metadata that rows have and the outline does not. */
   readonly missing: readonly string[];
 }
@@ -26,7 +30,9 @@ export function encodeOutline(all: readonly Block[]): EncodedOutline | undefined
   const rows = all.reduce((sum, block) => sum + block.rows, 0);
   const out = new ByteWriter(3 * rows + 64);
   out.uvarint(rows);
-  if (rows > 0 && !writeTimes(out, all)) return undefined;
+  const times = rows === 0 ? undefined : timesOf(all, rows);
+  if (times !== undefined) writeTimes(out, all, times);
+  else if (rows > 0) return undefined;
   let bytes = 0;
   for (const { rows: own, starts, ends } of all) {
     for (let row = 0; row < own; row++) {
@@ -38,7 +44,7 @@ export function encodeOutline(all: readonly Block[]): EncodedOutline | undefined
   if (bytes > NUMBER_MAX) return undefined;
   const { columns, missing } = valueColumns(all);
   writeColumns(out, columns);
-  return { bytes: out.take(), rows, missing };
+  return { bytes: out.take(), rows, times, missing };
 }
 
 /** Throws Corrupt when the bytes are not those of an outline. */
@@ -69,24 +75,30 @@ export function inTimeOrder(all: readonly Block[]): readonly Block[] {
   return areInOrder ? blocks : [mergeBlocks(blocks).block];
 }
 
-/** False when they lie too far apart. */
-function writeTimes(out: ByteWriter, blocks: readonly Block[]): boolean {
+/** Undefined when they lie too far apart. */
+function timesOf(blocks: readonly Block[], count: number): RowTimes | undefined {
   const last = blocks.at(-1)!;
   const startMs = msCeilOf(blocks[0]!.times[0]!);
-  if (msCeilOf(last.times[last.rows - 1]!) - startMs > NUMBER_MAX) return false;
-  out.varint64(blocks[0]!.times[0]!);
-  out.varint64(last.times[last.rows - 1]!);
+  if (msCeilOf(last.times[last.rows - 1]!) - startMs > NUMBER_MAX) return undefined;
   const base = BigInt(startMs) * BigInt(NS_PER_MS);
-  const [low, high] = [Number(BigInt.asUintN(32, base)), Number(base >> 32n)];
-  let before = 0;
+  const low = Number(BigInt.asUintN(32, base));
+  const high = Number(base >> 32n);
+  const all = new Uint32Array(count);
+  let at = 0;
   for (const { rows, times } of blocks) {
     const lanes = lanesOf(times);
     for (let row = 0; row < rows; row++) {
       const since = ((lanes[2 * row + 1]! | 0) - high) * LOW + (lanes[2 * row]! - low);
-      const ms = Math.max(0, Math.ceil(since / NS_PER_MS));
-      out.uvarint(ms - before);
-      before = ms;
+      all[at++] = Math.max(0, Math.ceil(since / NS_PER_MS));
     }
   }
-  return true;
+  return { startMs, times: all };
+}
+
+function writeTimes(out: ByteWriter, blocks: readonly Block[], { times }: RowTimes): void {
+  const last = blocks.at(-1)!;
+  out.varint64(blocks[0]!.times[0]!);
+  out.varint64(last.times[last.rows - 1]!);
+  out.uvarint(times[0]!);
+  for (let row = 1; row < times.length; row++) out.uvarint(times[row]! - times[row - 1]!);
 }

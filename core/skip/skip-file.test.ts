@@ -2,10 +2,12 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { portableSearch } from "../bytes/search.ts";
 import { fromUtf8 } from "../bytes/text.ts";
 import { readBlock, readTable } from "../chunk/decode.ts";
 import { portableCodecs as codecs } from "../compress/table.ts";
-import { isSkipFile, SkipFile } from "./skip-file.ts";
+import { blockOf } from "../logql/exec/testing/memory-scanner.ts";
+import { isSkipFile, makeSkipFile, SkipFile, skipFileOf } from "./skip-file.ts";
 import { wantedOf } from "./text-filter.ts";
 
 const fixture = (name: string) =>
@@ -36,4 +38,24 @@ test("a file of version 7 knows the block, the size and the fields of each line 
 
 test("one of version 6 is known to be outdated", () => {
   assert.equal(isSkipFile(fixture("version-6")), false);
+});
+
+test("digests are made as they were, and a file without them is read all the same", async () => {
+  const digestsOf = (bytes: Uint8Array | undefined) => new SkipFile(bytes!).digests(codecs);
+  const tools = { codecs, search: portableSearch };
+  const kept = await digestsOf(fixture("version-7-digests"));
+  assert.ok(kept);
+  assert.deepEqual(await digestsOf(await makeSkipFile(fixture("chunk"), tools)), kept);
+  assert.equal(await digestsOf(fixture("version-7")), undefined);
+  const pairs = [
+    ["a", "é"],
+    ["b", "2"],
+  ] as const;
+  for (const metadata of [pairs, pairs.toReversed()]) {
+    const block = blockOf([{ time: 1_700_000_000_000_000_001n, line: "seven b", metadata }]);
+    assert.deepEqual(await digestsOf(await skipFileOf([block], tools)), {
+      ...{ widthMs: 1, firstCell: 1_700_000_000_001 },
+      sums: Int32Array.of(0, 0, 1_322_247_621, -1_570_696_169),
+    });
+  }
 });

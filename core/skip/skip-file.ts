@@ -5,12 +5,14 @@ import { release } from "../bytes/release.ts";
 import { ByteWriter } from "../bytes/writer.ts";
 import { readBlock, readSymbols, readTable } from "../chunk/decode.ts";
 import type { Block } from "../model/block.ts";
+import type { Digests } from "../model/digests.ts";
 import { Corrupt } from "../model/errors.ts";
 import type { Fields } from "../model/fields.ts";
 import type { Outline, OutlineNeed } from "../model/outline.ts";
 import type { ValueColumn } from "../model/value-column.ts";
 import type { ByteSearch } from "../ports/byte-search.ts";
 import type { Codecs } from "../ports/codecs.ts";
+import { decodeDigests, encodeDigests } from "./digests.ts";
 import { decodeFields, encodeFields, fieldsOf } from "./fields.ts";
 import { decodeOutline, encodeOutline, inTimeOrder } from "./outline.ts";
 import { Packed, writePacked } from "./packed.ts";
@@ -80,55 +82,79 @@ export async function skipFileOf(
     out.uvarint(filter.length);
     out.raw(filter);
   }
+  await writePacked(out, outline.times && encodeDigests(all, outline.times), codecs);
   out.patch32(4, crc32c(out.view(), HEAD_SIZE));
   return out.take();
 }
 
-/** Memory that a row of an outline takes with its kinds, but for its metadata. */
-const ROW_BYTES = 12;
+/** Memory that a row of an outline takes, but for its metadata. */
+const ROW_BYTES = 8;
+/** Memory for each byte of a column: values become strings, and rows get kinds by them. */
+const COLUMN_GROWTH = 4;
 /** Memory of the objects that hold a file's sections. */
 const FILE_BYTES = 2048;
 
 export class SkipFile {
-  /** Bytes of memory, with all sections unpacked. */
-  readonly size: number;
+  /** Bytes of memory, with what has been unpacked so far. */
+  size: number;
+  readonly #grown: () => void;
   /** Names of metadata that the outline lacks. */
   readonly #missing: ReadonlySet<string>;
   readonly #outline: Packed<Outline>;
   readonly #words: Packed<WordRows>;
   readonly #fields: Packed<Omit<Fields, "columns">>;
   readonly #columns = new Map<string, Packed<ValueColumn>>();
+  /** The first files of this version end before them. */
+  readonly #digests: Packed<Digests> | undefined;
   /** How many of the outline's rows each block has; 0 for all where they overlap. */
   readonly #blockRows: number[] = [];
   readonly #filters: Uint8Array[] = [];
 
-  /** Throws Corrupt. */
-  constructor(bytes: Uint8Array) {
+  /** Throws Corrupt. `grown` is told when `size` has become more. */
+  constructor(bytes: Uint8Array, grown: () => void = () => {}) {
+    this.size = FILE_BYTES + bytes.length;
+    this.#grown = grown;
     const cursor = new ByteCursor(bytes);
     const magic = cursor.u32();
     if (magic !== MAGIC) throw new Corrupt(`skip file begins with ${magic.toString(16)}`);
     if (cursor.u32() !== crc32c(bytes, HEAD_SIZE)) throw new Corrupt("skip file is damaged");
     const rows = cursor.uvarint();
     this.#missing = new Set(Array.from({ length: counted(cursor) }, () => cursor.string()));
-    this.#outline = new Packed(cursor, decodeOutline);
-    this.#words = new Packed(cursor, (own) => new WordRows(own, rows));
-    this.#fields = new Packed(cursor, (own) => decodeFields(own, rows));
+    this.#outline = this.#section(cursor, decodeOutline, (size) => size + ROW_BYTES * rows);
+    this.#words = this.#section(
+      cursor,
+      (own) => new WordRows(own, rows),
+      () => COLUMN_GROWTH * rows,
+    );
+    this.#fields = this.#section(cursor, (own) => decodeFields(own, rows));
     for (let left = counted(cursor); left > 0; left--) {
       const name = cursor.string();
       this.#columns.set(
         name,
-        new Packed(cursor, (own) => readColumn(new ByteCursor(own), name, rows)),
+        this.#section(
+          cursor,
+          (own) => readColumn(new ByteCursor(own), name, rows),
+          (size) => COLUMN_GROWTH * size,
+        ),
       );
     }
     for (let left = counted(cursor); left > 0; left--) {
       this.#blockRows.push(cursor.uvarint());
       this.#filters.push(cursor.take(cursor.uvarint()));
     }
-    const sections = [this.#words, this.#fields, ...this.#columns.values()];
-    this.size = sections.reduce(
-      (sum, { size }) => sum + size,
-      FILE_BYTES + bytes.length + ROW_BYTES * rows,
-    );
+    this.#digests = cursor.left > 0 ? this.#section(cursor, decodeDigests) : undefined;
+  }
+
+  #section<T>(
+    cursor: ByteCursor,
+    decode: (bytes: Uint8Array) => T,
+    memoryOf = (size: number) => size,
+  ): Packed<T> {
+    return new Packed(cursor, (bytes) => {
+      this.size += memoryOf(bytes.length);
+      this.#grown();
+      return decode(bytes);
+    });
   }
 
   get blocks(): number {
@@ -174,6 +200,16 @@ export class SkipFile {
       const words: ValueColumn[] = [];
       for (const word of need.words) words.push((await this.#words.value(codecs)).column(word));
       return { ...(await this.#outline.value(codecs)), words, ...(fields && { fields }) };
+    } catch (error) {
+      if (error instanceof Corrupt) return undefined;
+      throw error;
+    }
+  }
+
+  /** Undefined where there are none, or damaged ones. */
+  async digests(codecs: Codecs): Promise<Digests | undefined> {
+    try {
+      return this.#digests?.size ? await this.#digests.value(codecs) : undefined;
     } catch (error) {
       if (error instanceof Corrupt) return undefined;
       throw error;

@@ -24,6 +24,7 @@ function given(hasWritten = false) {
 for (const [name, key] of [
   [KEY, KEY],
   [filesystemKey(KEY), KEY],
+  [`lokits/skip/${KEY}`, `lokits-index:1:lokits/skip/${KEY}`],
   [INDEX, `lokits-index:1:${INDEX}`],
 ] as const) {
   test(`${name} is read from the store once, and again when the cache has other bytes`, async () => {

@@ -1,6 +1,6 @@
 /**
  * A store behind caches that processes share. Only what never changes under its name is kept: chunks, under the keys that
- * Loki's roles use too, and tsdb index files. A cache is not believed: its bytes are held against a checksum, and a chunk
+ * Loki's roles use too, their skip files, and tsdb index files. A cache is not believed: its bytes are held against a checksum, and a chunk
  * that it says a replica has stored is looked for in the store.
  */
 import { shared } from "../bytes/copy.ts";
@@ -11,6 +11,7 @@ import { fromFilesystemKey, parseChunkKey } from "../chunk/keys.ts";
 import type { Cache } from "../ports/cache.ts";
 import type { Meter } from "../ports/meter.ts";
 import type { GetOptions, ObjectStore, PutOptions } from "../ports/object-store.ts";
+import { SKIP_PREFIX } from "./skip-files.ts";
 
 export interface ObjectCaches {
   readonly chunks?: Cache | undefined;
@@ -38,7 +39,7 @@ export function cachedObjects(store: ObjectStore, caches: ObjectCaches): ObjectS
   }
 
   /** Kept behind its checksum. */
-  async function getIndex(cache: Cache, name: string, options: GetOptions) {
+  async function getChecked(cache: Cache, name: string, options: GetOptions) {
     const [known] = await cache.get([INDEX_PREFIX + name]);
     if (known && known.length > 4 && new ByteCursor(known).u32() === crc32c(known.subarray(4)))
       return new Uint8Array(known.subarray(4));
@@ -71,7 +72,9 @@ export function cachedObjects(store: ObjectStore, caches: ObjectCaches): ObjectS
   return {
     get: (name, options = {}) => {
       if (options.range !== undefined) return store.get(name, options);
-      const [cache, get] = name.endsWith(".tsdb.gz") ? [index, getIndex] : [chunks, getChunk];
+      const isIndex = name.endsWith(".tsdb.gz");
+      const cache = isIndex ? index : chunks;
+      const get = isIndex || name.includes(SKIP_PREFIX) ? getChecked : getChunk;
       return cache === undefined ? store.get(name, options) : get(cache, name, options);
     },
     put,

@@ -13,18 +13,26 @@ interface Entry<T> {
   /** Who waits for it; once it is there nobody does. */
   waiting: number;
   value?: T;
+  /** What it counts for. */
+  bytes: number;
 }
 
+/** Whether the value that was used longest ago is worth more than the one that has just come. */
 type Stays<T> = (oldest: T, newcomer: T) => boolean;
+
+/** Of the space, for values that are not worth a place: the pieces of a query want the same ones a moment apart. */
+const PASSING_SHARE = 1 / 3;
 
 export class ChunkCache<T extends Sized> {
   readonly #bytesMax: number;
+  readonly #stays: Stays<T>;
   /** By key, the one that was used last at the end. */
   readonly #entries = new Map<string, Entry<T>>();
-  readonly #stays: Stays<T>;
+  /** Keys of those that make room for each other, first come first. */
+  readonly #passing = new Set<string>();
   #bytes = 0;
+  #passingBytes = 0;
 
-  /** `stays` says of the value that was used longest ago that the one which has just come is not worth its place. */
   constructor(bytesMax: number, stays: Stays<T> = () => false) {
     this.#bytesMax = bytesMax;
     this.#stays = stays;
@@ -61,7 +69,14 @@ export class ChunkCache<T extends Sized> {
     const entry = this.#entries.get(key);
     if (entry === undefined) return;
     this.#entries.delete(key);
-    this.#bytes -= entry.value?.size ?? 0;
+    this.#count(key, entry, 0);
+    this.#passing.delete(key);
+  }
+
+  /** To be called when a value has become larger. */
+  grown(key: string): void {
+    const entry = this.#entries.get(key);
+    if (entry?.value !== undefined) this.#hold(key, entry, entry.value);
   }
 
   /** Forgets what was used longest ago for as long as that is stale, down to so many bytes. */
@@ -75,7 +90,7 @@ export class ChunkCache<T extends Sized> {
 
   #started(key: string, fetch: (signal: AbortSignal) => Promise<T | undefined>): Entry<T> {
     const fetching = new AbortController();
-    const entry: Entry<T> = { found: fetch(fetching.signal), fetching, waiting: 0 };
+    const entry: Entry<T> = { found: fetch(fetching.signal), fetching, waiting: 0, bytes: 0 };
     this.#entries.set(key, entry);
     entry.found.then(
       (value) => {
@@ -119,11 +134,28 @@ export class ChunkCache<T extends Sized> {
 
   #hold(key: string, entry: Entry<T>, value: T): void {
     entry.value = value;
-    this.#bytes += value.size;
+    this.#count(key, entry, value.size);
     for (const [oldest, { value: held }] of this.#entries) {
       if (this.#bytes <= this.#bytesMax) return;
       // One that is still on its way holds nothing yet, and somebody waits for it.
-      if (held !== undefined) this.forget(this.#stays(held, value) ? key : oldest);
+      if (held === undefined) continue;
+      if (this.#stays(held, value)) this.#letPass(key, entry);
+      if (this.#bytes > this.#bytesMax) this.forget(oldest);
     }
+  }
+
+  #letPass(key: string, entry: Entry<T>): void {
+    if (this.#entries.get(key) !== entry) return;
+    if (!this.#passing.has(key)) this.#passingBytes += entry.bytes;
+    for (const first of this.#passing.add(key)) {
+      if (this.#passingBytes <= PASSING_SHARE * this.#bytesMax) return;
+      this.forget(first);
+    }
+  }
+
+  #count(key: string, entry: Entry<T>, bytes: number): void {
+    this.#bytes += bytes - entry.bytes;
+    if (this.#passing.has(key)) this.#passingBytes += bytes - entry.bytes;
+    entry.bytes = bytes;
   }
 }

@@ -4,6 +4,7 @@
  * name, the one that worked last first, and write under the one that Loki would use there.
  */
 
+import { shared } from "../bytes/copy.ts";
 import { chunkKey, filesystemKey } from "../chunk/keys.ts";
 import { type ChunkObject, openObject } from "../chunk/object.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
@@ -134,7 +135,8 @@ export class ChunkStore {
         const source = { source: "store" };
         this.#options.meter?.observe("loki_chunk_fetcher_fetched_size_bytes", bytes.length, source);
       }
-      const chunk = bytes === undefined ? undefined : openAs(place, bytes);
+      // One that stays is copied once, and not for each part of each query that has a block of it.
+      const chunk = bytes && openAs(place, this.#cache === undefined ? bytes : shared(bytes));
       count(chunk === undefined ? "failure" : "success");
       return chunk;
     } catch (error) {

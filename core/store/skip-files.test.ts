@@ -156,7 +156,23 @@ test("a query that comes again over more files than memory holds finds most of t
     return count;
   };
   const [some, others] = [places.slice(0, 11), places.slice(11)];
-  assert.deepEqual([await missed(some), await missed(some), await missed(some)], [11, 1, 1]);
+  assert.equal(await missed(some), 11);
+  for (let again = 0; again < 3; again++) assert.ok((await missed(some)) <= 5);
+  // The pieces of a query follow each other closely.
+  for (const each of others) assert.equal(await missed([each, each, each]), 1);
   await clock.advance(30_000);
-  assert.deepEqual([await missed(others), await missed(others)], [11, 1]);
+  await missed(others.slice(0, 9));
+  assert.equal(await missed(others.slice(0, 9)), 0);
+});
+
+test("what is unpacked of a file counts against the memory of all", async () => {
+  const { objects, place, keys } = await given();
+  const bytes = (await objects.get((await keys())[0]!))!;
+  const cacheBytes = 2 * new SkipFile(bytes).size;
+  const skips = new SkipFiles({ objects, cacheBytes, make: async () => bytes, isQueried: true });
+  const other = { ...place, fingerprint: 8n };
+  for (const each of [other, place]) await skips.add(each, new Uint8Array());
+  assert.ok(skips.held(other));
+  await skips.held(place)!.outline({ metadata: "all", words: new Set() }, portableCodecs);
+  assert.deepEqual([skips.held(other), skips.held(place)?.blocks], [undefined, 1]);
 });

@@ -28,7 +28,7 @@ const NONE_MS = 60_000;
 const [KEPT_BYTES, UNUSED_MS] = [64 << 20, 120_000];
 
 /**
- * A file that was asked for within this time gives its place to none that is fetched. Else a dashboard over a little more than
+ * A file that was asked for within this time is worth more than one that is fetched. Else a dashboard over a little more than
  * memory holds would push out each file just before it wants it again.
  */
 const WANTED_MS = 30_000;
@@ -90,7 +90,7 @@ export class SkipFiles {
       const key = keyOf(place);
       await objects.put(key, bytes);
       this.#known.forget(key);
-      if (isQueried) await this.#known.get(key, async () => this.#looked(bytes, true));
+      if (isQueried) await this.#known.get(key, async () => this.#looked(key, bytes, true));
       this.#hasSome = true;
       return true;
     } catch (error) {
@@ -127,7 +127,7 @@ export class SkipFiles {
     if (!this.#hasSome && !(await this.#areSome())) return undefined;
     const key = keyOf(place);
     const look = async (own: AbortSignal) =>
-      this.#looked(await this.#parts.objects.get(key, { signal: own }));
+      this.#looked(key, await this.#parts.objects.get(key, { signal: own }));
     try {
       const looked = (await this.#known.get(key, look, signal))!;
       looked.usedMs = this.#nowMs();
@@ -160,11 +160,16 @@ export class SkipFiles {
     }
   }
 
-  #looked(bytes: Uint8Array | undefined, isMadeHere = false): Looked {
-    const file = bytes && soundFile(bytes);
+  #looked(key: string, bytes: Uint8Array | undefined, isMadeHere = false): Looked {
+    const file = bytes && soundFile(bytes, () => this.#known.grown(key));
     const atMs = this.#nowMs();
     this.#known.shrink(KEPT_BYTES, ({ usedMs }) => atMs - usedMs > UNUSED_MS);
-    return { file, size: file?.size ?? NONE_BYTES, atMs, isMadeHere, usedMs: atMs };
+    return {
+      ...{ file, atMs, isMadeHere, usedMs: atMs },
+      get size() {
+        return file?.size ?? NONE_BYTES;
+      },
+    };
   }
 
   #nowMs(): number {
@@ -172,9 +177,9 @@ export class SkipFiles {
   }
 }
 
-function soundFile(bytes: Uint8Array): SkipFile | undefined {
+function soundFile(bytes: Uint8Array, grown: () => void): SkipFile | undefined {
   try {
-    return new SkipFile(bytes);
+    return new SkipFile(bytes, grown);
   } catch (error) {
     if (error instanceof Corrupt) return undefined;
     throw error;

@@ -6,7 +6,6 @@ import type { StreamId } from "../model/block.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
 import { Away, Corrupt, LimitExceeded } from "../model/errors.ts";
 import type { LimitsOf } from "../model/limits.ts";
-import type { Outline, OutlineNeed } from "../model/outline.ts";
 import { addWarning } from "../model/stats.ts";
 import { msOf, nsOf } from "../model/time.ts";
 import type { Clock } from "../ports/clock.ts";
@@ -22,6 +21,7 @@ import type {
 import type { Meter } from "../ports/meter.ts";
 import type { CallOptions } from "../ports/object-store.ts";
 import { blocksLeft, isSelective, outlineInstead, shareLeft } from "../skip/consult.ts";
+import type { SkipFile } from "../skip/skip-file.ts";
 import { wantedBy } from "../skip/text-filter.ts";
 import type { ChunkStore } from "./chunks.ts";
 import type { Indexes, IndexQuery } from "./indexes.ts";
@@ -148,7 +148,11 @@ export class StoreSource implements LogSource {
         return found === undefined ? [] : await openSpan(found, options);
       },
       data,
-      outline: (need) => this.#outlineAt(select, place, need),
+      outline: async (need) => {
+        const skip = await this.#skipOf(select, place);
+        return skip && (await outlineInstead(skip, need, { ...this.#parts, select }));
+      },
+      digests: async () => (await this.#skipOf(select, place))?.digests(this.#parts.codecs),
     };
   }
 
@@ -167,14 +171,9 @@ export class StoreSource implements LogSource {
     return found && { ...found, only, share: only.length / skip.blocks };
   }
 
-  async #outlineAt(
-    select: Select,
-    place: ChunkPlace,
-    need: OutlineNeed,
-  ): Promise<Outline | undefined> {
+  async #skipOf(select: Select, place: ChunkPlace): Promise<SkipFile | undefined> {
     const { skips } = this.#parts.chunks;
-    const skip = skips.held(place) ?? (await skips.get(place, callOf(select)));
-    return skip && (await outlineInstead(skip, need, { ...this.#parts, select }));
+    return skips.held(place) ?? (await skips.get(place, callOf(select)));
   }
 
   /** The chunk's bytes. One bad object costs its own lines, not the query: the answer names it. */

@@ -1,0 +1,33 @@
+/**
+ * What tells whether chunks have the same entries in some time, without their text: the sum of a hash of each entry, for cells
+ * of time that all chunks have in common. Times are whole milliseconds, as in an outline.
+ */
+export interface Digests {
+  /** Milliseconds of a cell, a power of two. Cell c has the times from c × width on. */
+  readonly widthMs: number;
+  readonly firstCell: number;
+  /** Two lanes of 32 bits for each cell and one more: the sums of all cells before it. */
+  readonly sums: Int32Array;
+}
+
+/** 64 bits. Sums are taken lane by lane. */
+export interface Digest {
+  readonly a: number;
+  readonly b: number;
+}
+
+/** The time that the cells cover: its first millisecond, and the first behind it. */
+export function timeOf({ widthMs, firstCell, sums }: Digests): { fromMs: number; endMs: number } {
+  return { fromMs: firstCell * widthMs, endMs: (firstCell + sums.length / 2 - 1) * widthMs };
+}
+
+/** Of the entries in [fromMs, endMs), which are multiples of the width. */
+export function digestOf(
+  { widthMs, firstCell, sums }: Digests,
+  { fromMs, endMs }: { readonly fromMs: number; readonly endMs: number },
+): Digest {
+  const placeOf = (ms: number) =>
+    Math.min(sums.length - 2, Math.max(0, 2 * (ms / widthMs - firstCell)));
+  const [from, end] = [placeOf(fromMs), placeOf(endMs)];
+  return { a: (sums[end]! - sums[from]!) | 0, b: (sums[end + 1]! - sums[from + 1]!) | 0 };
+}
