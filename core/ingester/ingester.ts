@@ -8,31 +8,31 @@
  * the index file that names it are in the store.
  */
 
-import { ByteWriter } from "../bytes/writer.ts";
-import { ChunkBuilder, type ChunkOptions } from "../chunk/builder.ts";
-import type { WrittenFormat } from "../chunk/layout.ts";
 import { Pacer } from "../logql/exec/pacer.ts";
 import type { Block, StreamId } from "../model/block.ts";
 import { lineBytes } from "../model/block.ts";
 import { type BadRequest, Unavailable } from "../model/errors.ts";
 import type { LimitsOf } from "../model/limits.ts";
 import type { PushStream } from "../model/push.ts";
-import { chunkFormatOf, periodAt, type Schema } from "../model/schema.ts";
+import type { Schema } from "../model/schema.ts";
 import type { Tenant } from "../model/tenant.ts";
-import { msOf, NS_PER_MS } from "../model/time.ts";
+import { NS_PER_MS } from "../model/time.ts";
 import type { Clock } from "../ports/clock.ts";
-import { type Codecs, ENCODINGS } from "../ports/codecs.ts";
+import type { Codecs } from "../ports/codecs.ts";
 import type { Journal } from "../ports/journal.ts";
 import type { Meter } from "../ports/meter.ts";
 import type { Pusher } from "../ports/pusher.ts";
-import { type EntriesToLog, encodeEntries, encodeSeries } from "../wal/record.ts";
+import type { EntriesToLog } from "../wal/record.ts";
 import type { WalWriter } from "../wal/writer.ts";
-import { type AppendContext, type Appended, appendRows } from "./append.ts";
+import { type Appended, appendRows } from "./append.ts";
+import { type ChunkMaker, chunkMakerOf } from "./chunk-maker.ts";
 import { FullChunks } from "./full-chunks.ts";
 import { Instance } from "./instance.ts";
+import { PushLog } from "./push-log.ts";
 import { joinRefusals, streamLimitExceeded, streamRefused } from "./refusals.ts";
 import type { IngesterSettings } from "./settings.ts";
 import type { Stream } from "./stream.ts";
+import { type Sharing, streamLimitOf } from "./stream-limit.ts";
 import { StreamRates } from "./stream-rates.ts";
 import { Tailers } from "./tailers.ts";
 
@@ -54,13 +54,11 @@ export interface IngesterParts {
   readonly meter: Meter;
   readonly observe?: ObserveRows | undefined;
   /** How many share the streams of a tenant; without it this ingester is alone. */
-  readonly ring?: () => { readonly ingesters: number; readonly replicationFactor: number };
+  readonly ring?: () => Sharing;
 }
 
 /** Observing without a turn for others, milliseconds. */
 const OBSERVE_MS = 2;
-
-const ALONE = { ingesters: 1, replicationFactor: 1 };
 
 export class Ingester implements Pusher {
   readonly returnsRows = true;
@@ -68,9 +66,9 @@ export class Ingester implements Pusher {
   readonly tailers = new Tailers();
   /** Of tenants whose streams are divided. */
   readonly rates: StreamRates;
+  readonly chunkMaker: ChunkMaker;
   readonly #instances = new Map<Tenant, Instance>();
-  readonly #writers: ByteWriter[] = [];
-  readonly #optionsOfFormat = new Map<WrittenFormat, ChunkOptions>();
+  readonly #log = new PushLog();
   #wal: WalWriter | undefined;
   /** Why pushes are refused; undefined while they are taken. */
   #refusing: string | undefined;
@@ -81,6 +79,7 @@ export class Ingester implements Pusher {
   constructor(parts: IngesterParts) {
     this.parts = parts;
     this.#full = new FullChunks(parts.settings.fullChunksBytes, parts.clock);
+    this.chunkMaker = chunkMakerOf(parts);
     this.rates = new StreamRates(parts.clock);
   }
 
@@ -156,7 +155,7 @@ export class Ingester implements Pusher {
       this.#full.clear();
       this.#store?.();
     }
-    await this.#log(tenant, introduced, groups);
+    await this.#log.write(this.#wal, { tenant, introduced, groups });
     for (const stream of introduced) stream.unintroduced = false;
     for (const [at, { counter, rows, selection }] of groups.entries()) {
       const stream = logged[at]!;
@@ -210,40 +209,13 @@ export class Ingester implements Pusher {
     return appended;
   }
 
-  /** Makes chunks in the format of the schema period that the first time falls in. */
-  chunkMaker(times: BigInt64Array): AppendContext["newChunk"] {
-    const { schema, meter } = this.parts;
-    return () => {
-      meter.count("loki_ingester_chunks_created_total", 1);
-      const format = chunkFormatOf(periodAt(schema, msOf(times[0] ?? 0n)));
-      return new ChunkBuilder(this.#chunkOptions(format));
-    };
-  }
-
-  /** The same object for all chunks of a format. */
-  #chunkOptions(format: WrittenFormat): ChunkOptions {
-    let options = this.#optionsOfFormat.get(format);
-    if (options === undefined) {
-      const { settings, codecs } = this.parts;
-      options = {
-        format,
-        encoding: ENCODINGS[settings.chunkEncoding],
-        blockSize: settings.chunkBlockSize,
-        targetSize: settings.chunkTargetSize,
-        codecs,
-      };
-      this.#optionsOfFormat.set(format, options);
-    }
-    return options;
-  }
-
   #create(
     instance: Instance,
     { labels, labelText, rows }: PushStream,
     errors: BadRequest[],
   ): Stream | undefined {
     const { tenant } = instance;
-    const { limit, streams } = this.#streamLimit(tenant);
+    const { limit, streams } = streamLimitOf(this.parts.limits.of(tenant), this.parts.ring?.());
     if (instance.streamCount >= streams) {
       const { meter } = this.parts;
       const reason = { reason: "stream_limit", tenant };
@@ -258,18 +230,6 @@ export class Ingester implements Pusher {
     return stream;
   }
 
-  /** The smaller of this ingester's own limit and its share of the cluster's; 0 is no limit. */
-  #streamLimit(tenant: Tenant) {
-    const { limits, ring } = this.parts;
-    const { maxStreamsPerUser, maxGlobalStreamsPerUser } = limits.of(tenant);
-    const { ingesters, replicationFactor } = ring?.() ?? ALONE;
-    const local = maxStreamsPerUser || Infinity;
-    const share = Math.floor((maxGlobalStreamsPerUser / ingesters) * replicationFactor) || Infinity;
-    return local < share
-      ? ({ limit: "max_streams_per_user", streams: local } as const)
-      : ({ limit: "max_global_streams_per_user", streams: share } as const);
-  }
-
   #refusal(tenant: Tenant, { labelText, rows }: PushStream, appended: Appended): BadRequest {
     const { listed, lastRefusal, refused } = appended;
     return streamRefused({
@@ -281,29 +241,4 @@ export class Ingester implements Pusher {
       total: rows.rows,
     });
   }
-
-  async #log(
-    tenant: Tenant,
-    introduced: readonly Stream[],
-    groups: readonly EntriesToLog[],
-  ): Promise<void> {
-    if (this.#wal === undefined || (introduced.length === 0 && groups.length === 0)) return;
-    const series = introduced.map(({ fingerprint, labels }) => ({ ref: fingerprint, labels }));
-    const out = this.#writers.pop() ?? new ByteWriter(1 << 16);
-    const records: Uint8Array[] = [];
-    if (series.length > 0) encodeSeries(out, { tenant, series });
-    const cut = out.size;
-    if (groups.length > 0) encodeEntries(out, tenant, groups);
-    if (cut > 0) records.push(out.view().subarray(0, cut));
-    if (out.size > cut) records.push(out.view(cut));
-    try {
-      await this.#wal.log(records);
-    } finally {
-      out.reset();
-      if (this.#writers.length < WRITERS_KEPT) this.#writers.push(out);
-    }
-  }
 }
-
-/** Buffers for WAL records that are kept between pushes. */
-const WRITERS_KEPT = 8;

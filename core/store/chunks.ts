@@ -1,25 +1,17 @@
-/**
- * Stored chunks by key. A bucket on disk has other names for the same keys than S3 has, and a bucket
- * that was copied from one to the other keeps the names it had: so we read under every form of the
- * name, the one that worked last first, and write under the one that Loki would use there.
- */
+/** Stored chunks by key: read under every form of their name, written under the one that Loki would use there. */
 
 import { shared } from "../bytes/copy.ts";
-import { chunkKey, filesystemKey } from "../chunk/keys.ts";
 import { type ChunkObject, openObject } from "../chunk/object.ts";
-import type { ChunkRef } from "../model/chunk-ref.ts";
 import { Corrupt } from "../model/errors.ts";
-import { periodAt, type Schema, type SchemaVersion } from "../model/schema.ts";
+import type { Schema, SchemaVersion } from "../model/schema.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Meter } from "../ports/meter.ts";
 import type { GetOptions, ObjectStore } from "../ports/object-store.ts";
 import { ChunkCache, type Sized } from "./chunk-cache.ts";
+import { ChunkNamings, type KeyForm, objectName } from "./chunk-namings.ts";
 import { Later } from "./later.ts";
 import type { ChunkPlace, StoredChunk } from "./sink.ts";
 import { type MakeSkipFile, SkipFiles } from "./skip-files.ts";
-
-/** How keys become object names: as Loki's filesystem client does it, or as they are. */
-export type KeyForm = "filesystem" | "plain";
 
 export interface ChunkStoreOptions {
   readonly objects: ObjectStore;
@@ -42,18 +34,12 @@ const MISSES = 16;
 /** Deleted chunks whose names are looked for. */
 const PROBES = 16;
 
-interface Naming {
-  readonly schema: SchemaVersion;
-  readonly form: KeyForm;
-}
-
 export class ChunkStore {
   /** What lies beside the chunks: it comes and goes with them. */
   readonly skips: SkipFiles;
   readonly #options: ChunkStoreOptions;
   readonly #cache: ChunkCache<ChunkObject & Sized> | undefined;
-  /** The naming that found an object last where its own did not, by that. */
-  readonly #found = new Map<string, Naming>();
+  readonly #namings: ChunkNamings;
   /** How many chunks were deleted with a look at every name, and whether one had another than its own. */
   #probes = 0;
   #isForeign = false;
@@ -64,6 +50,7 @@ export class ChunkStore {
 
   constructor(options: ChunkStoreOptions) {
     this.#options = options;
+    this.#namings = new ChunkNamings(options);
     const { objects, clock, makeSkipFile: make, skipCacheBytes, isQueried } = options;
     this.skips = new SkipFiles({ objects, clock, make, cacheBytes: skipCacheBytes, isQueried });
     // A flush needs the memory first, unless queries read text for want of the files.
@@ -80,7 +67,7 @@ export class ChunkStore {
 
   async put({ tenant, fingerprint, ref, object }: StoredChunk): Promise<void> {
     const { objects, meter } = this.#options;
-    await objects.put(this.#name({ tenant, fingerprint, ref }, this.#native(ref)), object);
+    await objects.put(objectName({ tenant, fingerprint, ref }, this.#namings.native(ref)), object);
     meter?.count("loki_chunk_store_stored_chunks_total", 1, { user: tenant });
     meter?.count("loki_chunk_store_stored_chunk_bytes_total", object.length, { user: tenant });
     const place = { tenant, fingerprint, ref };
@@ -97,11 +84,9 @@ export class ChunkStore {
     await this.skips.add(place, openObject(object).chunk);
   }
 
-  /** The object's name as Loki would write it, for messages; where no schema says it, as others were found. */
+  /** For messages. */
   keyOf(place: ChunkPlace): string {
-    const native = this.#native(place.ref);
-    const found = this.#options.schema === undefined ? this.#found.get(kindOf(native)) : undefined;
-    return chunkKey((found ?? native).schema, place.tenant, place.fingerprint, place.ref);
+    return this.#namings.keyOf(place);
   }
 
   /**
@@ -152,82 +137,50 @@ export class ChunkStore {
   async remove(place: ChunkPlace): Promise<void> {
     this.#cache?.forget(cacheKeyOf(place));
     await this.skips.remove(place);
-    const native = this.#native(place.ref);
+    const native = this.#namings.native(place.ref);
     if (this.#probes >= PROBES && !this.#isForeign) {
-      await this.#options.objects.delete(this.#name(place, native));
+      await this.#options.objects.delete(objectName(place, native));
       return;
     }
     this.#probes++;
-    for (const naming of this.#namings(place.ref)) {
-      const name = this.#name(place, naming);
+    for (const naming of this.#namings.all(place.ref)) {
+      const name = objectName(place, naming);
       const range = { offset: 0, size: 4 };
       if ((await this.#options.objects.get(name, { range })) === undefined) continue;
-      if (name !== this.#name(place, native)) this.#isForeign = true;
+      if (name !== objectName(place, native)) this.#isForeign = true;
       await this.#options.objects.delete(name);
     }
   }
 
   /** The schema whose keys the chunk is found under; undefined when it is not there. */
   async namingOf(place: ChunkPlace): Promise<SchemaVersion | undefined> {
-    for (const naming of this.#namings(place.ref)) {
+    for (const naming of this.#namings.all(place.ref)) {
       const range = { offset: 0, size: 4 };
-      if ((await this.#options.objects.get(this.#name(place, naming), { range })) !== undefined)
+      if ((await this.#options.objects.get(objectName(place, naming), { range })) !== undefined)
         return naming.schema;
     }
     return undefined;
   }
 
   async #read(place: ChunkPlace, options: GetOptions): Promise<Uint8Array | undefined> {
-    const namings = this.#namings(place.ref);
+    const namings = this.#namings.all(place.ref);
     for (const naming of namings) {
-      const bytes = await this.#options.objects.get(this.#name(place, naming), options);
+      const bytes = await this.#options.objects.get(objectName(place, naming), options);
       if (bytes === undefined) continue;
-      if (naming !== namings[0]) this.#found.set(kindOf(this.#native(place.ref)), naming);
+      if (naming !== namings[0]) this.#namings.worked(place.ref, naming);
       return bytes;
     }
     // An index names it, so it was there: a store whose copies lag may have it in a moment.
     if (this.#misses++ >= MISSES && this.#misses % MISSES !== 0) return undefined;
-    const name = this.#name(place, namings[0]!);
+    const name = objectName(place, namings[0]!);
     const bytes = await this.#options.objects.get(name, { ...options, named: true });
     if (bytes !== undefined) this.#misses = 0;
     return bytes;
-  }
-
-  #name(place: ChunkPlace, { schema, form }: Naming): string {
-    const key = chunkKey(schema, place.tenant, place.fingerprint, place.ref);
-    return form === "filesystem" ? filesystemKey(key) : key;
-  }
-
-  #native(ref: ChunkRef): Naming {
-    const { schema, form } = this.#options;
-    // With no schema at all Loki's newest stands.
-    const version = periodAt(schema ?? [], ref.fromMs)?.schema ?? "v13";
-    return { schema: version, form };
-  }
-
-  #namings(ref: ChunkRef): Naming[] {
-    const native = this.#native(ref);
-    const all = [native];
-    const found = this.#found.get(kindOf(native));
-    if (found !== undefined) all.unshift(found);
-    for (const schema of ["v12", "v11"] as const) {
-      for (const form of ["filesystem", "plain"] as const) all.push({ schema, form });
-    }
-    const seen = new Set<string>();
-    return all.filter((naming) => {
-      const kind = kindOf(naming);
-      return !seen.has(kind) && seen.add(kind);
-    });
   }
 }
 
 function cacheKeyOf({ tenant, fingerprint, ref }: ChunkPlace): string {
   return `${tenant} ${fingerprint} ${ref.fromMs} ${ref.throughMs} ${ref.checksum}`;
-}
-
-/** The same for namings that give every chunk the same name. */
-function kindOf({ schema, form }: Naming): string {
-  return `${form} ${schema === "v12" || schema === "v13"}`;
 }
 
 function openAs({ tenant, fingerprint, ref }: ChunkPlace, bytes: Uint8Array): ChunkObject {
