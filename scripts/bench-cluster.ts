@@ -14,9 +14,13 @@ import { LOAD, makeLoad, postLoad } from "./bench/load.ts";
 import { median } from "./bench/measure.ts";
 import { QUESTIONS, WINDOW } from "./bench/questions.ts";
 import { cpuMs, peakBytes } from "./bench/subjects.ts";
+import { yardsticks } from "./bench/yardsticks.ts";
+import { flush } from "./cluster/faults.ts";
 import { startTopology } from "./cluster/topology.ts";
 
 const IDLE_MS = 30_000;
+/** Ingesters keep what they have stored for a little less. */
+const RETAINED_MS = 180_000;
 const RUNS = 200;
 const PANEL = 'sum by (app) (count_over_time({cluster="myeks"}[1m]))';
 
@@ -42,12 +46,7 @@ await withCluster(ROLES, 3, async (cluster) => {
   });
   await Promise.all(idling);
   await push(cluster);
-  for (const { name, logql: query, params } of QUESTIONS) {
-    const { ms, cpuMs } = await costOf(cluster, "querier", () =>
-      ask(cluster.url("gateway"), { query, ...params }),
-    );
-    console.log(`${name}: ${Math.round(ms)} ms (querier ${cpuMs})`);
-  }
+  await askAll("just pushed", cluster, "gateway");
   const small = { query: '{app="auth"}', limit: "10", end: "2023-10-28T03:00:05Z" };
   await repeat("ten lines", cluster, "querier", small);
   await repeat("ten lines", cluster, "query-frontend", small);
@@ -55,6 +54,10 @@ await withCluster(ROLES, 3, async (cluster) => {
     query: PANEL,
     step: "60",
   });
+  await flush({ cluster });
+  await Bun.sleep(RETAINED_MS);
+  await askAll("stored", cluster, "gateway");
+  await askAll("stored, in one piece", cluster, "querier");
   for (const { name, child } of cluster.members.values())
     console.log(`${name}: ${Math.round(peakBytes(child.pid!) / 2 ** 20)} MiB at most`);
 });
@@ -86,6 +89,17 @@ async function push(cluster: TestCluster): Promise<void> {
   console.log(`push: ${Math.round(ms)} ms (distributor ${cpuMs})`);
 }
 
+/** Each once, and past the cache of results. */
+async function askAll(state: string, cluster: TestCluster, role: string): Promise<void> {
+  console.log(`${state}; zstd takes ${Math.round(yardsticks(load)["zstd"]!.value)} ms`);
+  for (const { name, logql: query, params } of QUESTIONS) {
+    const { ms, cpuMs } = await costOf(cluster, "querier", () =>
+      ask(cluster.url(role), { query, ...params }, { "Cache-Control": "no-cache" }),
+    );
+    console.log(`  ${name}: ${Math.round(ms)} ms (querier ${cpuMs})`);
+  }
+}
+
 /** As many runs before as are counted: the first ones pay for compiling. */
 async function repeat(
   what: string,
@@ -109,9 +123,10 @@ async function costOf(cluster: TestCluster, role: string, work: () => Promise<un
   return { ms: performance.now() - startMs, cpuMs: cpuMs(pid) - before };
 }
 
-async function ask(base: string, params: Record<string, string>): Promise<void> {
+async function ask(base: string, params: Record<string, string>, headers = {}): Promise<void> {
   const answer = await fetch(
     `${base}/loki/api/v1/query_range?${new URLSearchParams({ ...WINDOW, ...params })}`,
+    { headers },
   );
   const text = await answer.text();
   if (answer.ok) return;

@@ -2,7 +2,7 @@
  * The chart's cluster as processes, each in a network namespace of its own, behind nginx. Lines are pushed and counted while
  * members are killed, paused and cut off; then every acknowledged line is looked for, and Loki's recorded questions are asked:
  *
- *   bun scripts/cluster-faults.ts --minutes 10 [--without query-scheduler]
+ *   bun scripts/cluster-faults.ts --minutes 10 [--cut-seconds 90] [--without query-scheduler]
  *
  * Needs Linux with ip, unshare, nginx and memcached. Leaves with 1 when a line is lost or there twice, or an answer is wrong.
  */
@@ -24,6 +24,7 @@ const STALE_COLUMN = /text "parse error[^:]*(:.*)", want "parse error at line 0,
 const { values } = parseArgs({
   options: {
     minutes: { type: "string", default: "10" },
+    "cut-seconds": { type: "string", default: "90" },
     without: { type: "string", multiple: true, default: [] },
   },
 });
@@ -50,7 +51,7 @@ const over = new AbortController();
 const work = [ledger.write(over.signal), ledger.read(over.signal)];
 while (ledger.acknowledged < 300) await Bun.sleep(100);
 const isPushed = await succeeds("push.mjs", "--seed", "1", "--lines", "6000");
-const [once, ...again] = faultsOf(topology, network);
+const [once, ...again] = faultsOf(topology, network, Number(values["cut-seconds"]));
 const startMs = Date.now();
 for (let turn = 0; Date.now() - startMs < 60_000 * Number(values.minutes); turn++) {
   const [what, happens] = turn === 0 ? once! : again[(turn - 1) % again.length]!;

@@ -79,6 +79,13 @@ export function judgeGrowth(samples: readonly Sample[], warmSeconds: number): nu
     return after / before;
   };
   const resident = line("resident", ({ rss }) => rss);
+  const minutes = Array.from({ length: Math.floor(warm.length / 60) }, (_, minute) =>
+    mean(warm.slice(60 * minute, 60 * (minute + 1)).map(({ rss }) => rss)),
+  );
+  if (minutes.length > 1) {
+    const [least, most] = [Math.min(...minutes), Math.max(...minutes)];
+    console.log(`resident, by the minute: ${least.toFixed(0)} to ${most.toFixed(0)} MB`);
+  }
   if (warm.some(({ heap }) => heap > 0)) {
     line("heap", ({ heap }) => heap / MB);
     line("buffers", ({ extra }) => extra / MB);

@@ -73,6 +73,16 @@ async function settled(folder: string): Promise<void> {
   }
 }
 
+/** Until a process has used less than a tenth of a core for some seconds. */
+export async function idle(pid: number): Promise<void> {
+  for (let waitedMs = 0; waitedMs < SETTLED_MS_MAX; waitedMs += STILL_MS) {
+    const before = cpuMs(pid);
+    await pause(STILL_MS);
+    if (cpuMs(pid) - before < STILL_MS / 10) return;
+  }
+  throw new Error(`process ${pid} still works after ${SETTLED_MS_MAX / 1000} s`);
+}
+
 function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }

@@ -60,7 +60,7 @@ schema_config:
     - {from: 2020-01-01, store: tsdb, object_store: filesystem, schema: v13, index: {prefix: index_, period: 24h}}
 `;
 
-export async function startLokits(folder: string): Promise<Subject> {
+export async function startLokits(folder: string, flags: readonly string[] = []): Promise<Subject> {
   mkdirSync(folder, { recursive: true });
   const port = await freePort();
   const config = join(folder, "config.yaml");
@@ -68,7 +68,7 @@ export async function startLokits(folder: string): Promise<Subject> {
   // As an installation has it.
   spawnSync("node", [join(ROOT, "scripts/bundle.mjs")], { stdio: "inherit" });
   const program = join(ROOT, "dist/bundle/lokits.js");
-  const args = [program, "serve", `-config.file=${config}`, "-log.level=warn"];
+  const args = [program, "serve", `-config.file=${config}`, "-log.level=error", ...flags];
   const url = `http://127.0.0.1:${port}`;
   const bun = join(ROOT, "node_modules/.bin/bun");
   const child = await start(bun, args, `${url}/ready`);

@@ -10,13 +10,13 @@ export type Fault = readonly [what: string, happens: () => Promise<unknown>];
 
 const INGESTERS = ["ingester-0", "ingester-1", "ingester-2"] as const;
 
-export function flush({ cluster }: Topology): Promise<unknown> {
+export function flush({ cluster }: Pick<Topology, "cluster">): Promise<unknown> {
   return Promise.all(
     INGESTERS.map((name) => fetch(`${cluster.url(name)}/flush`, { method: "POST" })),
   );
 }
 
-export function faultsOf(topology: Topology, network: Network): Fault[] {
+export function faultsOf(topology: Topology, network: Network, cutSeconds: number): Fault[] {
   const { cluster, folder } = topology;
   const restart = async (
     name: string,
@@ -63,7 +63,12 @@ export function faultsOf(topology: Topology, network: Network): Fault[] {
       if (isOn) await topology.memcached.stop();
       else topology.memcached = await startMemcached(topology.memcached.address);
     }),
-    ...[cut("ingester-2", 90), killed("distributor"), killed("querier"), killed("query-frontend")],
+    ...[
+      cut("ingester-2", cutSeconds),
+      killed("distributor"),
+      killed("querier"),
+      killed("query-frontend"),
+    ],
     ...(cluster.members.has("query-scheduler") ? [killed("query-scheduler")] : []),
     ...[paused("index-gateway"), killed("compactor"), cut("querier", 20)],
     ["rolling restart", rolling],
