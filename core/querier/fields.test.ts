@@ -100,3 +100,29 @@ for (const [parser, print] of [
       { seed: SEED, numRuns: 400 },
     ));
 }
+
+test("of two fields that come to one name, the first of the line counts", async () => {
+  for (const [parser, print] of [
+    ["json", json],
+    ["logfmt", logfmt],
+  ] as const) {
+    const given = [
+      { app: "r", k: 1 },
+      { app_extracted: "q", app: "r" },
+      { level: "r", k: 1 },
+      { level_extracted: "q", level: "r" },
+    ].map((own, index) => ({
+      ...{ labels: labelsOf({ app: "x" }), metadata: labelsOf({ level: "info" }) },
+      ...{ time: EPOCH + BigInt(index + 1), line: print(own) },
+    }));
+    const cut = { ...MEMORY, flushed: 10, skips: true };
+    const [want, got] = [await querierOf(given, MEMORY), await querierOf(given, cut, 1 << 20)];
+    for (const name of ["app_extracted", "level_extracted"]) {
+      for (const query of [
+        `sum by (${name}) (count_over_time({app="x"} | ${parser} [15s]))`,
+        `{app="x"} | ${parser} | ${name}="q"`,
+      ])
+        assert.deepEqual(await ask(got, query), await ask(want, query), query);
+    }
+  }
+});

@@ -14,6 +14,7 @@ import type { ByteSearch } from "../ports/byte-search.ts";
 import type { Codecs } from "../ports/codecs.ts";
 import { decodeDigests, encodeDigests } from "./digests.ts";
 import { decodeFields, encodeFields, fieldsOf } from "./fields.ts";
+import { isAnyOf, mayClash } from "./needed-names.ts";
 import { decodeOutline, encodeOutline, inTimeOrder } from "./outline.ts";
 import { Packed, writePacked } from "./packed.ts";
 import { filterOf, mayHave, type Wanted } from "./text-filter.ts";
@@ -223,15 +224,11 @@ export class SkipFile {
     if (this.#fields.size === 0) return undefined;
     const fields = await this.#fields.value(codecs);
     if (fields.parser !== parser || isAnyOf(fields.missing, names)) return undefined;
+    if (mayClash(new Set([...this.#columns.keys(), ...fields.missing]), names)) return undefined;
     const columns: ValueColumn[] = [];
     for (const [name, column] of this.#columns) {
       if (names === "all" || names.has(name)) columns.push(await column.value(codecs));
     }
     return { ...fields, columns };
   }
-}
-
-function isAnyOf(missing: ReadonlySet<string>, names: ReadonlySet<string> | "all"): boolean {
-  for (const name of missing) if (names === "all" || names.has(name)) return true;
-  return false;
 }
