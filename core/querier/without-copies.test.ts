@@ -48,7 +48,9 @@ function entriesOf(random: Random, count: number): TestEntry[] {
 /** Each replica takes its entries in the order given, and has chunks of so many. */
 async function stored(replicas: readonly { entries: TestEntry[]; chunkRows: number }[]) {
   const clock = new SimClock(EPOCH + 120n * SECOND);
-  const limits = { of: () => ({ ...DEFAULT_LIMITS, allowStructuredMetadata: true }) };
+  const limits = {
+    of: () => ({ ...DEFAULT_LIMITS, allowStructuredMetadata: true, splitQueriesByIntervalMs: 0 }),
+  };
   const parts = { schema: SIM_SCHEMA, limits, codecs, clock, journal: SILENT };
   const bucket = new Bucket({
     ...{ ...parts, objects: new MemoryObjectStore(), form: "plain", indexPrefix: "index/" },

@@ -140,7 +140,7 @@ test("a limit counts over all stretches", async () => {
 
 const PARAMS: QueryParams = {
   start: BASE,
-  end: BASE + 10_000n,
+  end: BASE + 1_000_000_000n,
   step: 1_000_000_000n,
   interval: 0n,
   limit: 50,

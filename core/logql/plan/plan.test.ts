@@ -59,6 +59,20 @@ test("stepsOf() aligns a range to multiples of its step", () => {
   given(-3n, 3n, 5n, [-5, 0, 5]);
 });
 
+test("stepsOf() leaves a range as it is where queries are not split", () => {
+  const limits = { ...DEFAULT_LIMITS, splitQueriesByIntervalMs: 0 };
+  const step = 10n * NS_PER_SECOND;
+  const start = 3n * NS_PER_SECOND + 1n;
+  for (const [length, count] of [
+    [0n, 1],
+    [5n * step - 1n, 5],
+    [5n * step, 6],
+  ] as const) {
+    const steps = stepsOf(paramsOf({ start, end: start + length, step, limits }));
+    assert.deepEqual(steps, { first: start, step, count });
+  }
+});
+
 test("an instant query has one step at its time, to the nanosecond", () => {
   const time = START + 123n;
   const { steps, scans } = metric('rate({a="b"}[1m])', { start: time, end: time, instant: true });
