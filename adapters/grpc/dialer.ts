@@ -12,7 +12,12 @@ import {
   Metadata,
 } from "@grpc/grpc-js";
 import { unlessAborted } from "../../core/concurrency/unless-aborted.ts";
-import type { CallOptions, RpcDialer, RpcPeer } from "../../core/ports/rpc.ts";
+import {
+  type CallOptions,
+  PEER_CLOSED,
+  type RpcDialer,
+  type RpcPeer,
+} from "../../core/ports/rpc.ts";
 import { messagesOf, toBuffer, toBytes } from "./messages.ts";
 import { failureOf } from "./status.ts";
 
@@ -110,6 +115,7 @@ function secured(tls: ClientTls, name: string): ChannelCredentials {
 class GrpcPeer implements RpcPeer {
   readonly #client: Client;
   readonly #calls = new Set<{ cancel(): void }>();
+  #isClosed = false;
 
   constructor(client: Client) {
     this.#client = client;
@@ -125,7 +131,7 @@ class GrpcPeer implements RpcPeer {
           this.#calls.delete(call);
           signal?.removeEventListener("abort", giveUp);
           if (error === null) resolve(answer!);
-          else reject(signal?.aborted ? signal.reason : failureOf(error));
+          else reject(signal?.aborted ? signal.reason : this.#failureOf(error));
         },
       );
       const giveUp = () => call.cancel();
@@ -157,7 +163,7 @@ class GrpcPeer implements RpcPeer {
     } catch (error) {
       signal?.throwIfAborted();
       // Where the requests have failed, the end of the call is our own doing.
-      throw failed === undefined ? failureOf(error) : failed.error;
+      throw failed === undefined ? this.#failureOf(error) : failed.error;
     } finally {
       signal?.removeEventListener("abort", giveUp);
       this.#calls.delete(call);
@@ -167,7 +173,12 @@ class GrpcPeer implements RpcPeer {
     }
   }
 
+  #failureOf(error: unknown): Error {
+    return this.#isClosed ? PEER_CLOSED : failureOf(error);
+  }
+
   close(): void {
+    this.#isClosed = true;
     for (const call of this.#calls) call.cancel();
     this.#client.close();
   }

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
+  PEER_CLOSED,
   RPC_CODES,
   type RpcDialer,
   RpcFailure,
@@ -107,6 +108,25 @@ export function rpcContract(name: string, make: () => Promise<RpcWorld>): void {
     await assert.rejects(call, { code: RPC_CODES.unavailable });
     await world.close();
   });
+
+  const mute = {
+    stream: async function* (_: AsyncIterable<Uint8Array>, call: ServedCall) {
+      yield await silent.unary(bytes(""), call);
+    },
+  };
+
+  test(
+    `${name}: calls that a close ends are told that the peer is away`,
+    given({ "/a.B/Silent": silent, "/a.B/Mute": mute }, async (world, address) => {
+      const peer = world.connect(address);
+      const calls = [
+        peer.unary("/a.B/Silent", bytes("")),
+        peer.stream("/a.B/Mute", sent(""))[Symbol.asyncIterator]().next(),
+      ].map((call) => assert.rejects(call, PEER_CLOSED));
+      peer.close();
+      await Promise.all(calls);
+    }),
+  );
 
   test(`${name}: the server hears that a deadline has passed, and that a caller gave up`, async () => {
     const [begun, ends] = [new Set<string>(), new Set<string>()];

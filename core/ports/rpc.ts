@@ -30,7 +30,7 @@ export interface RpcPeer {
     requests: AsyncIterable<Uint8Array>,
     options?: CallOptions,
   ): AsyncIterable<Uint8Array>;
-  /** Ends all calls that are under way. */
+  /** Ends all calls that are under way, with PEER_CLOSED. */
   close(): void;
 }
 
@@ -96,3 +96,9 @@ export class RpcFailure extends Error {
     this.details = details;
   }
 }
+
+/** Users read it when members hang: it was not they who called their query off. */
+export const PEER_CLOSED = new RpcFailure(
+  RPC_CODES.unavailable,
+  "the connection was given up: the member does not answer, or is no longer needed",
+);

@@ -6,6 +6,7 @@
 import { unlessAborted } from "../concurrency/unless-aborted.ts";
 import {
   type CallOptions,
+  PEER_CLOSED,
   RPC_CODES,
   type RpcDialer,
   RpcFailure,
@@ -226,7 +227,7 @@ class SimPeer implements RpcPeer {
   }
 
   close(): void {
-    this.#closing.abort(new RpcFailure(RPC_CODES.cancelled, "the connection is closed"));
+    this.#closing.abort(PEER_CLOSED);
   }
 }
 
