@@ -111,3 +111,29 @@ test("silent members are forgotten where that is said", async () => {
   assert.deepEqual([...store.read(KEY).keys()], ["a"]);
   await member.leave();
 });
+
+test("two processes of one id are told of each other; one that comes back elsewhere is not", async () => {
+  const warnings: unknown[] = [];
+  const journal = {
+    ...SILENT,
+    log: (level: string, _: string, fields?: object) =>
+      void (level === "warn" && warnings.push(fields)),
+  };
+  const { member, clock, store } = given({ journal });
+  const self = { id: "a", address: "b:9095", zone: "" };
+  await store.update(KEY, () => {
+    const left = {
+      state: "ACTIVE",
+      tokens: [1],
+      heartbeatSeconds: 1,
+      registeredSeconds: 1,
+    } as const;
+    return new Map([["a", { ...self, ...left }]]);
+  });
+  void member.join();
+  await clock.advance(30_000);
+  assert.deepEqual(warnings, []);
+  void given({ store, clock, self }).member.join();
+  await clock.advance(30_000);
+  assert.deepEqual(warnings, [{ ring: KEY, id: "a", other: "b:9095" }]);
+});

@@ -64,6 +64,8 @@ export class Lifecycler implements RingPlace {
   #beats: Promise<void> = Promise.resolve();
   #state: InstanceState = "PENDING";
   #tokens: readonly number[] = [];
+  /** Heartbeats that found another address in our entry. */
+  #overwritten = 0;
 
   constructor(parts: LifecyclerParts) {
     this.#parts = parts;
@@ -151,11 +153,22 @@ export class Lifecycler implements RingPlace {
     for (;;) {
       await clock.sleep(settings.heartbeatPeriodMs, signal);
       if (signal.aborted) return;
+      this.#lookForTwin();
       // Others find this member dead in the end, but a store that is back finds it alive.
       await this.#put((members) => this.#entry(members)).catch((err) =>
         journal.log("warn", "no heartbeat written", { ring: this.#parts.key, err }),
       );
     }
+  }
+
+  /** Two processes of one id are one member to all others, as on one machine where the id is the host's name. */
+  #lookForTwin(): void {
+    const { self, journal, key } = this.#parts;
+    const other = this.instance?.address ?? self.address;
+    // Once may be the last word of the process before this one.
+    if (other === self.address || ++this.#overwritten !== 2) return;
+    const text = "another process is in the ring under the same id: give each its own";
+    journal.log("warn", text, { ring: key, id: self.id, other });
   }
 
   async #put(entry: (members: RingMembers) => RingInstance): Promise<void> {
