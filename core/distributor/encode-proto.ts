@@ -1,6 +1,7 @@
 /** Writes streams as `logproto.PushRequest` (spec wire §2.1), which decode-proto.ts reads. */
 import { viewOf } from "../bytes/copy.ts";
 import { lanesOf } from "../bytes/lanes.ts";
+import { utf8Size } from "../bytes/text.ts";
 import { ByteWriter } from "../bytes/writer.ts";
 import { fingerprint } from "../labels/fingerprint.ts";
 import { type Block, lineBytes, type MetadataColumn } from "../model/block.ts";
@@ -9,23 +10,30 @@ import type { PushStream } from "../model/push.ts";
 /** What an entry usually takes beside its line: buffers that grow cost more than all the rest. */
 const ENTRY_BYTES = 24;
 
+/** Scratch, for streams that are not large: fresh memory costs as much as what is written to it. */
+const KEPT_BYTES = 512 << 10;
+let kept: ByteWriter | undefined;
+const [front, back] = [new ByteWriter(32), new ByteWriter(256)];
+
 export function encodePush(streams: readonly PushStream[]): Uint8Array<ArrayBuffer> {
   const sizes = streams.map(
     ({ labelText, rows }) => labelText.length + lineBytes(rows) + ENTRY_BYTES * (rows.rows + 1),
   );
   const out = new ByteWriter(sizes.reduce((sum, size) => sum + size, 0));
-  const stream = new ByteWriter(sizes.reduce((most, size) => Math.max(most, size), 0));
-  const entry = new ByteWriter(256);
+  const largest = sizes.reduce((most, size) => Math.max(most, size), 0);
+  const stream = largest > KEPT_BYTES ? new ByteWriter(largest) : (kept ??= new ByteWriter());
   for (const { labels, labelText, rows } of streams) {
     stream.reset();
     stream.u8(0x0a);
     stream.string(labelText);
-    writeEntries(stream, rows, entry);
+    writeEntries(stream, rows);
     const hash = fingerprint(labels);
     if (hash !== 0n) {
       stream.u8(0x18);
       stream.uvarint64(hash);
     }
+    // Metadata has made it so.
+    if (stream.size > 2 * KEPT_BYTES) kept = undefined;
     out.u8(0x0a);
     out.uvarint(stream.size);
     out.raw(stream.view());
@@ -33,23 +41,29 @@ export function encodePush(streams: readonly PushStream[]): Uint8Array<ArrayBuff
   return out.view();
 }
 
-function writeEntries(out: ByteWriter, rows: Block, entry: ByteWriter): void {
+/** What stands before and behind a line is written apart, to know its size: the line is copied once. */
+function writeEntries(out: ByteWriter, rows: Block): void {
   const { starts, ends, metadata } = rows;
   const text = viewOf(rows.text);
   const lanes = lanesOf(rows.times);
+  back.reset();
   for (let row = 0; row < rows.rows; row++) {
-    entry.reset();
-    writeTime(entry, lanes[2 * row]!, lanes[2 * row + 1]! | 0);
+    front.reset();
+    writeTime(front, lanes[2 * row]!, lanes[2 * row + 1]! | 0);
     const size = ends[row]! - starts[row]!;
     if (size > 0) {
-      entry.u8(0x12);
-      entry.uvarint(size);
-      entry.copy(text, starts[row]!, ends[row]!);
+      front.u8(0x12);
+      front.uvarint(size);
     }
-    if (metadata !== undefined) writePairs(entry, metadata, row);
+    if (metadata !== undefined) {
+      back.reset();
+      writePairs(back, metadata, row);
+    }
     out.u8(0x12);
-    out.uvarint(entry.size);
-    out.append(entry);
+    out.uvarint(front.size + size + back.size);
+    out.append(front);
+    out.copy(text, starts[row]!, ends[row]!);
+    if (metadata !== undefined) out.append(back);
   }
 }
 
@@ -90,7 +104,8 @@ function writePairs(
       const text = symbols[pairs[2 * pair + side]!] ?? "";
       if (text === "") continue;
       one.u8(side === 0 ? 0x0a : 0x12);
-      one.string(text);
+      one.uvarint(utf8Size(text));
+      one.text(text);
     }
     out.u8(0x1a);
     out.uvarint(one.size);
