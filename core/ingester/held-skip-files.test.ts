@@ -37,10 +37,12 @@ function given({ bytesMax = 1 << 20, chunkRetainPeriodMs = 0 } = {}) {
     ...{ uploader: "a", makeSkipFile: (chunk) => makeSkipFile(chunk, { codecs, search }) },
   });
   const made: number[] = [];
+  const making: ReturnType<typeof doSkipPart>[] = [];
   const skips = new HeldSkipFiles(ingester, {
     make: async (lines) => {
       made.push(lines.length);
-      return (await doSkipPart({ lines }, { codecs, search })).bytes;
+      making.push(doSkipPart({ lines }, { codecs, search }));
+      return (await making.at(-1)!).bytes;
     },
     stored: () => bucket.chunks.skips,
     bytesMax,
@@ -68,6 +70,8 @@ function given({ bytesMax = 1 << 20, chunkRetainPeriodMs = 0 } = {}) {
       const run = querier.prepare([SINGLE_TENANT], { kind: "range", query, start, end, ...manner });
       const { result, stats } = await run.run(new AbortController().signal);
       await clock.advance(waitMs);
+      // Where the runtime compresses beside us, simulated time does not wait for it.
+      while (making.length > 0) await making.shift()!.then(() => clock.advance(0));
       const found =
         result.kind === "streams"
           ? result.streams[0]?.entries.length
