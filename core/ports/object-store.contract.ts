@@ -139,6 +139,12 @@ export function objectStoreContract(name: string, make: () => Promise<ObjectStor
     assert.deepEqual(await below("nothing/"), { folders: [], objects: [] });
   });
 
+  test(`${name}: folders() names one that has only folders, as a compacted table`, async () => {
+    const store = await given("index/t_1/fake/a", "index/t_2/b");
+    assert.deepEqual((await store.folders("index/")).folders, ["t_1", "t_2"]);
+    assert.deepEqual((await store.folders("")).folders, ["index"]);
+  });
+
   test(`${name}: delete() removes an object and nothing else, and forgives an absent one`, async () => {
     const store = await given("a/b/c", "a/b/d", "a/e");
     await store.delete("a/b/c");

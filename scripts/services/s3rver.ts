@@ -1,10 +1,10 @@
 /**
- * s3rver (npm): an S3 server over a folder, in this process. It checks signatures and clocks. Two things
+ * s3rver (npm): an S3 server over a folder, in this process. It checks signatures and clocks. Three things
  * are mended. It is from before conditional writes, so If-None-Match on a PUT is answered here, as AWS
- * does: one write of a key after the other, and 412 for a key that is there. And it answers a PUT
- * before the file is written.
+ * does: one write of a key after the other, and 412 for a key that is there. It answers a PUT
+ * before the file is written. And its listings leave out a folder that has only folders.
  */
-import { mkdtemp, rm, stat } from "node:fs/promises";
+import { mkdtemp, readdir, rm, stat } from "node:fs/promises";
 import { createServer, type IncomingMessage, type RequestListener, type Server } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -18,6 +18,11 @@ interface S3rver {
     putObject(object: { bucket: string; key: string }): Promise<{ size: number }>;
     putBucket(name: string): Promise<unknown>;
     existsObject(bucket: string, key: string): Promise<boolean>;
+    getBucketPath(bucket: string): string;
+    listObjects(
+      bucket: string,
+      options: { prefix?: string; delimiter?: string; startAfter?: string },
+    ): Promise<{ objects: { key: string }[]; commonPrefixes: string[]; isTruncated: boolean }>;
   };
   callback(): RequestListener;
 }
@@ -28,6 +33,7 @@ export async function startS3rver(host = "127.0.0.1"): Promise<S3Service> {
   const { default: Server } = (await import("s3rver" as string)) as { default: S3rverClass };
   const s3rver = new Server({ directory, silent: true });
   waitForFiles(s3rver.store);
+  listAllFolders(s3rver.store);
   const handle = s3rver.callback();
   const conditional = oneByOne();
 
@@ -76,6 +82,26 @@ function waitForFiles(store: S3rver["store"]): void {
       );
     while ((await sizeOf()) < written.size) await setTimeout(1);
     return written;
+  };
+}
+
+/** It removes a directory with its last object, so each one that is there is a common prefix. */
+function listAllFolders(store: S3rver["store"]): void {
+  const listObjects = store.listObjects.bind(store);
+  store.listObjects = async (bucket, options) => {
+    const page = await listObjects(bucket, options);
+    const { prefix = "", delimiter, startAfter = "" } = options;
+    if (delimiter !== "/") return page;
+    const folder = prefix.slice(0, prefix.lastIndexOf("/") + 1);
+    const path = join(store.getBucketPath(bucket), folder);
+    const entries = await readdir(path, { withFileTypes: true }).catch(() => []);
+    const last = page.isTruncated ? (page.objects.at(-1)?.key ?? "") : undefined;
+    const found = entries
+      .filter((entry) => entry.isDirectory())
+      .map(({ name }) => `${folder}${name}/`)
+      .filter((key) => key.startsWith(prefix) && key > startAfter)
+      .filter((key) => last === undefined || key < last);
+    return { ...page, commonPrefixes: [...new Set([...page.commonPrefixes, ...found])].sort() };
   };
 }
 
