@@ -17,7 +17,7 @@ import { LOAD, makeLoad } from "./bench/load.ts";
 import { type Measures, measureIngest, measureQuestions } from "./bench/measure.ts";
 import { type Run, tableOf } from "./bench/report.ts";
 import { sizeOf, startLokits, startVictoriaLogs } from "./bench/subjects.ts";
-import { medians, yardsticks } from "./bench/yardsticks.ts";
+import { medians, yardsticks, zstdMs } from "./bench/yardsticks.ts";
 
 const { values } = parseArgs({
   options: {
@@ -50,9 +50,9 @@ for (const [name, start] of [
   try {
     // Beside each program its own: another may have had the machine to itself.
     const sticks = [yardsticks(load)];
-    const ingest = await measureIngest(subject, load);
+    const ingest = await measureIngest(subject, load, () => zstdMs(load));
     sticks.push(yardsticks(load));
-    const questions = await measureQuestions(subject, Number(values.runs));
+    const questions = await measureQuestions(subject, Number(values.runs), () => zstdMs(load));
     sticks.push(yardsticks(load));
     // What is in memory until then is on disk now.
     await subject.stop();

@@ -26,7 +26,8 @@ export const GOALS: Readonly<Record<string, number>> = {
 /** What a measure is compared by: times in the time of the yardstick, sizes as they are. */
 export function scaled(name: string, measures: Measures): number {
   const value = measures[name]?.value ?? Number.NaN;
-  return isSize(name) ? value : (value * Z_MS) / measures["zstd"]!.value;
+  const yardstick = measures[name]?.zstdMs ?? measures["zstd"]!.value;
+  return isSize(name) ? value : (value * Z_MS) / yardstick;
 }
 
 export function isSize(name: string): boolean {

@@ -11,6 +11,8 @@ export interface Measure {
   readonly firstMs?: number;
   readonly values?: number;
   readonly reads?: Reads;
+  /** The yardstick beside it: a shared machine's speed changes within a run. Of one before and one after the shorter, which flatters less. */
+  readonly zstdMs?: number;
 }
 
 export type Measures = Record<string, Measure>;
@@ -18,19 +20,30 @@ export type Measures = Record<string, Measure>;
 const STILL_MS = 3000;
 const SETTLED_MS_MAX = 300_000;
 
-export async function measureIngest(subject: Subject, load: string): Promise<Measures> {
+export async function measureIngest(
+  subject: Subject,
+  load: string,
+  yardstick: () => number,
+): Promise<Measures> {
+  const first = yardstick();
   const before = cpuMs(subject.pid);
   const seconds = await postLoad(load, subject.pushUrl);
   const ingest = { value: 1000 * seconds, cpuMs: cpuMs(subject.pid) - before };
   await subject.flush();
   await settled(subject.folder);
   subject.complete();
-  return { ingest, memory: { value: peakBytes(subject.pid) } };
+  const zstdMs = Math.min(first, yardstick());
+  return { ingest: { ...ingest, zstdMs }, memory: { value: peakBytes(subject.pid) } };
 }
 
 /** Of each question the medians of so many runs, behind one that is not counted. */
-export async function measureQuestions(subject: Subject, runs: number): Promise<Measures> {
+export async function measureQuestions(
+  subject: Subject,
+  runs: number,
+  yardstick?: () => number,
+): Promise<Measures> {
   const measures: Measures = {};
+  let before = yardstick?.();
   for (const question of QUESTIONS) {
     const wall: number[] = [];
     const used: number[] = [];
@@ -45,12 +58,15 @@ export async function measureQuestions(subject: Subject, runs: number): Promise<
       await pause(30);
       used.push(cpuMs(subject.pid) - cpu);
     }
+    const after = yardstick?.();
     measures[question.name] = {
       value: median(wall),
       cpuMs: median(used),
       firstMs,
       ...subject.read(text),
+      ...(before && after && { zstdMs: Math.min(before, after) }),
     };
+    before = after;
   }
   return measures;
 }

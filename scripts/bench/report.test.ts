@@ -34,3 +34,9 @@ test("goals and changes are in the time of the yardstick, sizes as they are", ()
     "same |",
   ]);
 });
+
+test("a row is held against the yardstick that was taken beside it", () => {
+  const run = runOf(1, 90);
+  const lokits = { ...run.subjects["lokits"], regex: { value: 90, zstdMs: 228 } };
+  assert.equal(rowOf({ ...run, subjects: { lokits } }, undefined, "regex")?.at(-3), "2.0 ×");
+});

@@ -39,7 +39,7 @@ export function* tableOf(run: Run, before: Run | undefined): Generator<string> {
     yield `| ${TITLES[name] ?? name} | ${cells.join(" | ")} |`;
   }
   yield "";
-  yield `${run.machine}, ${run.commit}, ${run.at}. Goals and changes are in the time that zstd took beside each program.`;
+  yield `${run.machine}, ${run.commit}, ${run.at}. Goals and changes are in the time that zstd took beside each row.`;
   if (before !== undefined) yield `The run before: ${before.commit}, ${before.at}.`;
   if (!("VictoriaLogs" in run.subjects)) return;
   const easier = QUESTIONS.flatMap(({ name, note }) => (note ? [`${name} ${note}`] : []));

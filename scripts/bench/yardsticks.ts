@@ -4,12 +4,18 @@ import { existsSync } from "node:fs";
 import { type Measures, median } from "./measure.ts";
 
 export function yardsticks(load: string): Measures {
+  const middle = (once: () => number) => ({ value: median(Array.from({ length: 5 }, once)) });
+  return {
+    zstd: middle(() => zstdMs(load)),
+    grep: middle(() => timed("grep", "-c", "deadbeefcafe", `${load}.raw`)),
+  };
+}
+
+/** What `zstd -dc` of the lines takes, once. */
+export function zstdMs(load: string): number {
   const [raw, packed] = [`${load}.raw`, `${load}.raw.zst`];
   if (!existsSync(packed)) spawnSync("zstd", ["-q", "-f", raw, "-o", packed]);
-  return {
-    zstd: { value: timed("sh", "-c", `zstd -dc ${packed} > /dev/null`) },
-    grep: { value: timed("grep", "-c", "deadbeefcafe", raw) },
-  };
+  return timed("sh", "-c", 'zstd -dc "$0" > /dev/null', packed);
 }
 
 /** Of what was measured at several times. */
@@ -20,13 +26,10 @@ export function medians(sticks: readonly Measures[]): Measures {
 }
 
 function timed(command: string, ...args: string[]): number {
-  const times = Array.from({ length: 5 }, () => {
-    const started = performance.now();
-    const { error, status } = spawnSync(command, args);
-    // grep says 1 when it finds nothing.
-    if (error !== undefined || status === null || status > 1)
-      throw new Error(`${command} does not work here`, { cause: error });
-    return performance.now() - started;
-  });
-  return median(times);
+  const started = performance.now();
+  const { error, status } = spawnSync(command, args);
+  // grep says 1 when it finds nothing.
+  if (error !== undefined || status === null || status > 1)
+    throw new Error(`${command} does not work here`, { cause: error });
+  return performance.now() - started;
 }
