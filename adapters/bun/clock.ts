@@ -1,4 +1,5 @@
 /** The machine's clock. Nanoseconds are the wall clock at the start and the monotonic one since. */
+import { ShortFirst } from "../../core/concurrency/short-first.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 
 /** Read anew when the two clocks part by more: the wall clock was set. */
@@ -37,29 +38,28 @@ const TIMER_MS_MAX = 2 ** 31 - 1;
 
 async function sleep(ms: number, signal?: AbortSignal): Promise<void> {
   // A promise that is resolved already would let nobody but other promises have their turn.
-  if (ms <= 0) return new Promise(takeTurn);
+  if (ms <= 0) return new Promise((resolve) => takeTurn(resolve, signal));
   for (let left = ms; left > 0 && !signal?.aborted; left -= TIMER_MS_MAX) {
     await wait(Math.min(left, TIMER_MS_MAX), signal);
   }
 }
 
 /** Who waits for a turn after timers and sockets have had theirs. */
-let waiting: (() => void)[] = [];
-let next = 0;
+const waiting = new ShortFirst<() => void>();
 
 /**
  * One in each round of the loop: were all let go at once, a socket would wait for as many stretches of work as
  * there are queries.
  */
-function takeTurn(resolve: () => void): void {
-  waiting.push(resolve);
-  if (waiting.length - next === 1) setImmediate(giveTurn);
+function takeTurn(resolve: () => void, signal: AbortSignal | undefined): void {
+  if (waiting.isEmpty) setImmediate(giveTurn);
+  waiting.add(signal, resolve);
 }
 
 function giveTurn(): void {
-  const turn = waiting[next++]!;
-  if (next < waiting.length) setImmediate(giveTurn);
-  else [waiting, next] = [[], 0];
+  const [owner, turn] = waiting.take();
+  waiting.charge(owner, 1);
+  if (!waiting.isEmpty) setImmediate(giveTurn);
   turn();
 }
 

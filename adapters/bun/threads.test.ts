@@ -42,3 +42,17 @@ test("a task that was called off lets the next ones have its thread", async () =
   for (const each of waiting) await assert.rejects(each, /enough/);
   assert.equal(await after, 6);
 });
+
+test("the task of a new query goes before those of one that has had the thread", async () => {
+  const one = new Threads<Sum, number>({ program, width: 1 });
+  after(() => one.stop());
+  const [long, short] = [new AbortController().signal, new AbortController().signal];
+  await one.run({ numbers: shared }, long);
+  let done = 0;
+  const all = Array.from({ length: 10 }, () =>
+    one.run({ numbers: shared }, long).then(() => done++),
+  );
+  await one.run({ numbers: shared }, short);
+  assert.ok(done <= 2, `${done} tasks went before it`);
+  await Promise.all(all);
+});

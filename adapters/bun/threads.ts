@@ -4,6 +4,7 @@
  */
 import { availableParallelism, getPriority, platform, setPriority } from "node:os";
 import { parentPort, Worker, workerData } from "node:worker_threads";
+import { type Owner, ShortFirst } from "../../core/concurrency/short-first.ts";
 import { Unavailable } from "../../core/model/errors.ts";
 import { errorOf, type PlainError, plainError } from "../../core/model/plain-error.ts";
 import type { DoTask, Workers } from "../../core/ports/workers.ts";
@@ -17,6 +18,7 @@ type Reply<Result> =
 interface Job<Task, Result> {
   readonly id: number;
   readonly task: Task;
+  readonly owner: Owner;
   done(result: Result): void;
   failed(error: unknown): void;
 }
@@ -24,6 +26,8 @@ interface Job<Task, Result> {
 interface Thread<Task, Result> {
   readonly worker: Worker;
   job: Job<Task, Result> | undefined;
+  /** When it got its job. */
+  sinceMs: number;
 }
 
 /** What a thread is told of itself. */
@@ -52,7 +56,7 @@ export class Threads<Task, Result> implements Workers<Task, Result> {
   readonly #program: string;
   readonly #niceness: number;
   readonly #threads: Thread<Task, Result>[] = [];
-  readonly #waiting: Job<Task, Result>[] = [];
+  readonly #waiting = new ShortFirst<Job<Task, Result>>();
   #lastId = 0;
 
   constructor({
@@ -72,15 +76,14 @@ export class Threads<Task, Result> implements Workers<Task, Result> {
       signal?.throwIfAborted();
       const id = ++this.#lastId;
       const leave = () => {
-        const at = this.#waiting.indexOf(job);
-        if (at >= 0) this.#waiting.splice(at, 1);
+        this.#waiting.remove(signal, job);
         const thread = this.#threads.find((each) => each.job === job);
         thread?.worker.postMessage({ gone: id } satisfies Request<Task>);
         reject(signal!.reason);
       };
       const over = () => signal?.removeEventListener("abort", leave);
       const job: Job<Task, Result> = {
-        ...{ id, task },
+        ...{ id, task, owner: signal },
         done: (result) => {
           over();
           resolve(result);
@@ -91,7 +94,7 @@ export class Threads<Task, Result> implements Workers<Task, Result> {
         },
       };
       signal?.addEventListener("abort", leave, { once: true });
-      this.#waiting.push(job);
+      this.#waiting.add(signal, job);
       this.#give();
     });
   }
@@ -105,11 +108,12 @@ export class Threads<Task, Result> implements Workers<Task, Result> {
   }
 
   #give(): void {
-    while (this.#waiting.length > 0) {
+    while (!this.#waiting.isEmpty) {
       const thread = this.#threads.find(({ job }) => job === undefined) ?? this.#started();
       if (thread === undefined) return;
-      const job = this.#waiting.shift()!;
+      const [, job] = this.#waiting.take();
       thread.job = job;
+      thread.sinceMs = performance.now();
       // A process may end while its threads have nothing to do, and not before.
       thread.worker.ref();
       const request: Request<Task> = { id: job.id, task: job.task };
@@ -121,12 +125,13 @@ export class Threads<Task, Result> implements Workers<Task, Result> {
     if (this.#threads.length >= this.width) return undefined;
     const workerData = { niceness: this.#niceness } satisfies Manner;
     const started = new Worker(this.#program, { workerData });
-    const thread: Thread<Task, Result> = { worker: started, job: undefined };
+    const thread: Thread<Task, Result> = { worker: started, job: undefined, sinceMs: 0 };
     const { worker } = thread;
     worker.on("message", (reply: Reply<Result>) => {
       const { job } = thread;
       thread.job = undefined;
       worker.unref();
+      this.#waiting.charge(job?.owner, performance.now() - thread.sinceMs);
       if (job?.id === reply.id) {
         if ("error" in reply) job.failed(errorOf(reply.error));
         else job.done(reply.result);

@@ -8,7 +8,8 @@ export interface Clock {
   ticksMs(): number;
   /**
    * Resolves after `ms` milliseconds, or at once when the signal is aborted (it never rejects). After 0
-   * milliseconds timers that are due and sockets that have something have had their turn.
+   * milliseconds timers that are due and sockets that have something have had their turn; of those who wait
+   * so, the signal that has had the fewest turns may go first.
    */
   sleep(ms: number, signal?: AbortSignal): Promise<void>;
 }

@@ -62,8 +62,8 @@ export async function outlineInstead(
 async function inTurn(
   skip: SkipFile,
   need: OutlineNeed,
-  { clock, codecs }: Consulting,
+  { clock, codecs, select }: Consulting,
 ): Promise<Outline | undefined> {
-  if (skip.unread(need) >= TURN_BYTES) await clock.sleep(0);
+  if (skip.unread(need) >= TURN_BYTES) await clock.sleep(0, select.signal);
   return await skip.outline(need, codecs);
 }

@@ -6,7 +6,8 @@ const STRETCH_MS = 4;
 
 export class Pacer {
   readonly #clock: Clock;
-  readonly #signal: AbortSignal | undefined;
+  /** The clock tells by it whose turn it is. */
+  #signal: AbortSignal | undefined;
   readonly #stretchMs: number;
   #turnMs: number;
 
@@ -29,8 +30,9 @@ export class Pacer {
   }
 
   async #giveTurn(): Promise<void> {
+    this.#signal ??= new AbortController().signal;
     await this.#clock.sleep(0, this.#signal);
     this.#turnMs = this.#clock.ticksMs();
-    this.#signal?.throwIfAborted();
+    this.#signal.throwIfAborted();
   }
 }

@@ -1,0 +1,15 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { systemClock } from "./clock.ts";
+
+test("short work has its turns before long work that has asked for many at once", async () => {
+  const [long, short] = [new AbortController().signal, new AbortController().signal];
+  for (let turn = 0; turn < 20; turn++) await systemClock.sleep(0, long);
+  let longTurns = 0;
+  const all = Array.from({ length: 32 }, () => systemClock.sleep(0, long).then(() => longTurns++));
+  for (let turn = 0; turn < 6; turn++) await systemClock.sleep(0, short);
+  await systemClock.sleep(0);
+  assert.ok(longTurns <= 3, `${longTurns} turns went to the long work`);
+  await Promise.all(all);
+  assert.equal(longTurns, 32);
+});
