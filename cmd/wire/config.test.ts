@@ -218,6 +218,17 @@ test("memoryLimit() is the control group's, but never more than the machine has"
   );
 });
 
+test("memoryLimit() knows the limit of a service of systemd, and of its slice", () => {
+  const limitOf = (groups: string, files: Record<string, string>) =>
+    memoryLimit((path) => (path === "/proc/self/cgroup" ? groups : files[path]));
+  const [slice, own] = ["/sys/fs/cgroup/system.slice", "/system.slice/lokits.service"];
+  const service = { [`${slice}/lokits.service/memory.max`]: "2097152\n" };
+  assert.equal(limitOf(`0::${own}\n`, service), 2097152);
+  assert.equal(limitOf(`0::${own}\n`, { ...service, [`${slice}/memory.max`]: "4096\n" }), 4096);
+  const older = { [`/sys/fs/cgroup/memory${own}/memory.limit_in_bytes`]: "8192\n" };
+  assert.equal(limitOf(`5:cpu:/\n4:memory:${own}\n0::/\n`, older), 8192);
+});
+
 test("object_prefix puts every object of a bucket below a folder", async () => {
   const text = (kind: string) =>
     SCHEMA.replace("filesystem", kind) +

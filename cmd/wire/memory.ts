@@ -4,20 +4,29 @@ import { totalmem } from "node:os";
 import { collectGarbage } from "../../adapters/bun/garbage.ts";
 import type { ProcessMemory } from "../../core/ports/process-memory.ts";
 
-/** Limits of control groups, version 2 and then 1: what a container sees as its own. */
-const LIMIT_FILES = ["/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes"];
+/** Control groups of version 2 and 1: the line of /proc/self/cgroup that names ours, their root, and the file with a limit. */
+const GROUPS = [
+  [/^0::(.*)$/m, "/sys/fs/cgroup", "memory.max"],
+  [/^\d+:memory:(.*)$/m, "/sys/fs/cgroup/memory", "memory.limit_in_bytes"],
+] as const;
 
 /** Bytes: the least of what the control group, `ulimit -v` and the machine allow. */
 export function memoryLimit(
   readText: (path: string) => string | undefined = readOrNothing,
 ): number {
-  const most = Math.min(totalmem(), addressSpaceLeft(readText));
-  for (const file of LIMIT_FILES) {
-    const limit = Number(readText(file)?.trim());
+  const limits = limitFiles(readText("/proc/self/cgroup") ?? "")
+    .map((file) => Number(readText(file)?.trim()))
     // Version 2 writes "max" for no limit, version 1 a number beyond any memory.
-    if (Number.isSafeInteger(limit) && limit > 0) return Math.min(limit, most);
-  }
-  return most;
+    .filter((limit) => Number.isSafeInteger(limit) && limit > 0);
+  return Math.min(totalmem(), addressSpaceLeft(readText), ...limits);
+}
+
+/** Of our group and all above it: a container sees its own as the root, a service of systemd lies below. */
+function limitFiles(groups: string): string[] {
+  return GROUPS.flatMap(([line, root, file]) => {
+    const names = (line.exec(groups)?.[1] ?? "").split("/").filter((name) => name !== "");
+    return [...names, file].map((_, depth) => [root, ...names.slice(0, depth), file].join("/"));
+  });
 }
 
 /** As the process was at its start: what `ulimit -v` bounds is mostly addresses that no memory lies behind. */
