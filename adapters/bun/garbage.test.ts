@@ -10,3 +10,10 @@ test("watchGarbage() keeps a process that makes much garbage near what it uses",
   const { stdout } = spawnSync(process.execPath, [program], { encoding: "utf8" });
   assert.ok(Number(stdout) > 0 && Number(stdout) < 85, `grew by ${stdout} MB`);
 });
+
+test("watchLimit() keeps garbage from taking a process over its limit", () => {
+  // Without anybody who looks it takes 375 MB.
+  const program = join(import.meta.dirname, "testing/near-limit.ts");
+  const { stdout } = spawnSync(process.execPath, [program, "340"], { encoding: "utf8" });
+  assert.ok(Number(stdout) > 200 && Number(stdout) < 340, `took ${stdout} MB`);
+});

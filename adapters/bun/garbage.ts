@@ -60,6 +60,32 @@ export function watchGarbage(
   signal.addEventListener("abort", () => clearInterval(timer), { once: true });
 }
 
+/** Of its limit: a process that has more collects at once, when it has grown by the second part since it did so last. */
+const [NEAR_PART, NEAR_GROWN_PART] = [3 / 4, 1 / 32];
+/** Below half of it: looking often would be a fifth of what an idle process does. */
+const FAR_LOOK_MS = 400;
+
+/**
+ * The engine lets garbage lie whatever the limit is, and beyond that the process is killed. So near it garbage goes in
+ * place of other work, for half of the time at most.
+ */
+export function watchLimit(signal: AbortSignal, limit: number): void {
+  if (!CAN_ASK) return;
+  let least = 0;
+  const look = () => {
+    if (signal.aborted) return;
+    const now = process.memoryUsage.rss();
+    least = Math.min(least, now);
+    let waitMs = now < limit / 2 ? FAR_LOOK_MS : LOOK_MS;
+    if (now >= Math.max(NEAR_PART * limit, least + NEAR_GROWN_PART * limit)) {
+      waitMs = Math.max(LOOK_MS, collectNow());
+      least = process.memoryUsage.rss();
+    }
+    setTimeout(look, waitMs).unref();
+  };
+  look();
+}
+
 function collectBeside(): number {
   collectGarbage(false);
   return 0;

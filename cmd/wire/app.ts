@@ -1,6 +1,6 @@
 /** The one composition root of a server: settings and this machine's adapters in, a running process out. */
 
-import { watchGarbage } from "../../adapters/bun/garbage.ts";
+import { watchGarbage, watchLimit } from "../../adapters/bun/garbage.ts";
 import { type Role, rolesOf } from "../../core/config/targets.ts";
 import { Querier } from "../../core/querier/service.ts";
 import { serveCompactor } from "../../core/roles/compactor-service.ts";
@@ -27,6 +27,7 @@ import { openFrontend } from "./frontend.ts";
 import { openIndex } from "./index-gateways.ts";
 import { ingesterPart, instanceOf, isKept, openIngester } from "./ingester.ts";
 import { follow, ingesterCalls, sourcesOf } from "./ingester-calls.ts";
+import { memoryLimit } from "./memory.ts";
 import { openMetrics } from "./metrics.ts";
 import { openPatterns } from "./patterns.ts";
 import { queryMemory } from "./query-memory.ts";
@@ -175,6 +176,7 @@ export async function startApp(settings: AppSettings): Promise<App> {
     ],
     open: (signal) => {
       watchGarbage(signal);
+      watchLimit(signal, memoryLimit());
       const { rings, peers, routes } = cluster.it;
       const way = { ingester: memory?.ingester, rings, peers, meter: metrics };
       const served: Served = {
