@@ -3,7 +3,7 @@
  *
  *   bun scripts/bench-cluster.ts [--lines 1500000]
  *
- * Needs Linux, nginx and memcached. Each time is given on the clock and as processor time of the role in question.
+ * Needs Linux with unshare, nginx and memcached. Each time is given on the clock and as processor time of the role in question.
  */
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -22,6 +22,8 @@ const IDLE_MS = 30_000;
 /** Ingesters keep what they have stored for a little less. */
 const RETAINED_MS = 180_000;
 const RUNS = 200;
+/** The chart's; 512 for other roles. */
+const LIMITS_MIB: Readonly<Record<string, number>> = { distributor: 256, ingester: 1024 };
 const PANEL = 'sum by (app) (count_over_time({cluster="myeks"}[1m]))';
 
 const { values } = parseArgs({ options: { lines: { type: "string", default: `${LOAD.lines}` } } });
@@ -70,17 +72,31 @@ async function withCluster(
   console.log(`replication ${replication_factor}`);
   const folder = mkdtempSync(join(BENCH_FOLDER, "cluster-"));
   const settings = {
-    ingester: { lifecycler: { ring: { replication_factor } } },
+    // By the chart's index cache they would keep what they have stored for six minutes.
+    ingester: { lifecycler: { ring: { replication_factor } }, chunk_retain_period: "0s" },
     limits_config: { per_stream_rate_limit: "1GB", per_stream_rate_limit_burst: "1GB" },
-    // What a querier takes by itself in a container of 512 MiB.
-    querier: { max_inflight_query_bytes: "85MB" },
-    storage_config: { skip_cache_bytes: "42MB", chunk_cache_bytes: "32MB" },
     // A push that is sent again on a busy machine would count twice.
     ingester_client: { remote_timeout: "1m", pool_config: { remote_timeout: "1m" } },
   };
-  const topology = await startTopology({ folder, roles, settings });
+  const topology = await startTopology({ folder, roles, settings, before: toldItsLimit });
   await measure(topology.cluster).finally(topology.stop);
   rmSync(folder, { recursive: true });
+}
+
+/** A role reads its limit where a container has it, in mounts of its own. Nothing enforces it: the peak is measured. */
+function toldItsLimit(name: string): string[] {
+  const bytes = (LIMITS_MIB[name.replace(/-\d+$/, "")] ?? 512) << 20;
+  const script = 'mount -t tmpfs none "$0" && echo "$1" > "$0/memory.max" && shift && exec "$@"';
+  return [
+    "unshare",
+    "--map-root-user",
+    "--mount",
+    "sh",
+    "-c",
+    script,
+    "/sys/fs/cgroup",
+    `${bytes}`,
+  ];
 }
 
 async function push(cluster: TestCluster): Promise<void> {

@@ -20,6 +20,8 @@ export interface ClusterOptions {
   readonly settings?: string | Settings;
   /** Lies below that: a configuration for many machines. */
   readonly base?: Settings;
+  /** What stands before a member's command. */
+  readonly before?: (name: string) => readonly string[];
   /** Where members have networks of their own. */
   readonly network?: {
     hostOf(name: string): string;
@@ -78,7 +80,8 @@ export class TestCluster {
     const all = [base, own, typeof settings === "string" ? (parse(settings) ?? {}) : settings];
     await writeFile(file, stringify(all.reduce(merged), { aliasDuplicateObjects: false }));
     const log = await open(this.logOf(name), "a");
-    const [command, ...first] = [...(network?.enter(name) ?? []), ...program()];
+    const before = this.#options.before?.(name) ?? [];
+    const [command, ...first] = [...(network?.enter(name) ?? []), ...before, ...program()];
     const child = spawn(command!, [...first, "serve", `-config.file=${file}`], {
       cwd: data,
       env: { ...SERVER_ENGINE, ...process.env },
