@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { existsSync } from "node:fs";
 import { copyFile, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -84,6 +85,14 @@ test("a file that Loki wrote is taken over: what waits, and what is done", async
     ],
   );
   await home.close();
+});
+
+test("close() lets go of the file at once: nothing beside it is left to vanish later", async () => {
+  const path = newPath();
+  const home = open(path);
+  await home.list();
+  await home.close();
+  assert.deepEqual([existsSync(`${path}-wal`), existsSync(`${path}-shm`)], [false, false]);
 });
 
 test("a file that is no database is Corrupt, and stays as it is", async () => {

@@ -25,6 +25,7 @@ export interface SqliteFile {
   query(sql: string): Statement;
   prepare(sql: string): Statement;
   transaction(work: () => void): Transaction;
+  /** Lets go of the file at once. Its statements are void. */
   close(): void;
 }
 
@@ -33,7 +34,12 @@ export type Tables = BaseSQLiteDatabase<"sync", void>;
 /** Opens the file or makes it; its folder must be there. */
 export function openSqlite(path: string): SqliteFile {
   const own = builtin("bun:sqlite");
-  if (own !== undefined) return new own.Database(path, { create: true }) as unknown as SqliteFile;
+  if (own !== undefined) {
+    const file = new own.Database(path, { create: true });
+    const close = file.close.bind(file, true);
+    // Without `true` Bun keeps the file open until the last of drizzle's statements is collected as garbage.
+    return Object.assign(file, { close }) as unknown as SqliteFile;
+  }
   const shared = builtin("node:sqlite");
   if (shared === undefined)
     throw new Error("this runtime has no SQLite: it takes Bun, Deno or Node 22.15");
