@@ -16,7 +16,10 @@ import { literalTenant } from "../core/model/tenant.ts";
 import { nsOf } from "../core/model/time.ts";
 import { SILENT } from "../core/ports/journal.ts";
 import type { SampledStack } from "../core/ports/profiler.ts";
+import { inlineWorkers } from "../core/ports/workers.ts";
+import { doPart } from "../core/querier/part.ts";
 import { Querier } from "../core/querier/service.ts";
+import type { PartWorkers } from "../core/querier/tasks.ts";
 import { encodePprof } from "../core/telemetry/pprof.ts";
 import { BENCH_FOLDER, DATA } from "./bench/folder.ts";
 
@@ -46,8 +49,14 @@ const request = {
   limit: 1000,
   direction: "backward",
 } as const;
-const { workers: _, ...tools } = runtime;
-const querier = new Querier({ sources: [buckets.source], limits: COMMAND_LIMITS, ...tools });
+// In parts, as a server does it: only those go by skip files.
+const workers: PartWorkers = inlineWorkers((task, signal) => doPart(task, runtime, signal));
+const querier = new Querier({
+  sources: [buckets.source],
+  limits: COMMAND_LIMITS,
+  ...runtime,
+  workers,
+});
 const never = new AbortController().signal;
 const ask = () => querier.prepare([owner], request).run(never);
 

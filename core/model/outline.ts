@@ -1,4 +1,4 @@
-import type { FieldParser, Fields } from "./fields.ts";
+import type { FieldParser, Fields, PatternParser } from "./fields.ts";
 import type { ValueColumn } from "./value-column.ts";
 
 /** The lines of a chunk without their text: what is needed to count them, or their bytes. */
@@ -24,7 +24,13 @@ export interface Outline {
 export interface OutlineNeed {
   /** Names of structured metadata. */
   readonly metadata: ReadonlySet<string> | "all";
-  readonly fields?: { readonly parser: FieldParser; readonly names: ReadonlySet<string> | "all" };
+  readonly fields?: FieldsNeed;
   /** Of those of words.ts. */
   readonly words: ReadonlySet<string>;
+}
+
+/** The labels that somebody wants of a stage. */
+export interface FieldsNeed {
+  readonly parser: FieldParser | PatternParser;
+  readonly names: ReadonlySet<string> | "all";
 }

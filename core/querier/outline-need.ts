@@ -8,8 +8,7 @@ import { metricHints } from "../logql/stages/hints.ts";
 import { type Needles, needlesOf } from "../logql/stages/needles.ts";
 import { templateFields } from "../logql/stages/template.ts";
 import type { RangeAggregation, RangeOp, Stage } from "../logql/syntax/ast.ts";
-import type { FieldParser } from "../model/fields.ts";
-import type { OutlineNeed } from "../model/outline.ts";
+import type { FieldsNeed, OutlineNeed } from "../model/outline.ts";
 
 /** To these a sample's time is nothing but the windows that it falls into. */
 const OPS: ReadonlySet<RangeOp> = new Set<RangeOp>([
@@ -32,7 +31,7 @@ type Names = ReadonlySet<string> | "all";
 /** Undefined for a query that looks at more than that. */
 export function outlineNeedOf({ scan }: MetricWork): OutlineNeed | undefined {
   let metadata: Names = new Set<string>();
-  let fields: { parser: FieldParser; names: Names } | undefined;
+  let fields: FieldsNeed | undefined;
   const words = new Set<string>();
   for (const { aggregation } of scan.reads) {
     const { filters, others: stages } = wordFilters(aggregation.range.log.stages);
@@ -43,7 +42,7 @@ export function outlineNeedOf({ scan }: MetricWork): OutlineNeed | undefined {
     const names = namesOf(aggregation);
     metadata = united(metadata, names);
     if (parser === undefined) continue;
-    if (fields !== undefined && fields.parser !== parser) return undefined;
+    if (fields !== undefined && textOf(fields.parser) !== textOf(parser)) return undefined;
     fields = { parser, names: united(fields?.names ?? new Set(), names) };
   }
   return { metadata, words, ...(fields && { fields }) };
@@ -60,6 +59,10 @@ function namesOf(aggregation: RangeAggregation): Names {
   const grouping = sampleGrouping(aggregation);
   const needs = { stages: log.stages, unwrap, grouping, fieldsOf: templateFields };
   return metricHints(needs).wanted ?? "all";
+}
+
+function textOf(parser: FieldsNeed["parser"]): string {
+  return typeof parser === "string" ? parser : `pattern ${parser.pattern}`;
 }
 
 function united(a: Names, b: Names): Names {

@@ -4,7 +4,7 @@ import { ByteWriter } from "../bytes/writer.ts";
 import { writeNumbers } from "./value-column.ts";
 
 /** More values than these have only fields of numbers, such as durations. */
-const FEW = 255;
+export const FEW = 255;
 const VALUES_MAX = 65_534;
 /** Longer ones are texts for people. */
 const VALUE_BYTES_MAX = 64;
@@ -13,7 +13,8 @@ const QUANTITY = /^[+-]?\d+(\.\d+)?[A-Za-zµ%]{0,3}$/;
 const UNSAFE = /["\\\p{Cc}\uFFFD]/u;
 
 export class FieldColumn {
-  readonly name: string;
+  name: string;
+  readonly #quantitiesMax: number;
   readonly #numbers: Uint16Array;
   /** As they are written: each behind its size, which is one byte. */
   #values = new Uint8Array(1024);
@@ -23,8 +24,9 @@ export class FieldColumn {
   #slots = new Uint16Array(64);
   #areQuantities = true;
 
-  constructor(name: string, rows: number) {
+  constructor(name: string, rows: number, quantitiesMax = VALUES_MAX) {
     this.name = name;
+    this.#quantitiesMax = quantitiesMax;
     this.#numbers = new Uint16Array(rows);
   }
 
@@ -38,6 +40,11 @@ export class FieldColumn {
     const number = slots[slot] || this.#add(slot, text, start, end);
     this.#numbers[row] = number;
     return number > 0;
+  }
+
+  /** Undefined unless it has just one. */
+  onlyValue(): Uint8Array | undefined {
+    return this.#ends.length === 2 ? this.#values.subarray(1, this.#ends[1]) : undefined;
   }
 
   /** A column as FORMAT.md has it. */
@@ -66,7 +73,7 @@ export class FieldColumn {
       this.#areQuantities &&= QUANTITY.test(value);
     }
     const number = this.#ends.length;
-    if (number > (this.#areQuantities ? VALUES_MAX : FEW)) return 0;
+    if (number > (this.#areQuantities ? this.#quantitiesMax : FEW)) return 0;
     let own = this.#ends[number - 1]!;
     if (own + 1 + VALUE_BYTES_MAX > this.#values.length) {
       const larger = new Uint8Array(2 * this.#values.length);

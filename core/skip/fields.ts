@@ -11,16 +11,13 @@ import { Names } from "../logql/stages/names.ts";
 import { StreamBase } from "../logql/stages/stream-base.ts";
 import type { Block } from "../model/block.ts";
 import { Corrupt } from "../model/errors.ts";
-import type { FieldParser, Fields } from "../model/fields.ts";
+import type { FieldParser, OddLines } from "../model/fields.ts";
 import type { ByteSearch } from "../ports/byte-search.ts";
 import { FieldColumn } from "./field-column.ts";
+import { type OddLine, oddLinesMax, readOddLines, writeOddLines } from "./odd-lines.ts";
 
 /** Lines by which it is settled what the others are. */
 const SAMPLE = 50;
-/** Of a chunk with more lines that are something else there is nothing to gain. */
-const ODD_SHARE = 0.05;
-/** So many are none in any chunk. */
-const ODD_MIN = 4;
 /** Lines with ever new fields are no table. */
 const NAMES_MAX = 1000;
 /** A line with fewer pairs is a sentence with a `=` in it. */
@@ -28,15 +25,19 @@ const PAIRS_MIN = 2;
 
 const PARSERS: readonly FieldParser[] = ["json", "logfmt"];
 
-/** Fields as they are found, before they are written. */
-export interface FoundFields extends Omit<Fields, "columns" | "odd"> {
-  readonly columns: readonly FieldColumn[];
-  readonly odd: readonly OddLine[];
+/** What is known of all fields of a chunk. */
+export interface FieldsHead {
+  /** The stage that finds them. */
+  readonly parser: FieldParser;
+  /** Names that lines have and no column. */
+  readonly missing: ReadonlySet<string>;
+  readonly odd: OddLines;
 }
 
-interface OddLine {
-  readonly row: number;
-  readonly line: Uint8Array;
+/** Fields as they are found, before they are written. */
+export interface FoundFields extends Omit<FieldsHead, "odd"> {
+  readonly columns: readonly FieldColumn[];
+  readonly odd: readonly OddLine[];
 }
 
 /** `blocks` are all rows of the chunk in the order of its outline. Undefined when their lines are no tables. */
@@ -93,7 +94,7 @@ class FieldReader {
     for (let index = 0; index < rows; index++, this.#row++) {
       this.#machine.process(block, index, this.#base);
       if (labels.error !== "") {
-        if (this.#odd.length >= Math.max(ODD_MIN, ODD_SHARE * this.#rows)) return false;
+        if (this.#odd.length >= oddLinesMax(this.#rows)) return false;
         this.#odd.push({ row: this.#row, line: text.slice(starts[index], ends[index]) });
         continue;
       }
@@ -132,35 +133,17 @@ export function encodeFields({ parser, missing, odd }: FoundFields): Uint8Array 
   out.u8(PARSERS.indexOf(parser));
   out.uvarint(missing.size);
   for (const name of missing) out.string(name);
-  out.uvarint(odd.length);
-  for (const { row, line } of odd) {
-    out.uvarint(row);
-    out.uvarint(line.length);
-    out.raw(line);
-  }
+  writeOddLines(out, odd);
   return out.take();
 }
 
 /** Throws Corrupt when the bytes are no fields of so many rows. */
-export function decodeFields(encoded: Uint8Array, rows: number): Omit<Fields, "columns"> {
+export function decodeFields(encoded: Uint8Array, rows: number): FieldsHead {
   const cursor = new ByteCursor(encoded);
   const parser = PARSERS[cursor.u8()];
   if (parser === undefined) throw new Corrupt("fields are of an unknown parser");
   const names = cursor.uvarint();
   if (names > cursor.left) throw new Corrupt(`fields claim ${names} names`);
   const missing = new Set(Array.from({ length: names }, () => cursor.string()));
-  const count = cursor.uvarint();
-  if (count > cursor.left) throw new Corrupt(`fields claim ${count} odd lines`);
-  const column = () => new Uint32Array(count);
-  const odd = { rows: column(), text: encoded, starts: column(), ends: column() };
-  for (let index = 0; index < count; index++) {
-    const row = cursor.uvarint();
-    if (row >= rows) throw new Corrupt(`an odd line is of row ${row} of ${rows}`);
-    const { length } = cursor.take(cursor.uvarint());
-    odd.rows[index] = row;
-    odd.starts[index] = cursor.at - length;
-    odd.ends[index] = cursor.at;
-  }
-  if (cursor.left > 0) throw new Corrupt(`${cursor.left} bytes after the fields`);
-  return { parser, missing, odd };
+  return { parser, missing, odd: readOddLines(cursor, encoded, rows) };
 }

@@ -7,6 +7,7 @@ import { fromUtf8 } from "../bytes/text.ts";
 import { readBlock, readTable } from "../chunk/decode.ts";
 import { portableCodecs as codecs } from "../compress/table.ts";
 import { blockOf } from "../logql/exec/testing/memory-scanner.ts";
+import type { Layout } from "../model/layout.ts";
 import { isSkipFile, makeSkipFile, SkipFile, skipFileOf } from "./skip-file.ts";
 import { wantedOf } from "./text-filter.ts";
 
@@ -58,4 +59,26 @@ test("digests are made as they were, and a file without them is read all the sam
       sums: Int32Array.of(0, 0, 1_322_247_621, -1_570_696_169),
     });
   }
+});
+
+test("slots are read as they were written, and a file without them has no captures", async () => {
+  const fields = { parser: { pattern: '<ip> - [<_>] "<method> <_>' }, names: "all" } as const;
+  const capturesOf = async (name: string) =>
+    (
+      await new SkipFile(fixture(name)).outline(
+        { metadata: "all", words: new Set(), fields },
+        codecs,
+      )
+    )?.fields;
+  const { form, columns, odd } = (await capturesOf("version-7-slots"))!;
+  assert.deepEqual(
+    (form as Layout).map((bytes) => fromUtf8(bytes, 0, bytes.length)),
+    ["", ' - [now] "', " ", '"\t200 '],
+  );
+  assert.deepEqual(
+    columns.map(({ values, numbers }) => values[numbers[5]! - 1]),
+    ["10.0.0.2", "GET"],
+  );
+  assert.deepEqual([...odd.rows], [7]);
+  assert.equal(await capturesOf("version-7-digests"), undefined);
 });

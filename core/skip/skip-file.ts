@@ -8,17 +8,28 @@ import type { Block } from "../model/block.ts";
 import type { Digests } from "../model/digests.ts";
 import { Corrupt } from "../model/errors.ts";
 import type { Fields } from "../model/fields.ts";
-import type { Outline, OutlineNeed } from "../model/outline.ts";
+import type { FieldsNeed, Outline, OutlineNeed } from "../model/outline.ts";
 import type { ValueColumn } from "../model/value-column.ts";
 import type { ByteSearch } from "../ports/byte-search.ts";
 import type { Codecs } from "../ports/codecs.ts";
 import { decodeDigests, encodeDigests } from "./digests.ts";
-import { decodeFields, encodeFields, fieldsOf } from "./fields.ts";
-import { isAnyOf, mayClash } from "./needed-names.ts";
+import {
+  COLUMN_GROWTH,
+  capturedFields,
+  type FieldTable,
+  namedFields,
+  readFieldTable,
+  type TableReading,
+  unreadOf,
+  writeFieldTable,
+} from "./field-tables.ts";
+import { decodeFields, encodeFields, type FieldsHead, fieldsOf } from "./fields.ts";
+import { isAnyOf } from "./needed-names.ts";
 import { decodeOutline, encodeOutline, inTimeOrder } from "./outline.ts";
 import { Packed, writePacked } from "./packed.ts";
+import { decodeSlots, encodeSlots, type Slots, slotsOf } from "./slots.ts";
 import { filterOf, mayHave, type Wanted } from "./text-filter.ts";
-import { counted, readColumn } from "./value-column.ts";
+import { counted } from "./value-column.ts";
 import { encodeWords, WordRows } from "./words.ts";
 
 /** `LKS7` */
@@ -68,12 +79,7 @@ export async function skipFileOf(
   for (const name of outline.missing) out.string(name);
   await writePacked(out, outline.bytes, codecs);
   await writePacked(out, encodeWords(all, search), codecs);
-  await writePacked(out, fields && encodeFields(fields), codecs);
-  out.uvarint(fields?.columns.length ?? 0);
-  for (const column of fields?.columns ?? []) {
-    out.string(column.name);
-    await writePacked(out, column.encode(), codecs);
-  }
+  await writeFieldTable(out, fields && { ...fields, head: encodeFields(fields) }, codecs);
   // Where blocks overlap, rows in time order are of no block.
   const areApart = all.length === blocks.filter(({ rows }) => rows > 0).length;
   out.uvarint(blocks.length);
@@ -84,14 +90,14 @@ export async function skipFileOf(
     out.raw(filter);
   }
   await writePacked(out, outline.times && encodeDigests(all, outline.times), codecs);
+  const slots = slotsOf(all);
+  await writeFieldTable(out, slots && { ...slots, head: encodeSlots(slots) }, codecs);
   out.patch32(4, crc32c(out.view(), HEAD_SIZE));
   return out.take();
 }
 
 /** Memory that a row of an outline takes, but for its metadata. */
 const ROW_BYTES = 8;
-/** Memory for each byte of a column: values become strings, and rows get kinds by them. */
-const COLUMN_GROWTH = 4;
 /** Memory of the objects that hold a file's sections. */
 const FILE_BYTES = 2048;
 
@@ -103,10 +109,10 @@ export class SkipFile {
   readonly #missing: ReadonlySet<string>;
   readonly #outline: Packed<Outline>;
   readonly #words: Packed<WordRows>;
-  readonly #fields: Packed<Omit<Fields, "columns">>;
-  readonly #columns = new Map<string, Packed<ValueColumn>>();
-  /** The first files of this version end before them. */
+  readonly #fields: FieldTable<FieldsHead> | undefined;
+  /** Earlier files of this version end before these two. */
   readonly #digests: Packed<Digests> | undefined;
+  readonly #slots: FieldTable<Slots> | undefined;
   /** How many of the outline's rows each block has; 0 for all where they overlap. */
   readonly #blockRows: number[] = [];
   readonly #filters: Uint8Array[] = [];
@@ -127,23 +133,18 @@ export class SkipFile {
       (own) => new WordRows(own, rows),
       () => COLUMN_GROWTH * rows,
     );
-    this.#fields = this.#section(cursor, (own) => decodeFields(own, rows));
-    for (let left = counted(cursor); left > 0; left--) {
-      const name = cursor.string();
-      this.#columns.set(
-        name,
-        this.#section(
-          cursor,
-          (own) => readColumn(new ByteCursor(own), name, rows),
-          (size) => COLUMN_GROWTH * size,
-        ),
-      );
-    }
+    const reading = {
+      rows,
+      section: this.#section.bind(this, cursor) as TableReading<never>["section"],
+    };
+    this.#fields = readFieldTable(cursor, { ...reading, decodeHead: decodeFields });
     for (let left = counted(cursor); left > 0; left--) {
       this.#blockRows.push(cursor.uvarint());
       this.#filters.push(cursor.take(cursor.uvarint()));
     }
     this.#digests = cursor.left > 0 ? this.#section(cursor, decodeDigests) : undefined;
+    if (cursor.left > 0)
+      this.#slots = readFieldTable(cursor, { ...reading, decodeHead: decodeSlots });
   }
 
   #section<T>(
@@ -185,11 +186,12 @@ export class SkipFile {
 
   /** About how many bytes `outline` has yet to decode. */
   unread({ fields }: OutlineNeed): number {
-    let bytes = this.#outline.unread;
+    const bytes = this.#outline.unread;
     if (fields === undefined) return bytes;
-    for (const name of fields.names === "all" ? this.#columns.keys() : fields.names)
-      bytes += this.#columns.get(name)?.unread ?? 0;
-    return bytes;
+    // Which slots a pattern wants is not known yet: a column has a byte a row, as the outline has two.
+    if (typeof fields.parser !== "string")
+      return bytes + (this.#slots?.head.unread ? this.#outline.size : 0);
+    return bytes + unreadOf(this.#fields, fields.names);
   }
 
   /** The lines without their text. Undefined when something is needed that is not here, or damaged. */
@@ -217,18 +219,9 @@ export class SkipFile {
     }
   }
 
-  async #fieldsOf(
-    { parser, names }: NonNullable<OutlineNeed["fields"]>,
-    codecs: Codecs,
-  ): Promise<Fields | undefined> {
-    if (this.#fields.size === 0) return undefined;
-    const fields = await this.#fields.value(codecs);
-    if (fields.parser !== parser || isAnyOf(fields.missing, names)) return undefined;
-    if (mayClash(new Set([...this.#columns.keys(), ...fields.missing]), names)) return undefined;
-    const columns: ValueColumn[] = [];
-    for (const [name, column] of this.#columns) {
-      if (names === "all" || names.has(name)) columns.push(await column.value(codecs));
-    }
-    return { ...fields, columns };
+  async #fieldsOf({ parser, names }: FieldsNeed, codecs: Codecs): Promise<Fields | undefined> {
+    return typeof parser === "string"
+      ? this.#fields && (await namedFields(this.#fields, { parser, names }, codecs))
+      : this.#slots && (await capturedFields(this.#slots, { parser, names }, codecs));
   }
 }

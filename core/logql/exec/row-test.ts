@@ -17,9 +17,7 @@ import { type WordFilter, wordFilters, wordTest } from "./word-filters.ts";
 /** Undefined when the stages say nothing of lines that an outline could tell. */
 export function rowTestOf(stages: readonly Stage[], search: ByteSearch): RowTest | undefined {
   const known = knownStages(stages);
-  if (known.filters.length === 0 && !known.stages.some(({ kind }) => kind === "label-filter")) {
-    return undefined;
-  }
+  if (known.filters.length === 0 && known.stages.length === 0) return undefined;
   return new StagesTest(known, search);
 }
 
@@ -42,7 +40,12 @@ function knownStages(all: readonly Stage[]): KnownStages {
       stages.push(stage);
     } else break;
   }
-  return { filters, stages };
+  // A parser that no filter follows tells nothing, and a chunk may lack its columns.
+  return { filters, stages: stages.slice(0, stages.findLastIndex(isLabelFilter) + 1) };
+}
+
+function isLabelFilter({ kind }: Stage): boolean {
+  return kind === "label-filter";
 }
 
 class StagesTest implements RowTest {

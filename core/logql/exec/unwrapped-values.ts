@@ -11,7 +11,7 @@ import { stageOfParser } from "../stages/field-parser.ts";
 import { metricHints } from "../stages/hints.ts";
 import { templateFields } from "../stages/template.ts";
 import type { RangeAggregation, Unwrap } from "../syntax/ast.ts";
-import { linesOfColumn } from "./row-kinds.ts";
+import { linesOfColumn } from "./kind-lines.ts";
 
 /** Fewer values have kinds of their own soon enough. */
 const VALUES_MIN = 256;
@@ -32,9 +32,11 @@ const known = new WeakMap<ValueColumn, Map<string, UnwrappedColumn | undefined>>
 /** Undefined when the label matters elsewhere, or has a value that is no number. */
 export function unwrappedColumn(
   aggregation: RangeAggregation,
-  { parser, columns }: Fields,
+  { form: parser, columns }: Fields,
   search: ByteSearch,
 ): UnwrappedColumn | undefined {
+  // Slots have few values.
+  if (typeof parser !== "string") return undefined;
   const { unwrap } = aggregation.range;
   const column = columns.find(({ name }) => name === unwrap?.name);
   if (unwrap === undefined || column === undefined || column.values.length < VALUES_MIN)

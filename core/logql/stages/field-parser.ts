@@ -1,5 +1,5 @@
 /** The stages that find in a line what columns of fields hold. */
-import type { FieldParser } from "../../model/fields.ts";
+import type { FieldParser, PatternParser } from "../../model/fields.ts";
 import type { ParserStage, Stage } from "../syntax/ast.ts";
 
 /** The stage that gives them. */
@@ -9,8 +9,9 @@ export function stageOfParser(parser: FieldParser): ParserStage {
     : { kind: "logfmt", strict: false, keepEmpty: false, extractions: [] };
 }
 
-/** Undefined for a stage that gives other labels than the plain `json` and `logfmt`. */
-export function fieldParserOf(stage: Stage): FieldParser | undefined {
+/** Undefined for a stage that gives other labels than `pattern` and the plain `json` and `logfmt`. */
+export function fieldParserOf(stage: Stage): FieldParser | PatternParser | undefined {
+  if (stage.kind === "pattern") return { pattern: stage.pattern };
   if (stage.kind === "json") {
     return stage.extractions.length === 0 && stage.arrays !== true ? "json" : undefined;
   }
