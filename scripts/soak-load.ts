@@ -13,11 +13,13 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { Worker } from "node:worker_threads";
 import { ProtoWriter } from "../core/bytes/proto.ts";
 import { snappyEncodeBlock } from "../core/compress/snappy.ts";
 import { labelsOf, printLabels } from "../core/labels/labels.ts";
 import { corpus } from "./bench/corpus.ts";
 import { LOAD } from "./bench/load.ts";
+import type { Asked } from "./soak-asker.ts";
 import { judgeGrowth, mean, quantile, spread, startSoaked } from "./soaked-server.ts";
 
 const { values } = parseArgs({ options: { seconds: { type: "string", default: "1800" } } });
@@ -31,19 +33,10 @@ const CONNECTIONS = 4;
 const BODY_LINES = 5000;
 /** So many that no block has a line twice, which would compress as real ones do not. */
 const BODIES = 100;
-const WINDOW_SECONDS = 120;
 
 const VARINT_SIZE = 5;
 /** Seconds and nanoseconds, fields 1 and 2, to be written over. */
 const NO_TIME = Uint8Array.of(0x08, ...[255, 255, 255, 255, 15], 0x10, ...[255, 255, 255, 255, 15]);
-
-const QUERIES: Readonly<Record<string, string>> = {
-  needle: '{cluster="myeks"} |= "deadbeefcafe"',
-  count: 'sum by (app) (count_over_time({cluster="myeks"}[1m]))',
-  filter: 'sum by (app) (rate({namespace="shop"} |= "error" [1m]))',
-  json: 'sum by (http_status) (count_over_time({app="checkout"} | json | __error__="" [1m]))',
-  newest: '{app="gateway"}',
-};
 
 /** A push as protobuf, and where the times of its entries lie. */
 interface Body {
@@ -74,10 +67,8 @@ let [began, sent] = [performance.now(), 0];
 
 const work = Array.from({ length: CONNECTIONS }, push);
 await Bun.sleep(1000 * TOP_SECONDS);
-work.push(
-  ask("/ready", () => "/ready"),
-  ...Object.keys(QUERIES).map((name) => ask(name, () => queryOf(QUERIES[name]!))),
-);
+const asker = new Worker(new URL("./soak-asker.ts", import.meta.url), { workerData: { url } });
+asker.on("message", note).on("error", ({ message }) => fail(message));
 const top = pushed.bytes / TOP_SECONDS;
 rate = top / 2;
 server.begin();
@@ -94,7 +85,7 @@ for (let passed = 0; passed < seconds; ) {
   );
 }
 stop.abort();
-await Promise.all(work);
+await Promise.all([...work, asker.terminate()]);
 const growth = judgeGrowth(samples, WARM_SECONDS);
 for (const [name, times] of Object.entries(waits)) console.log(`${name}: ${spread(times)}`);
 console.log(
@@ -173,22 +164,10 @@ async function push(): Promise<void> {
   }
 }
 
-async function ask(name: string, path: () => string): Promise<void> {
-  const times = (waits[name] ??= []);
-  while (!stop.signal.aborted) {
-    const asked = performance.now();
-    const response = await fetch(`${url}${path()}`);
-    await response.arrayBuffer();
-    if (asked - began > 1000 * WARM_SECONDS) times.push(performance.now() - asked);
-    if (response.status !== 200) fail(`${name}: ${response.status}`);
-    await Bun.sleep(name === "/ready" ? 100 : 2000);
-  }
-}
-
-function queryOf(query: string): string {
-  const now = Date.now() / 1000;
-  const times = { start: `${now - WINDOW_SECONDS}`, end: `${now}`, step: "10" };
-  return `/loki/api/v1/query_range?${new URLSearchParams({ query, limit: "1000", ...times })}`;
+function note({ name, atMs, tookMs, status }: Asked): void {
+  const isWarm = atMs - performance.timeOrigin - began > 1000 * WARM_SECONDS;
+  if (isWarm) (waits[name] ??= []).push(tookMs);
+  if (status !== 200) fail(`${name}: ${status}`);
 }
 
 function fail(text: string): void {

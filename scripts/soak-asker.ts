@@ -1,0 +1,47 @@
+/**
+ * Asks a soaked server, as a thread of soak-load.ts. The thread that pushes compresses a megabyte at a time, and an answer
+ * that waited for that would count against the server.
+ */
+import { parentPort, workerData } from "node:worker_threads";
+
+export interface Asked {
+  readonly name: string;
+  /** Unix milliseconds at which it was asked. */
+  readonly atMs: number;
+  readonly tookMs: number;
+  readonly status: number;
+}
+
+const WINDOW_SECONDS = 120;
+const [READY_PAUSE_MS, QUERY_PAUSE_MS] = [100, 2000];
+
+const QUERIES: Readonly<Record<string, string>> = {
+  needle: '{cluster="myeks"} |= "deadbeefcafe"',
+  count: 'sum by (app) (count_over_time({cluster="myeks"}[1m]))',
+  filter: 'sum by (app) (rate({namespace="shop"} |= "error" [1m]))',
+  json: 'sum by (http_status) (count_over_time({app="checkout"} | json | __error__="" [1m]))',
+  newest: '{app="gateway"}',
+};
+
+const { url } = workerData as { url: string };
+await Promise.all([
+  ask("/ready", () => "/ready", READY_PAUSE_MS),
+  ...Object.entries(QUERIES).map(([name, query]) => ask(name, () => pathOf(query), QUERY_PAUSE_MS)),
+]);
+
+async function ask(name: string, path: () => string, pauseMs: number): Promise<never> {
+  for (;;) {
+    const [atMs, began] = [Date.now(), performance.now()];
+    const response = await fetch(`${url}${path()}`);
+    await response.arrayBuffer();
+    const tookMs = performance.now() - began;
+    parentPort!.postMessage({ name, atMs, tookMs, status: response.status } satisfies Asked);
+    await Bun.sleep(pauseMs);
+  }
+}
+
+function pathOf(query: string): string {
+  const now = Date.now() / 1000;
+  const times = { start: `${now - WINDOW_SECONDS}`, end: `${now}`, step: "10" };
+  return `/loki/api/v1/query_range?${new URLSearchParams({ query, limit: "1000", ...times })}`;
+}
