@@ -28,6 +28,8 @@ export const SERVER_ENGINE = {
   // The part of the time in which the program goes on meanwhile.
   BUN_JSC_minimumMutatorUtilization: "0.5",
   BUN_JSC_maximumMutatorUtilization: "0.9",
+  // Milliseconds between the collections that Bun adds. Each second, they double the pauses of a busy server.
+  BUN_GC_TIMER_INTERVAL: "10000",
   // Milliseconds after which the system has free pages back.
   MIMALLOC_PURGE_DELAY: "25",
 };

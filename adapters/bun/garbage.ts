@@ -44,7 +44,11 @@ export function watchGarbage(
   signal: AbortSignal,
   { grownBytes = GROWN_BYTES, pauseMs = PAUSE_MS } = {},
 ): void {
-  if (!CAN_ASK || IS_EAGER) return;
+  if (!CAN_ASK) return;
+  if (IS_EAGER) {
+    watchWhileSmall(signal);
+    return;
+  }
   let least = process.memoryUsage.rss();
   let restMs = 0;
   const timer = setInterval(() => {
@@ -57,6 +61,20 @@ export function watchGarbage(
     // What is there after it counts as in use.
     least = process.memoryUsage.rss();
   }, LOOK_MS).unref();
+  signal.addEventListener("abort", () => clearInterval(timer), { once: true });
+}
+
+/** Garbage that waits for an eager engine is much only beside what so small a process has. */
+const SMALL_BYTES = 384 << 20;
+const [SMALL_GROWN_BYTES, SMALL_LOOK_MS] = [4 << 20, 1000];
+
+function watchWhileSmall(signal: AbortSignal): void {
+  let before = process.memoryUsage.rss();
+  const timer = setInterval(() => {
+    const now = process.memoryUsage.rss();
+    if (now < SMALL_BYTES && Math.abs(now - before) >= SMALL_GROWN_BYTES) Bun.gc(false);
+    before = now;
+  }, SMALL_LOOK_MS).unref();
   signal.addEventListener("abort", () => clearInterval(timer), { once: true });
 }
 

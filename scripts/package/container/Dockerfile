@@ -14,6 +14,7 @@ ENV BUN_JSC_minEdenToOldGenerationRatio=0.26
 ENV BUN_JSC_largeHeapSize=33554432
 ENV BUN_JSC_minimumMutatorUtilization=0.5
 ENV BUN_JSC_maximumMutatorUtilization=0.9
+ENV BUN_GC_TIMER_INTERVAL=10000
 ENV MIMALLOC_PURGE_DELAY=25
 EXPOSE 3100 9095 7946
 HEALTHCHECK --interval=10s --timeout=5s --start-period=5m CMD ["/usr/bin/lokits", "serve", "-health"]
