@@ -24,6 +24,8 @@ import { fetchStoredIndex } from "./stored-index.ts";
 const READERS_BYTES = 256 << 20;
 /** Files and listings that one question waits for at once. */
 const FETCHES_AT_ONCE = 8;
+/** So long after a query, what is uploaded stays open. */
+const ASKED_MS = 30_000;
 
 export interface IndexPlace {
   readonly key: string;
@@ -63,6 +65,7 @@ export class IndexFiles {
   readonly #counted = new Map<string, number>();
   readonly #opening = new Map<string, Promise<OpenIndex | undefined>>();
   #openBytes = 0;
+  #askedMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: IndexFilesOptions) {
     this.#options = options;
@@ -93,6 +96,7 @@ export class IndexFiles {
     tenant: Tenant,
     look?: Look,
   ): AsyncGenerator<readonly [string, readonly IndexPlace[]]> {
+    this.#askedMs = this.#options.clock.ticksMs();
     yield* startedAhead(tables, FETCHES_AT_ONCE, (table) => this.list(table, tenant, look));
   }
 
@@ -162,7 +166,7 @@ export class IndexFiles {
 
   /** Writes an index file and makes it known. `packed` is what the bucket gets of it, when that is not the same compressed. */
   async upload(table: string, name: string, bytes: Uint8Array, packed?: Uint8Array): Promise<void> {
-    const { codecs, prefix, objects, meter = UNMETERED, cache } = this.#options;
+    const { codecs, prefix, objects, meter = UNMETERED, cache, clock } = this.#options;
     const stored = packed ?? (await codecs.compress(ENCODINGS.gzip, bytes));
     const key = `${prefix}${table}/${name}${GZIP_SUFFIX}`;
     const count = (status: string) =>
@@ -174,6 +178,9 @@ export class IndexFiles {
       throw error;
     }
     count("success");
+    // The next query would fetch it, and wait for that.
+    if (clock.ticksMs() - this.#askedMs < ASKED_MS)
+      this.#keep({ key, common: !name.includes("/") }, bytes);
     this.#listings.add(key);
     await cache?.put(this.#placeOf(key), bytes);
   }
@@ -203,7 +210,10 @@ export class IndexFiles {
   async #read({ key, common }: IndexPlace): Promise<OpenIndex | undefined> {
     const cached = await this.#options.cache?.get(this.#placeOf(key));
     const bytes = cached ?? (await this.#fetch(key));
-    if (bytes === undefined) return undefined;
+    return bytes && this.#keep({ key, common }, bytes);
+  }
+
+  #keep({ key, common }: IndexPlace, bytes: Uint8Array): OpenIndex {
     const file: OpenIndex = new OpenIndex(IndexReader.open(bytes), {
       common,
       isSized: !isBoltKey(key),
