@@ -9,6 +9,7 @@ import type { ResultEntry, ResultStream, StreamsResult } from "../../model/resul
 import { spansPieces } from "../plan/pieces.ts";
 import type { LogPlan } from "../plan/plan.ts";
 import type { RowRange } from "../stages/machine.ts";
+import { needlesOf } from "../stages/needles.ts";
 import { compilePipeline, type Pipeline, type Survivors } from "../stages/pipeline.ts";
 import type { Budget } from "./budget.ts";
 import type { QueryContext } from "./context.ts";
@@ -19,7 +20,7 @@ import {
   type ScanOrder,
   scanOrder,
 } from "./line-order.ts";
-import { Pacer } from "./pacer.ts";
+import { Pacer, withHeadStart } from "./pacer.ts";
 import { type Candidate, Sequence, timeOf } from "./sequence.ts";
 import { Stretches } from "./stretches.ts";
 import { Thinning } from "./thinning.ts";
@@ -43,12 +44,14 @@ export async function runLogs(
     stats: context.stats,
     ...(context.signal === undefined ? {} : { signal: context.signal }),
   };
-  if (from < through) {
+  const scan = async () => {
     for await (const block of context.scanner.scan(request)) {
       await pacer.step();
       if (!(await run.take(block))) break;
     }
-  }
+  };
+  const isNeedle = needlesOf(plan.log.stages).length > 0;
+  if (from < through) await (isNeedle ? withHeadStart(context.clock, scan) : scan());
   return run.finish();
 }
 
