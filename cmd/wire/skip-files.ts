@@ -12,22 +12,21 @@ import { runtime } from "./runtime.ts";
 /** Bytes of lines for each byte of a chunk, about. */
 const LINES_PER_PACKED = 4;
 
-export function makeSkipFile(chunk: Uint8Array): Promise<Uint8Array | undefined> {
-  return make(chunk, false);
-}
+export const makeSkipFile: MakeSkipFile = (lines, filters) =>
+  make({ lines, filters, isIdle: false });
+
+const makeInIdleTime: MakeSkipFile = (lines, filters) => make({ lines, filters, isIdle: true });
 
 /** For a server: in the time that pushes and queries leave. */
-export const IN_IDLE_TIME = {
-  makeSkipFile: (chunk: Uint8Array) => make(chunk, true),
-  skipFilesLater: true,
-} as const;
+export const IN_IDLE_TIME = { makeSkipFile: makeInIdleTime, skipFilesLater: true } as const;
 
-async function make(lines: SkipTask["lines"], isIdle: boolean): Promise<Uint8Array | undefined> {
+async function make(task: Omit<SkipTask, "kind" | "lineBytes">): Promise<Uint8Array | undefined> {
+  const { lines } = task;
   const lineBytes =
     lines instanceof Uint8Array
       ? LINES_PER_PACKED * lines.length
       : lines.reduce((sum, { bytes }) => sum + bytes, 0);
-  const result = await runtime.workers.run({ kind: "skip", lines, isIdle, lineBytes });
+  const result = await runtime.workers.run({ kind: "skip", ...task, lineBytes });
   return (result as SkipResult).bytes;
 }
 
@@ -38,7 +37,7 @@ export function heldSkipFiles(
 ): HeldSkipFiles | undefined {
   if (!config.bool("storage_config.skip_files")) return undefined;
   return new HeldSkipFiles(ingester, {
-    make: (blocks) => make(blocks, true),
+    make: (lines, filters) => make({ lines, filters, isIdle: true }),
     stored: (ref) => buckets.bucketOf(ref)?.chunks.skips,
     bytesMax: skipCacheBytes(config),
   });

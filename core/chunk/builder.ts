@@ -42,7 +42,12 @@ const MOMENT_BLOCKS_MAX = 4;
 /** Nothing is ever added to it. */
 const NO_SYMBOLS = new SymbolTable();
 
+/** Makes the filter of a block while its text is at hand; undefined when nobody wants one any more. */
+export type MakeFilter = (rows: Block) => Uint8Array | undefined;
+
 export class ChunkBuilder {
+  /** For the blocks that are cut from now on. */
+  makeFilter: MakeFilter | undefined;
   readonly #options: ChunkOptions;
   /** Its own once there is a head or metadata: few of very many small chunks ever have one. */
   #symbols = NO_SYMBOLS;
@@ -192,7 +197,7 @@ export class ChunkBuilder {
     const payload = head.payload();
     const countedSize = Math.ceil(this.#ratio * payload.length);
     const { rows, minTime, maxTime, size: uncompressedSize } = head;
-    const block = new CutBlock(
+    const block: CutBlock = new CutBlock(
       { rows, minTime, maxTime, uncompressedSize },
       payload,
       this.#options,
@@ -201,6 +206,9 @@ export class ChunkBuilder {
         done: (size) => {
           this.#packedSize += size - countedSize;
           this.#ratio = size / payload.length;
+          // Now and not at the cut: where blocks are packed beside us, it is no part of a push's turn.
+          if (head instanceof HeadBlock)
+            block.filter = this.makeFilter && head.shown(this.makeFilter);
         },
       },
     );
@@ -270,6 +278,7 @@ export class ChunkBuilder {
    */
   async #rebuild(turn?: Turn): Promise<void> {
     const fresh = new ChunkBuilder(this.#options);
+    fresh.makeFilter = this.makeFilter;
     const { targetSize } = this.#options;
     const isLarge = targetSize > 0 && 2 * this.#packedSize > targetSize;
     if (isLarge) fresh.#symbols = this.#symbols;

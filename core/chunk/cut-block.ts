@@ -31,6 +31,8 @@ export class CutBlock {
   readonly minTime: bigint;
   readonly maxTime: bigint;
   readonly uncompressedSize: number;
+  /** Which texts it may have (../skip/text-filter.ts), where somebody wanted to know when it was cut. */
+  filter: Uint8Array | undefined;
   readonly #form: BlockForm;
   #bytes: Uint8Array;
   #unpacked: Unpacked | undefined;

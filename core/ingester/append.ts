@@ -225,6 +225,7 @@ function addChunk(stream: Stream, { newChunk, nowMs }: AppendContext): MemChunk 
     flushedMs: undefined,
     indexed: false,
   };
+  chunk.builder.makeFilter = stream.chunks.at(-1)?.builder.makeFilter;
   stream.chunks.push(chunk);
   return chunk;
 }

@@ -217,7 +217,8 @@ export class Flusher {
       entries: builder.rows,
     };
     const encodeMs = clock.ticksMs() - startMs;
-    await this.#sink.put({ tenant, labels, fingerprint, ref, object });
+    const filters = builder.blocks.map(({ filter }) => filter);
+    await this.#sink.put({ tenant, labels, fingerprint, ref, object, filters });
     const bytes = object.length;
     release(object);
     return { ref, bytes, encodeMs };

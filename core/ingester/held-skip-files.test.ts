@@ -26,22 +26,36 @@ const COUNT = 'sum(count_over_time({app=~".+"}[1h]))';
 /** Of lines of 20 bytes, a block has ten. */
 const BLOCK_SIZE = 200;
 
-function given({ bytesMax = 1 << 20, chunkRetainPeriodMs = 0 } = {}) {
+function given({
+  bytesMax = 1 << 20,
+  chunkRetainPeriodMs = 0,
+  chunkTargetSize = 1 << 20,
+  skipFilesLater = false,
+} = {}) {
   const clock = new SimClock(EPOCH + 600n * SECOND);
   const limits = { of: () => DEFAULT_LIMITS };
   const parts = { schema: SIM_SCHEMA, limits, codecs, clock, journal: SILENT };
-  const settings = { ...DEFAULT_INGESTER, chunkBlockSize: BLOCK_SIZE, chunkRetainPeriodMs };
+  const settings = {
+    ...DEFAULT_INGESTER,
+    chunkEncoding: "snappy" as const,
+    chunkBlockSize: BLOCK_SIZE,
+    chunkRetainPeriodMs,
+    chunkTargetSize,
+  };
   const ingester = new Ingester({ ...parts, settings, meter: UNMETERED });
   const bucket = new Bucket({
     ...{ ...parts, objects: new MemoryObjectStore(), form: "plain", indexPrefix: "index/" },
-    ...{ uploader: "a", makeSkipFile: (chunk) => makeSkipFile(chunk, { codecs, search }) },
+    ...{ uploader: "a", skipFilesLater },
+    // Later is never, here.
+    makeSkipFile: (chunk, filters) =>
+      skipFilesLater ? new Promise(() => {}) : makeSkipFile(chunk, { codecs, search }, filters),
   });
   const made: number[] = [];
   const making: ReturnType<typeof doSkipPart>[] = [];
   const skips = new HeldSkipFiles(ingester, {
-    make: async (lines) => {
+    make: async (lines, filters) => {
       made.push(lines.length);
-      making.push(doSkipPart({ lines }, { codecs, search }));
+      making.push(doSkipPart({ lines, filters }, { codecs, search }));
       return (await making.at(-1)!).bytes;
     },
     stored: () => bucket.chunks.skips,
@@ -63,7 +77,7 @@ function given({ bytesMax = 1 << 20, chunkRetainPeriodMs = 0 } = {}) {
       await ingester.push(SINGLE_TENANT, streams);
     },
     /** What is found, and how many lines were read for it. Then there is time for skip files. */
-    ask: async (query: string, { waitMs = 2000 } = {}) => {
+    ask: async (query: string, { waitMs = 2000, isStored = false } = {}) => {
       const end = EPOCH + 600n * SECOND;
       const start = query.startsWith("{") ? EPOCH : end;
       const manner = { stepMs: 60_000, interval: 0n, limit: 1000, direction: "forward" } as const;
@@ -76,7 +90,7 @@ function given({ bytesMax = 1 << 20, chunkRetainPeriodMs = 0 } = {}) {
         result.kind === "streams"
           ? result.streams[0]?.entries.length
           : result.kind === "matrix" && result.series[0]?.values[0];
-      return { found, read: stats.scan.headLines };
+      return { found, read: stats.scan.headLines + (isStored ? stats.scan.decompressedLines : 0) };
     },
   };
 }
@@ -137,4 +151,44 @@ test("without room none is made, until chunks have left memory", async () => {
   await push(numbers(0, 55), { app: "c" });
   await ask(COUNT);
   assert.deepEqual(await ask(COUNT), { found: 165, read: 5 });
+});
+
+const NEEDLE = '{app="a"} |= "n=23 id=23x"';
+
+test("after a needle, new blocks have filters at once: in the next chunks too, and stored ones that wait for their file", async () => {
+  const { push, ask, flush } = given({ bytesMax: 0, chunkTargetSize: 700, skipFilesLater: true });
+  await push(numbers(0, 5));
+  await ask(NEEDLE);
+  await push(numbers(5, 200));
+  const held = await ask(NEEDLE);
+  assert.ok(held.found === 1 && held.read <= 70, `${held.read} of 200 lines`);
+  await flush();
+  assert.deepEqual(await ask(NEEDLE, { isStored: true }), { found: 1, read: 10 });
+});
+
+test("filters find every line of a chunk that is put in order", async () => {
+  for (const skipFilesLater of [false, true]) {
+    const { push, ask, flush } = given({ skipFilesLater });
+    await push([60]);
+    await ask(NEEDLE);
+    await push([...numbers(30, 60), ...numbers(0, 30).reverse()]);
+    for (const isStored of [false, true]) {
+      if (isStored) await flush();
+      for (const number of numbers(0, 61)) {
+        const { found, read } = await ask(`{app="a"} |= "n=${number} id=${number}x"`, {
+          isStored,
+          waitMs: 0,
+        });
+        assert.ok(found === 1 && read <= 21, `line ${number}: ${found} found, ${read} read`);
+      }
+    }
+  }
+});
+
+test("blocks get no filters once nobody has looked for a needle for two minutes", async () => {
+  const { push, ask } = given({ bytesMax: 0 });
+  await push(numbers(0, 5));
+  await ask(NEEDLE, { waitMs: 121_000 });
+  await push(numbers(5, 55));
+  assert.deepEqual(await ask(NEEDLE), { found: 1, read: 55 });
 });

@@ -5,11 +5,14 @@
  *     chunk   [ block block block | block | block block ][ head ]
  *               run                 run     not yet
  */
+import type { MakeFilter } from "../chunk/builder.ts";
 import type { CutBlock } from "../chunk/cut-block.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type { HeldBlock } from "../ports/log-source.ts";
+import type { Filters } from "../skip/block-filters.ts";
 import { SkipFile } from "../skip/skip-file.ts";
+import { filterOf } from "../skip/text-filter.ts";
 import { Later } from "../store/later.ts";
 import { heldBlock } from "../store/open-span.ts";
 import type { SkipFiles } from "../store/skip-files.ts";
@@ -18,10 +21,12 @@ import type { MemChunk, Stream } from "./stream.ts";
 
 /** When there is no room, what has left memory is looked for no more often than this. */
 const RECOUNT_MS = 10_000;
+/** Who has looked for a needle is expected back for so long. */
+const SEARCHED_MS = 120_000;
 
 export interface HeldSkipParts {
   /** Undefined for blocks that have none. */
-  make(blocks: readonly HeldBlock[]): Promise<Uint8Array | undefined>;
+  make(blocks: readonly HeldBlock[], filters: Filters): Promise<Uint8Array | undefined>;
   /** Those of the bucket that has a chunk. */
   stored(ref: ChunkRef): SkipFiles | undefined;
   /** Beyond so many bytes no more are made. */
@@ -63,6 +68,16 @@ export class HeldSkipFiles {
     );
   }
 
+  /**
+   * For streams in which a needle is looked for now. Their blocks get filters as they are cut, so that the next needle need not
+   * wait for runs: those are seconds behind where lines come fast.
+   */
+  filtersForAWhile(): MakeFilter {
+    const { clock } = this.#ingester.parts;
+    const untilMs = clock.ticksMs() + SEARCHED_MS;
+    return (rows) => (clock.ticksMs() < untilMs ? filterOf(rows) : undefined);
+  }
+
   /** The runs that a chunk begins with. For its other blocks there will be one later. */
   runsOf(held: HeldChunk): readonly Run[] {
     const { tenant, stream, chunk } = held;
@@ -90,7 +105,9 @@ export class HeldSkipFiles {
     const runs = this.#runs.get(blocks) ?? NO_RUNS;
     const first = endOf(runs);
     const end = endOfRun(blocks, first);
-    const bytes = await this.#parts.make(builder.handles().slice(first, end).map(heldBlock));
+    const filters = blocks.slice(first, end).map(({ filter }) => filter);
+    const lines = builder.handles().slice(first, end).map(heldBlock);
+    const bytes = await this.#parts.make(lines, filters);
     let counted = 0;
     const count = () => {
       this.#bytes += (file?.size ?? 0) - counted;

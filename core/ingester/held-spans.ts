@@ -1,4 +1,4 @@
-/** A chunk in memory as spans: one for each run of blocks that has a skip file, and one for the rest. */
+/** A chunk in memory as spans: one for each run of blocks that has a skip file, and one for the rest, which may have filters. */
 import type { ChunkRef } from "../model/chunk-ref.ts";
 import type { BlockHandle, Select, Span } from "../ports/log-source.ts";
 import { blocksLeft, type Consulting, outlineInstead, shareLeft } from "../skip/consult.ts";
@@ -18,19 +18,15 @@ export function spansOf(
   let first = 0;
   for (const { end, file } of [...runs, { end: all.length, file: undefined }]) {
     const handles = all.slice(first, end);
+    const skip = file ?? { filters: handles.map((_, at) => builder.blocks[first + at]?.filter) };
     first = end;
-    if (handles.length === 0) continue;
-    if (file === undefined) {
-      spans.push(spanOf(handles, { storedAs, share: 1, open: async () => handles }));
-      continue;
-    }
-    const share = shareLeft(file, select);
+    const share = handles.length && shareLeft(skip.filters, select);
     if (share === 0) continue;
-    const open = async () => (await blocksLeft(file, stream, consulting)).map((at) => handles[at]!);
-    spans.push({
-      ...spanOf(handles, { storedAs, share, open }),
-      outline: (need) => outlineInstead(file, need, consulting),
-    });
+    const open = async () => (await blocksLeft(skip, stream, consulting)).map((at) => handles[at]!);
+    const span = spanOf(handles, { storedAs, share, open });
+    spans.push(
+      file ? { ...span, outline: (need) => outlineInstead(file, need, consulting) } : span,
+    );
   }
   return spans;
 }

@@ -8,6 +8,7 @@ import type { Labels } from "../model/labels.ts";
 import { msCeilOf, msOf } from "../model/time.ts";
 import type { LogSource, Select, StreamSpans, StreamVolume } from "../ports/log-source.ts";
 import { isSelective } from "../skip/consult.ts";
+import { wantedBy } from "../skip/text-filter.ts";
 import { weigh } from "../store/weigh.ts";
 import { STRETCH_MS } from "./flush.ts";
 import { heldInside, type Inner, indexedSize, innerOf } from "./held.ts";
@@ -35,12 +36,15 @@ export class IngesterSource implements LogSource {
     const consulting = { select, clock, codecs };
     // Who reads every line anyway has no use for skip files, and none are made for them.
     const skips = select.isCounting || isSelective(select) ? this.#skips : undefined;
+    const isNeedle = !select.isCounting && wantedBy(select).length > 0;
+    const makeFilter = isNeedle ? this.#skips?.filtersForAWhile() : undefined;
     // What leaves memory during a turn is in the store, which is asked afterwards.
     for (const stream of [...this.#matching(select)]) {
       const turn = pacer.step();
       if (turn !== undefined) await turn;
       const spans = stream.chunks.flatMap((chunk) => {
         if (!isIn(chunk, select)) return [];
+        if (makeFilter !== undefined) chunk.builder.makeFilter = makeFilter;
         const held = { tenant: select.tenant, stream, chunk };
         return spansOf(held, skips?.runsOf(held) ?? [], consulting);
       });

@@ -6,15 +6,15 @@ import { BlockTexts } from "./block-texts.ts";
 import type { SkipResult, SkipTask } from "./tasks.ts";
 
 export async function doSkipPart(
-  { lines }: Pick<SkipTask, "lines">,
+  { lines, filters }: Pick<SkipTask, "lines" | "filters">,
   tools: SkipTools,
 ): Promise<SkipResult> {
-  if (lines instanceof Uint8Array) return { bytes: await makeSkipFile(lines, tools) };
+  if (lines instanceof Uint8Array) return { bytes: await makeSkipFile(lines, tools, filters) };
   const texts = new BlockTexts(tools, []);
   const blocks: Block[] = [];
   for (const handle of await openSpan({ kind: "held", blocks: lines }, texts))
     blocks.push(await handle.read());
-  const bytes = await skipFileOf(blocks, tools);
+  const bytes = await skipFileOf(blocks, tools, filters);
   for (const block of blocks) texts.release(block);
   return { bytes };
 }

@@ -12,6 +12,7 @@ import type { ScanStats } from "../model/stats.ts";
 import type { Encoding } from "../ports/codecs.ts";
 import type { HeldBlock, Span, SpanData } from "../ports/log-source.ts";
 import type { Workers } from "../ports/workers.ts";
+import type { Filters } from "../skip/block-filters.ts";
 
 export type PartTask = MetricTask | FilterTask | SkipTask | PackTask | TextTask;
 export type PartResult = MetricResult | FilterResult | SkipResult | PackResult | TextResult;
@@ -74,6 +75,8 @@ export interface FilterResult {
 export interface SkipTask {
   readonly kind: "skip";
   readonly lines: Uint8Array | readonly HeldBlock[];
+  /** Those that blocks have already. */
+  readonly filters?: Filters | undefined;
   /** Nobody waits for it: it has the time that others leave. */
   readonly isIdle: boolean;
   readonly lineBytes: number;

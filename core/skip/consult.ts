@@ -4,6 +4,7 @@ import type { Outline, OutlineNeed } from "../model/outline.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Codecs } from "../ports/codecs.ts";
 import type { Select } from "../ports/log-source.ts";
+import { candidatesOf, type Filters } from "./block-filters.ts";
 import type { SkipFile } from "./skip-file.ts";
 import { wantedBy } from "./text-filter.ts";
 
@@ -22,28 +23,28 @@ export function isSelective(select: Select): boolean {
 }
 
 /** Which part of the blocks the filters leave. Where that is none, all count as skipped. */
-export function shareLeft(skip: SkipFile, select: Select): number {
+export function shareLeft(filters: Filters, select: Select): number {
   const wanted = wantedBy(select);
   if (wanted.length === 0) return 1;
-  const { length } = skip.candidates(wanted);
-  if (length === 0 && select.stats !== undefined) select.stats.blocksSkipped += skip.blocks;
-  return length && length / skip.blocks;
+  const { length } = candidatesOf(filters, wanted);
+  if (length === 0 && select.stats !== undefined) select.stats.blocksSkipped += filters.length;
+  return length && length / filters.length;
 }
 
 /** Numbers of the blocks that may have what is looked for. The others count as skipped. */
 export async function blocksLeft(
-  skip: SkipFile,
+  skip: SkipFile | { readonly filters: Filters },
   stream: StreamId,
   consulting: Consulting,
 ): Promise<readonly number[]> {
   const { test, stats } = consulting.select;
-  let left: readonly number[] = skip.candidates(wantedBy(consulting.select));
-  if (left.length > 0 && test !== undefined) {
+  let left: readonly number[] = candidatesOf(skip.filters, wantedBy(consulting.select));
+  if (left.length > 0 && test !== undefined && "outline" in skip) {
     const outline = await inTurn(skip, test.need, consulting);
     const rows = outline && test.wanted(stream, outline);
     if (rows !== undefined) left = skip.withRows(left, rows);
   }
-  if (stats !== undefined) stats.blocksSkipped += skip.blocks - left.length;
+  if (stats !== undefined) stats.blocksSkipped += skip.filters.length - left.length;
   return left;
 }
 

@@ -8,6 +8,7 @@ import { readBlock, readTable } from "../chunk/decode.ts";
 import { portableCodecs as codecs } from "../compress/table.ts";
 import { blockOf } from "../logql/exec/testing/memory-scanner.ts";
 import type { Layout } from "../model/layout.ts";
+import { candidatesOf } from "./block-filters.ts";
 import { isSkipFile, makeSkipFile, SkipFile, skipFileOf } from "./skip-file.ts";
 import { wantedOf } from "./text-filter.ts";
 
@@ -28,7 +29,7 @@ test("a file of version 7 knows the block, the size and the fields of each line 
     const { text, starts, ends, rows } = await readBlock(chunk, table, meta, [], codecs);
     for (let row = 0; row < rows; row++, at++) {
       const line = fromUtf8(text, starts[row]!, ends[row]!);
-      assert.deepEqual(skip.candidates(wantedOf([[line]])), [number]);
+      assert.deepEqual(candidatesOf(skip.filters, wantedOf([[line]])), [number]);
       assert.ok(line.includes(` took=${values[numbers[at]! - 1]} `));
       assert.equal(outline.bytes[at + 1]! - outline.bytes[at]!, line.length);
       assert.equal(outline.words![0]!.numbers[at], Number(line.includes("error")));

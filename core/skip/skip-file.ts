@@ -12,6 +12,7 @@ import type { FieldsNeed, Outline, OutlineNeed } from "../model/outline.ts";
 import type { ValueColumn } from "../model/value-column.ts";
 import type { ByteSearch } from "../ports/byte-search.ts";
 import type { Codecs } from "../ports/codecs.ts";
+import type { Filters } from "./block-filters.ts";
 import { decodeDigests, encodeDigests } from "./digests.ts";
 import {
   COLUMN_GROWTH,
@@ -28,7 +29,7 @@ import { isAnyOf } from "./needed-names.ts";
 import { decodeOutline, encodeOutline, inTimeOrder } from "./outline.ts";
 import { Packed, writePacked } from "./packed.ts";
 import { decodeSlots, encodeSlots, type Slots, slotsOf } from "./slots.ts";
-import { filterOf, mayHave, type Wanted } from "./text-filter.ts";
+import { filterOf } from "./text-filter.ts";
 import { counted } from "./value-column.ts";
 import { encodeWords, WordRows } from "./words.ts";
 
@@ -46,10 +47,11 @@ export interface SkipTools {
   readonly search: ByteSearch;
 }
 
-/** The skip file of a chunk; undefined for one that has none. Throws Corrupt when a block is damaged. */
+/** The skip file of a chunk; undefined for one that has none. `filters` need not be made again. Throws Corrupt when a block is damaged. */
 export async function makeSkipFile(
   chunk: Uint8Array,
   tools: SkipTools,
+  filters: Filters = [],
 ): Promise<Uint8Array | undefined> {
   const { codecs } = tools;
   const table = readTable(chunk);
@@ -57,7 +59,7 @@ export async function makeSkipFile(
   const blocks: Block[] = [];
   for (const meta of table.blocks)
     blocks.push(await readBlock(chunk, table, meta, symbols, codecs));
-  const bytes = await skipFileOf(blocks, tools);
+  const bytes = await skipFileOf(blocks, tools, filters);
   for (const { text } of blocks) if (text.buffer !== chunk.buffer) release(text);
   return bytes;
 }
@@ -66,6 +68,7 @@ export async function makeSkipFile(
 export async function skipFileOf(
   blocks: readonly Block[],
   { codecs, search }: SkipTools,
+  filters: Filters = [],
 ): Promise<Uint8Array | undefined> {
   const all = inTimeOrder(blocks);
   const outline = encodeOutline(all);
@@ -83,8 +86,8 @@ export async function skipFileOf(
   // Where blocks overlap, rows in time order are of no block.
   const areApart = all.length === blocks.filter(({ rows }) => rows > 0).length;
   out.uvarint(blocks.length);
-  for (const block of blocks) {
-    const filter = filterOf(block);
+  for (const [index, block] of blocks.entries()) {
+    const filter = filters[index] ?? filterOf(block);
     out.uvarint(areApart ? block.rows : 0);
     out.uvarint(filter.length);
     out.raw(filter);
@@ -104,6 +107,7 @@ const FILE_BYTES = 2048;
 export class SkipFile {
   /** Bytes of memory, with what has been unpacked so far. */
   size: number;
+  readonly filters: Uint8Array[] = [];
   readonly #grown: () => void;
   /** Names of metadata that the outline lacks. */
   readonly #missing: ReadonlySet<string>;
@@ -115,7 +119,6 @@ export class SkipFile {
   readonly #slots: FieldTable<Slots> | undefined;
   /** How many of the outline's rows each block has; 0 for all where they overlap. */
   readonly #blockRows: number[] = [];
-  readonly #filters: Uint8Array[] = [];
 
   /** Throws Corrupt. `grown` is told when `size` has become more. */
   constructor(bytes: Uint8Array, grown: () => void = () => {}) {
@@ -140,7 +143,7 @@ export class SkipFile {
     this.#fields = readFieldTable(cursor, { ...reading, decodeHead: decodeFields });
     for (let left = counted(cursor); left > 0; left--) {
       this.#blockRows.push(cursor.uvarint());
-      this.#filters.push(cursor.take(cursor.uvarint()));
+      this.filters.push(cursor.take(cursor.uvarint()));
     }
     this.#digests = cursor.left > 0 ? this.#section(cursor, decodeDigests) : undefined;
     if (cursor.left > 0)
@@ -161,15 +164,6 @@ export class SkipFile {
 
   get blocks(): number {
     return this.#blockRows.length;
-  }
-
-  /** Numbers of the blocks that may hold what is wanted. */
-  candidates(wanted: Wanted): number[] {
-    const numbers: number[] = [];
-    for (let block = 0; block < this.#filters.length; block++) {
-      if (mayHave(this.#filters[block]!, wanted)) numbers.push(block);
-    }
-    return numbers;
   }
 
   /** Those of `blocks` that have one of the rows with a 1. */

@@ -65,17 +65,22 @@ export class ChunkStore {
     return new ChunkStore({ ...this.#options, objects, cacheBytes: 0 });
   }
 
-  async put({ tenant, fingerprint, ref, object }: StoredChunk): Promise<void> {
+  async put({ tenant, fingerprint, ref, object, filters }: StoredChunk): Promise<void> {
     const { objects, meter } = this.#options;
     await objects.put(objectName({ tenant, fingerprint, ref }, this.#namings.native(ref)), object);
     meter?.count("loki_chunk_store_stored_chunks_total", 1, { user: tenant });
     meter?.count("loki_chunk_store_stored_chunk_bytes_total", object.length, { user: tenant });
     const place = { tenant, fingerprint, ref };
+    // While queries run, the next ones will want what is about to leave the ingester's memory.
+    if (this.skips.areWanted) await this.#cache?.get(cacheKeyOf(place), async () => copyOf(object));
+    if (filters !== undefined) this.skips.expect(place, filters);
     if (this.#options.skipFilesLater && this.skips.areMade) this.#skipless.add(place);
     else await this.#skip(place, object);
   }
 
   async #skipStored(place: ChunkPlace): Promise<void> {
+    const held = this.#cache?.held(cacheKeyOf(place));
+    if (held !== undefined) return void (await this.skips.add(place, held.chunk));
     const bytes = await this.#read(place, { shared: true });
     if (bytes !== undefined) await this.#skip(place, bytes);
   }
@@ -97,7 +102,7 @@ export class ChunkStore {
     if (this.#cache === undefined) return await this.#fetch(place, signal);
     const fetch = async (own: AbortSignal) => {
       const object = await this.#fetch(place, own);
-      return object === undefined ? undefined : { ...object, size: object.chunk.length };
+      return object && sized(object);
     };
     return await this.#cache.get(cacheKeyOf(place), fetch, signal);
   }
@@ -177,6 +182,16 @@ export class ChunkStore {
     if (bytes !== undefined) this.#misses = 0;
     return bytes;
   }
+}
+
+/** One that outlasts its bytes, which are somebody else's. */
+function copyOf(object: Uint8Array): ChunkObject & Sized {
+  const copy = shared(object);
+  return sized(openObject(copy === object ? object.slice() : copy));
+}
+
+function sized(object: ChunkObject): ChunkObject & Sized {
+  return { ...object, size: object.chunk.length };
 }
 
 function cacheKeyOf({ tenant, fingerprint, ref }: ChunkPlace): string {

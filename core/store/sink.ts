@@ -5,6 +5,7 @@
 import type { ChunkRef } from "../model/chunk-ref.ts";
 import type { Labels } from "../model/labels.ts";
 import type { Tenant } from "../model/tenant.ts";
+import type { Filters } from "../skip/block-filters.ts";
 
 /** What the key of a chunk is made of. */
 export interface ChunkPlace {
@@ -18,6 +19,8 @@ export interface StoredChunk extends ChunkPlace {
   readonly labels: Labels;
   /** The whole object as spec chunk-format §6 draws it. */
   readonly object: Uint8Array;
+  /** Those that its blocks have already. */
+  readonly filters?: Filters;
 }
 
 export interface ChunkSink {

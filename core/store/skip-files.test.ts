@@ -6,11 +6,12 @@ import { portableSearch } from "../bytes/search.ts";
 import { utf8 } from "../bytes/text.ts";
 import { encodeChunk } from "../chunk/builder.ts";
 import { chunkKey } from "../chunk/keys.ts";
-import { encodeObject } from "../chunk/object.ts";
+import { encodeObject, openObject } from "../chunk/object.ts";
 import { portableCodecs } from "../compress/table.ts";
 import { ENCODINGS } from "../ports/codecs.ts";
 import { SimClock } from "../sim/clock.ts";
 import { MemoryObjectStore } from "../sim/store.ts";
+import { candidatesOf } from "../skip/block-filters.ts";
 import { makeSkipFile, SkipFile } from "../skip/skip-file.ts";
 import { wantedOf } from "../skip/text-filter.ts";
 import { ChunkStore } from "./chunks.ts";
@@ -50,8 +51,8 @@ test("a chunk that is put has a skip file, and takes it along when it goes", asy
   const { chunks, open, place, keys } = await given();
   assert.equal((await keys()).length, 1);
   const skip = (await open().skips.get(place, {}))!;
-  assert.deepEqual(skip.candidates(wantedOf([[LINE.slice(3, 20)]])), [0]);
-  assert.deepEqual(skip.candidates(wantedOf([["this is not in the line"]])), []);
+  assert.deepEqual(candidatesOf(skip.filters, wantedOf([[LINE.slice(3, 20)]])), [0]);
+  assert.deepEqual(candidatesOf(skip.filters, wantedOf([["this is not in the line"]])), []);
   await chunks.remove(place);
   assert.deepEqual(await keys(), []);
   assert.equal(await open().skips.get(place, {}), undefined);
@@ -175,4 +176,21 @@ test("what is unpacked of a file counts against the memory of all", async () => 
   assert.ok(skips.held(other));
   await skips.held(place)!.outline({ metadata: "all", words: new Set() }, portableCodecs);
   assert.deepEqual([skips.held(other), skips.held(place)?.blocks], [undefined, 1]);
+});
+
+test("a chunk that is put while queries come is in the cache, with bytes of its own", async () => {
+  const { objects, place } = await given();
+  const key = chunkKey("v13", place.tenant, 7n, place.ref);
+  const object = (await objects.get(key))!;
+  const chunks = new ChunkStore({ objects, form: "plain", cacheBytes: 1 << 20 });
+  const afterPut = async () => {
+    const lent = object.slice();
+    await chunks.put({ ...place, tenant: "t" as never, labels: [], object: lent });
+    lent.fill(0);
+    await objects.delete(key);
+    return (await chunks.get(place))?.chunk.slice();
+  };
+  assert.equal(await afterPut(), undefined);
+  chunks.skips.held(place);
+  assert.deepEqual([...(await afterPut())!], [...openObject(object).chunk]);
 });

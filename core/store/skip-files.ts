@@ -6,14 +6,19 @@ import { type ChunkName, chunkKey, parseChunkKey } from "../chunk/keys.ts";
 import { Away, Corrupt, Unavailable } from "../model/errors.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { CallOptions, ObjectStore } from "../ports/object-store.ts";
+import type { Filters } from "../skip/block-filters.ts";
 import { isSkipFile, SkipFile } from "../skip/skip-file.ts";
 import { ChunkCache } from "./chunk-cache.ts";
+import { EarlyFilters } from "./early-filters.ts";
 import type { ChunkPlace } from "./sink.ts";
 
 export const SKIP_PREFIX = "lokits/skip/";
 
 /** Makes the skip file of a chunk, wherever that is done; undefined for a chunk that has none. */
-export type MakeSkipFile = (chunk: Uint8Array) => Promise<Uint8Array | undefined>;
+export type MakeSkipFile = (
+  chunk: Uint8Array,
+  filters?: Filters,
+) => Promise<Uint8Array | undefined>;
 
 /** Bytes of skip files that stay in memory where nobody says more. */
 const CACHE_BYTES = 16 << 20;
@@ -56,6 +61,7 @@ export interface SkipFilesParts {
 export class SkipFiles {
   readonly #parts: SkipFilesParts;
   readonly #known: ChunkCache<Looked>;
+  readonly #early = new EarlyFilters();
   /** Whether the bucket has any: one without them costs no request a chunk. */
   #hasSome = false;
   #askedMs = Number.NEGATIVE_INFINITY;
@@ -80,14 +86,28 @@ export class SkipFiles {
     return this.#nowMs() - this.#askedMs < WANTED_MS;
   }
 
+  /** A chunk that will be added has these filters already. */
+  expect(place: ChunkPlace, filters: Filters): void {
+    if (this.areMade && filters.some(Boolean)) this.#early.keep(keyOf(place), filters);
+  }
+
+  /** Those of a chunk's file in memory, or those that it came with while it waits for one. */
+  heldFilters(place: ChunkPlace): Filters | undefined {
+    return this.held(place)?.filters ?? this.earlyFilters(place);
+  }
+
+  earlyFilters(place: ChunkPlace): Filters | undefined {
+    return this.#early.isEmpty ? undefined : this.#early.get(keyOf(place));
+  }
+
   /** Makes and keeps the file of a chunk that is there; false when it has none, since the chunk does without. */
   async add(place: ChunkPlace, chunk: Uint8Array): Promise<boolean> {
     const { make, objects, isQueried } = this.#parts;
     if (make === undefined) return false;
+    const key = keyOf(place);
     try {
-      const bytes = await make(chunk);
+      const bytes = await make(chunk, this.#early.get(key));
       if (bytes === undefined) return false;
-      const key = keyOf(place);
       await objects.put(key, bytes);
       this.#known.forget(key);
       if (isQueried) await this.#known.get(key, async () => this.#looked(key, bytes, true));
@@ -96,6 +116,8 @@ export class SkipFiles {
     } catch (error) {
       if (!(error instanceof Corrupt || error instanceof Unavailable)) throw error;
       return false;
+    } finally {
+      this.#early.forget(key);
     }
   }
 

@@ -87,8 +87,12 @@ export class StoreSource implements LogSource {
   /** Which part of a chunk is worth a look, where a skip file in memory says it: a span costs ten times as much. */
   #shareOf(select: Select, { fingerprint }: StreamId, ref: ChunkRef): number {
     if (wantedBy(select).length === 0) return 1;
-    const skip = this.#parts.chunks.skips.held({ tenant: select.tenant, fingerprint, ref });
-    return skip === undefined ? 1 : shareLeft(skip, select);
+    const filters = this.#parts.chunks.skips.heldFilters({
+      tenant: select.tenant,
+      fingerprint,
+      ref,
+    });
+    return filters === undefined ? 1 : shareLeft(filters, select);
   }
 
   labelNames(select: Select): Promise<string[]> {
@@ -163,12 +167,14 @@ export class StoreSource implements LogSource {
     place: ChunkPlace,
   ): Promise<StoredSpan | undefined> {
     if (!isSelective(select)) return await this.#fetch(select, place);
-    const skip = await this.#parts.chunks.skips.get(place, callOf(select));
+    const { skips } = this.#parts.chunks;
+    const early = skips.earlyFilters(place);
+    const skip = early ? { filters: early } : await skips.get(place, callOf(select));
     if (skip === undefined) return await this.#fetch(select, place);
     const only = await blocksLeft(skip, stream, { ...this.#parts, select });
     if (only.length === 0) return undefined;
     const found = await this.#fetch(select, place);
-    return found && { ...found, only, share: only.length / skip.blocks };
+    return found && { ...found, only, share: only.length / skip.filters.length };
   }
 
   async #skipOf(select: Select, place: ChunkPlace): Promise<SkipFile | undefined> {

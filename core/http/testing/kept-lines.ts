@@ -91,8 +91,8 @@ export async function querierOf(
     indexPrefix: "index/",
     uploader: "m-1",
     ...(cut.skips && {
-      makeSkipFile: (chunk) =>
-        makeSkipFile(chunk, { codecs: portableCodecs, search: portableSearch }),
+      makeSkipFile: (chunk, filters) =>
+        makeSkipFile(chunk, { codecs: portableCodecs, search: portableSearch }, filters),
     }),
   });
   const { blockSize: chunkBlockSize, targetSize: chunkTargetSize } = cut;
@@ -124,7 +124,7 @@ export async function querierOf(
 export function heldSkips(ingester: Ingester, bucket: Bucket): HeldSkipFiles {
   const tools = { codecs: portableCodecs, search: portableSearch };
   return new HeldSkipFiles(ingester, {
-    make: async (lines) => (await doSkipPart({ lines }, tools)).bytes,
+    make: async (lines, filters) => (await doSkipPart({ lines, filters }, tools)).bytes,
     stored: () => bucket.chunks.skips,
     bytesMax: 1 << 24,
   });
