@@ -99,8 +99,8 @@ export async function skipFileOf(
   return out.take();
 }
 
-/** Memory that a row of an outline takes, but for its metadata. */
-const ROW_BYTES = 8;
+/** Memory that a row of an outline takes, but for its metadata: its time, its size, and its place among the rows of its kind. */
+const ROW_BYTES = 12;
 /** Memory of the objects that hold a file's sections. */
 const FILE_BYTES = 2048;
 

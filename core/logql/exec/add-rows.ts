@@ -2,14 +2,9 @@
 import type { LabelSet } from "../stages/label-set.ts";
 import type { RowRuns } from "./cut-rows.ts";
 import type { LeafRun } from "./leaf.ts";
-import type { KindNumbers } from "./row-kinds.ts";
+import type { KindNumbers, KindSamples } from "./row-kinds.ts";
+import { addByKind } from "./rows-by-kind.ts";
 import type { UnwrappedColumn } from "./unwrapped-values.ts";
-
-/** What the stages make of each kind: no label set for one that they drop. */
-export interface KindSamples {
-  readonly sets: (LabelSet | undefined)[];
-  readonly values: Float64Array;
-}
 
 interface CountedRows extends KindSamples {
   /** Where each row's bytes end, when it is them that count. */
@@ -38,6 +33,8 @@ export function addKinds(
   rows: CountedRows,
   kinds: KindNumbers,
 ): void {
+  const isShared = rows.bytes === undefined && rows.own === undefined;
+  if (leaf.addsUp && isShared && addByKind(leaf, runs, rows, kinds)) return;
   const places = new Map<LabelSet, number>();
   const groupOf = new Int32Array(rows.sets.length).fill(-1);
   rows.sets.forEach((set, kind) => {

@@ -93,7 +93,7 @@ function firstAtLeast(edges: Float64Array, ms: number): number {
 }
 
 /** The first row that is after `ms`. Panes have about as many rows as the one before, so steps get longer from a guess on. */
-function firstAfter(times: Uint32Array, ms: number, guess: number): number {
+export function firstAfter(times: Uint32Array, ms: number, guess: number): number {
   let low = guess;
   let high = guess;
   for (let reach = 8; high < times.length && times[high]! <= ms; reach *= 2) {

@@ -12,11 +12,11 @@ import { compileExtractor, type Extractor } from "../stages/extract.ts";
 import { LabelSet } from "../stages/label-set.ts";
 import { PipelineError } from "../stages/pipeline-error.ts";
 import type { RangeAggregation } from "../syntax/ast.ts";
-import { addAlike, addKinds, type KindSamples } from "./add-rows.ts";
+import { addAlike, addKinds } from "./add-rows.ts";
 import { cutRows, type MsEdges, type MsWindow, msEdgesOf, rowsIn } from "./cut-rows.ts";
 import type { LeafRun } from "./leaf.ts";
 import type { MetricWork } from "./metric-work.ts";
-import { kindsOf, neededColumns, type RowKinds } from "./row-kinds.ts";
+import { type KindSamples, kindsOf, neededColumns, type RowKinds } from "./row-kinds.ts";
 import { type UnwrappedColumn, unwrappedColumn } from "./unwrapped-values.ts";
 import { type WordFilter, wordFilters, wordTest } from "./word-filters.ts";
 

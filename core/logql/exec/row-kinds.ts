@@ -6,9 +6,16 @@ import type { Block } from "../../model/block.ts";
 import { NO_ODD_LINES } from "../../model/fields.ts";
 import type { Outline, OutlineNeed } from "../../model/outline.ts";
 import type { ValueColumn } from "../../model/value-column.ts";
+import type { LabelSet } from "../stages/label-set.ts";
 import { type Kind, type LineColumns, linesOfKinds } from "./kind-lines.ts";
 
 export type KindNumbers = Uint16Array | Uint32Array;
+
+/** What the stages make of each kind: no label set for one that they drop. */
+export interface KindSamples {
+  readonly sets: (LabelSet | undefined)[];
+  readonly values: Float64Array;
+}
 
 export interface RowKinds {
   /** Of each row; all are of the only kind when left out. */
