@@ -1,6 +1,7 @@
 /** Stored chunks by key: read under every form of their name, written under the one that Loki would use there. */
 
 import { shared } from "../bytes/copy.ts";
+import { release } from "../bytes/release.ts";
 import { type ChunkObject, openObject } from "../chunk/object.ts";
 import { Corrupt } from "../model/errors.ts";
 import type { Schema, SchemaVersion } from "../model/schema.ts";
@@ -81,8 +82,11 @@ export class ChunkStore {
   async #skipStored(place: ChunkPlace): Promise<void> {
     const held = this.#cache?.held(cacheKeyOf(place));
     if (held !== undefined) return void (await this.skips.add(place, held.chunk));
-    const bytes = await this.#read(place, { shared: true });
-    if (bytes !== undefined) await this.#skip(place, bytes);
+    // Not in memory that threads share: that waits for a full collection, and a flush reads all its chunks so.
+    const bytes = await this.#read(place, {});
+    if (bytes === undefined) return;
+    await this.#skip(place, bytes);
+    release(bytes);
   }
 
   async #skip(place: ChunkPlace, object: Uint8Array): Promise<void> {
