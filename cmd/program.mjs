@@ -21,8 +21,8 @@ export const SERVER_ENGINE = {
   // A collection at 1.4 times what is in use: on machines of 16 GB and more, and on smaller ones.
   BUN_JSC_heapGrowthMaxIncrease: "0.4",
   BUN_JSC_smallHeapGrowthFactor: "1.4",
-  // Of old objects too, when those have grown by a seventh.
-  BUN_JSC_minEdenToOldGenerationRatio: "0.26",
+  // Of old objects too, when those have grown by a quarter.
+  BUN_JSC_minEdenToOldGenerationRatio: "0.24",
   // None below 32 MiB: threads hold little and go through much.
   BUN_JSC_largeHeapSize: "33554432",
   // The part of the time in which the program goes on meanwhile.
