@@ -15,7 +15,9 @@ const LINES_PER_PACKED = 4;
 export const makeSkipFile: MakeSkipFile = (lines, filters) =>
   make({ lines, filters, isIdle: false });
 
-const makeInIdleTime: MakeSkipFile = (lines, filters) => make({ lines, filters, isIdle: true });
+function makeInIdleTime(lines: SkipTask["lines"], filters?: SkipTask["filters"]) {
+  return make({ lines, filters, isIdle: true });
+}
 
 /** For a server: in the time that pushes and queries leave. */
 export const IN_IDLE_TIME = { makeSkipFile: makeInIdleTime, skipFilesLater: true } as const;
@@ -37,7 +39,7 @@ export function heldSkipFiles(
 ): HeldSkipFiles | undefined {
   if (!config.bool("storage_config.skip_files")) return undefined;
   return new HeldSkipFiles(ingester, {
-    make: (lines, filters) => make({ lines, filters, isIdle: true }),
+    make: makeInIdleTime,
     stored: (ref) => buckets.bucketOf(ref)?.chunks.skips,
     bytesMax: skipCacheBytes(config),
   });

@@ -15,6 +15,7 @@ import type { FieldParser, OddLines } from "../model/fields.ts";
 import type { ByteSearch } from "../ports/byte-search.ts";
 import { FieldColumn } from "./field-column.ts";
 import { type OddLine, oddLinesMax, readOddLines, writeOddLines } from "./odd-lines.ts";
+import { counted } from "./value-column.ts";
 
 /** Lines by which it is settled what the others are. */
 const SAMPLE = 50;
@@ -142,8 +143,6 @@ export function decodeFields(encoded: Uint8Array, rows: number): FieldsHead {
   const cursor = new ByteCursor(encoded);
   const parser = PARSERS[cursor.u8()];
   if (parser === undefined) throw new Corrupt("fields are of an unknown parser");
-  const names = cursor.uvarint();
-  if (names > cursor.left) throw new Corrupt(`fields claim ${names} names`);
-  const missing = new Set(Array.from({ length: names }, () => cursor.string()));
+  const missing = new Set(Array.from({ length: counted(cursor) }, () => cursor.string()));
   return { parser, missing, odd: readOddLines(cursor, encoded, rows) };
 }
