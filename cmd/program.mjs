@@ -22,7 +22,10 @@ export const SERVER_ENGINE = {
   BUN_JSC_heapGrowthMaxIncrease: "0.4",
   BUN_JSC_smallHeapGrowthFactor: "1.4",
   // Of old objects too, when those have grown by a quarter.
-  BUN_JSC_minEdenToOldGenerationRatio: "0.24",
+  BUN_JSC_minEdenToOldGenerationRatio: "0.2",
+  // The engine's own timers count buffers that were released long ago, and would have all collected every two seconds.
+  BUN_JSC_percentCPUPerMBForFullTimer: "0.00001",
+  BUN_JSC_percentCPUPerMBForEdenTimer: "0.0002",
   // None below 32 MiB: threads hold little and go through much.
   BUN_JSC_largeHeapSize: "33554432",
   // The part of the time in which the program goes on meanwhile.

@@ -13,3 +13,15 @@ test("short work has its turns before long work that has asked for many at once"
   await Promise.all(all);
   assert.equal(longTurns, 32);
 });
+
+test("heldMs() counts on through promises, and anew after a turn", async () => {
+  const work = () => {
+    for (const began = performance.now(); performance.now() - began < 5; );
+  };
+  await systemClock.sleep(1);
+  assert.equal(systemClock.heldMs!(), 0);
+  await Promise.resolve().then(work).then(work);
+  assert.ok(systemClock.heldMs!() >= 10);
+  await systemClock.sleep(0);
+  assert.equal(systemClock.heldMs!(), 0);
+});

@@ -14,6 +14,7 @@ export const systemClock: Clock = {
   nowMs: () => Date.now(),
   ticksMs: () => performance.now(),
   sleep,
+  heldMs,
 };
 
 /** Ever rising while the wall clock is not set back, so that entries stamped here keep their order. */
@@ -60,7 +61,22 @@ function giveTurn(): void {
   const [owner, turn] = waiting.take();
   waiting.charge(owner, 1);
   if (!waiting.isEmpty) setImmediate(giveTurn);
+  // Who has waited for it has a whole stretch.
+  if (heldSinceMs !== undefined) heldSinceMs = performance.now();
   turn();
+}
+
+/** Undefined while nobody has asked in this round of the loop. */
+let heldSinceMs: number | undefined;
+
+function heldMs(): number {
+  const nowMs = performance.now();
+  if (heldSinceMs !== undefined) return nowMs - heldSinceMs;
+  heldSinceMs = nowMs;
+  setImmediate(() => {
+    heldSinceMs = undefined;
+  });
+  return 0;
 }
 
 function wait(ms: number, signal: AbortSignal | undefined): Promise<void> {

@@ -78,6 +78,23 @@ function watchWhileSmall(signal: AbortSignal): void {
   signal.addEventListener("abort", () => clearInterval(timer), { once: true });
 }
 
+/** Of a small process: so much garbage that has lived for long is worth a pause, which is short there. */
+const OLD_PART = 1 / 8;
+let oldBytes = 0;
+let oldTimer: ReturnType<typeof setTimeout> | undefined;
+
+/** Tells of buffers that were held for long and are garbage now: only a full collection finds them, which may be far off. */
+export function noteOldGarbage(bytes: number): void {
+  oldBytes += bytes;
+  // Once for all that is let go of together.
+  clearTimeout(oldTimer);
+  oldTimer = setTimeout(() => {
+    const now = process.memoryUsage.rss();
+    if (now < SMALL_BYTES && oldBytes >= OLD_PART * now) collectGarbage(true);
+    oldBytes = 0;
+  }, AGAIN_MS).unref();
+}
+
 /** Of its limit: a process that has more collects at once, when it has grown by the second part since it did so last. */
 const [NEAR_PART, NEAR_GROWN_PART] = [3 / 4, 1 / 32];
 /** Below half of it: looking often would be a fifth of what an idle process does. */

@@ -3,6 +3,7 @@ import { basename } from "node:path";
 import { mainFile, Threads } from "../../adapters/bun/threads.ts";
 import { doPart } from "../../core/querier/part.ts";
 import type { PartTools } from "../../core/querier/part-source.ts";
+import { sharedTask } from "../../core/querier/shared-task.ts";
 import type { PartResult, PartTask, PartWorkers } from "../../core/querier/tasks.ts";
 import { programState } from "../common/program-state.ts";
 import { memoryLimit } from "./memory.ts";
@@ -38,7 +39,7 @@ function isIdle(task: PartTask): boolean {
  * Both give way to the thread that answers. Skip files go before queries: those that lack them take all the processor there
  * is, and would keep them from being made.
  */
-const [IDLE_NICENESS, QUERY_NICENESS] = [3, 6];
+const [IDLE_NICENESS, QUERY_NICENESS] = [8, 11];
 
 export function partWorkers(tools: PartTools): PartWorkers {
   const never = new AbortController().signal;
@@ -57,7 +58,7 @@ export function partWorkers(tools: PartTools): PartWorkers {
       if (task.lineBytes < HERE_BYTES) return here(task, signal);
       if (isNeedle(task) && task.lineBytes < hereBytes) return here(task, signal);
       hereBytes = HERE_BYTES;
-      return threads.run(task, signal);
+      return threads.run(sharedTask(task), signal);
     },
   };
 }

@@ -30,6 +30,18 @@ export function firstRowAt(lanes: Uint32Array, rows: number, time: bigint): numb
   return low;
 }
 
+/** The first of `rows` ascending rows that is later than row `row` of the same column; `rows` when none is. */
+export function firstRowAfter(lanes: Uint32Array, rows: number, row: number): number {
+  let low = 0;
+  let high = rows;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (compareTimes(lanes, middle, lanes, row) <= 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
 const TIME_MAX = 2n ** 63n - 1n;
 const TIME_MIN = -(2n ** 63n);
 

@@ -42,8 +42,8 @@ const MOMENT_BLOCKS_MAX = 4;
 /** Nothing is ever added to it. */
 const NO_SYMBOLS = new SymbolTable();
 
-/** Makes the filter of a block while its text is at hand; undefined when nobody wants one any more. */
-export type MakeFilter = (rows: Block) => Uint8Array | undefined;
+/** Makes the filter of a block, whose text stays for so long; undefined when nobody wants one any more. */
+export type MakeFilter = (rows: Block) => Promise<Uint8Array> | undefined;
 
 export class ChunkBuilder {
   /** For the blocks that are cut from now on. */
@@ -197,7 +197,7 @@ export class ChunkBuilder {
     const payload = head.payload();
     const countedSize = Math.ceil(this.#ratio * payload.length);
     const { rows, minTime, maxTime, size: uncompressedSize } = head;
-    const block: CutBlock = new CutBlock(
+    const block = new CutBlock(
       { rows, minTime, maxTime, uncompressedSize },
       payload,
       this.#options,
@@ -207,8 +207,9 @@ export class ChunkBuilder {
           this.#packedSize += size - countedSize;
           this.#ratio = size / payload.length;
           // Now and not at the cut: where blocks are packed beside us, it is no part of a push's turn.
-          if (head instanceof HeadBlock)
-            block.filter = this.makeFilter && head.shown(this.makeFilter);
+          return head instanceof HeadBlock
+            ? this.makeFilter && head.shown(this.makeFilter)
+            : undefined;
         },
       },
     );
@@ -268,6 +269,7 @@ export class ChunkBuilder {
   async #closeLater(turn?: Turn): Promise<Uint8Array> {
     await this.settle();
     if (!this.#isOrdered()) await this.#rebuild(turn);
+    await turn?.();
     return this.#write();
   }
 

@@ -1,6 +1,7 @@
 /** What a query was given of a chunk in memory stays as it is, whatever becomes of the chunk. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { takeBuffer } from "../bytes/spare.ts";
 import { fromUtf8 } from "../bytes/text.ts";
 import { portableCodecs } from "../compress/table.ts";
 import { blockOf } from "../logql/exec/testing/memory-scanner.ts";
@@ -32,6 +33,24 @@ test("text that was read before it was compressed is not released", async () => 
     if (isCut) builder.cut();
     const { text, starts, ends } = await builder.handles()[0]!.read();
     await builder.close();
+    await overwriteSpare();
     assert.equal(fromUtf8(text, starts[0]!, ends[0]!), line);
   }
 });
+
+test("text stays for a filter that is made later", async () => {
+  const builder = new ChunkBuilder({ ...FORM, blockSize: 1 << 20, targetSize: 0 });
+  let filtering: Promise<Uint8Array> | undefined;
+  builder.makeFilter = ({ text, starts }) =>
+    (filtering = overwriteSpare().then(() => text.slice(starts[0]!, starts[0]! + 3)));
+  add(builder, 1n, "x".repeat(100_000), "ann");
+  await builder.close();
+  await filtering;
+  assert.equal(fromUtf8(builder.blocks[0]!.filter!), "xxx");
+});
+
+/** As the next blocks would. */
+async function overwriteSpare(): Promise<void> {
+  await Promise.resolve();
+  for (let buffer = 0; buffer < 64; buffer++) takeBuffer(100_000).fill(0);
+}

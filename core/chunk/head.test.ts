@@ -124,6 +124,17 @@ test("many lines of one time are told apart, and their repeats found", () => {
   assert.deepEqual(rowsOf(head.block()), rows);
 });
 
+test("repeats are found among rows that came in order, however many share a time, and among late ones", () => {
+  for (const ties of [1, 15, 16, 17, 40]) {
+    const at = (time: bigint) =>
+      Array.from({ length: ties }, (_, index): GivenRow => [time, `line ${index}`]);
+    const early = [...at(2n), ...at(4n), ...at(6n)];
+    const late = [...at(3n), ...at(7n), [4n, "other"] as GivenRow];
+    const rows = [...early, ...late, ...early, ...late];
+    assert.deepEqual(rowsOf(headOf(4, rows).head.block()), naive(4, rows));
+  }
+});
+
 test("a block that was given out stays as it is while more comes", () => {
   const first = Array.from(
     { length: 100 },

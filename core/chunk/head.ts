@@ -9,17 +9,14 @@
 
 import { copyBytes, viewOf } from "../bytes/copy.ts";
 import { lanesOf } from "../bytes/lanes.ts";
-import { release } from "../bytes/release.ts";
+import { returnBuffer, takeBuffer } from "../bytes/spare.ts";
 import { uvarintSize, writeUvarint, writeVarint64 } from "../bytes/varint.ts";
 import type { Block } from "../model/block.ts";
 import { PAIR_SIZE, type WrittenFormat } from "./layout.ts";
-import { hashEntry, RowIndex } from "./row-index.ts";
-import { NO_PAIRS, type Pairs, samePairs, sameTimeAndLine } from "./same-entry.ts";
+import { Repeats } from "./repeats.ts";
+import { NO_PAIRS, type Pairs } from "./same-entry.ts";
 import { sortedByTime } from "./sort.ts";
 import type { SymbolTable } from "./symbols.ts";
-
-/** So many rows of equal time are looked through before an index is made of the head. */
-const TIES_MAX = 16;
 
 const ROOM_MIN = { textSize: 256, rows: 4 };
 
@@ -54,7 +51,7 @@ export class HeadBlock {
   #earliest = 0;
   #latest = 0;
   #ascending = true;
-  #index: RowIndex | undefined;
+  #repeats: Repeats | undefined;
   /** The last answer of block(), good until a row is appended. */
   #snapshot: Block | undefined;
 
@@ -128,7 +125,7 @@ export class HeadBlock {
     return this.#snapshot;
   }
 
-  /** What `look` makes of the rows as they came. It keeps nothing of them. */
+  /** What `look` makes of the rows as they came. It keeps nothing of them beyond `release`. */
   shown<T>(look: (rows: Block) => T): T {
     return look(this.#arrived());
   }
@@ -146,7 +143,7 @@ export class HeadBlock {
 
   /** Gives the memory of the text back, unless `block` has shown it to somebody. Its payload is void afterwards. */
   release(): void {
-    if (!this.#isLent) release(this.#text);
+    if (!this.#isLent) returnBuffer(this.#text);
   }
 
   /** The row is written; makes it count. */
@@ -164,28 +161,13 @@ export class HeadBlock {
     this.#rows = row + 1;
     this.#size += lineSize + (PAIR_SIZE * pairs.length) / 2;
     this.#snapshot = undefined;
-    this.#index?.add(hashEntry(this.#columns(), row, this.#pairsOf(row)), row);
+    if (this.#repeats?.isIndexing) this.#repeats.add(this.#columns(), row, this.#pairsOf(row));
   }
 
   #isDuplicate(row: number, order: number, interned: Uint32Array): boolean {
-    const columns = this.#columns();
-    const pairs = this.#pairsIn(interned, 0, interned.length);
-    const same = (other: number) =>
-      sameTimeAndLine(columns, row, other) && samePairs(pairs, this.#pairsOf(other));
-    if (this.#index === undefined && order === 0 && this.#ascending) {
-      // Rows of the latest time lie together at the end.
-      for (let other = row - 1; row - other <= TIES_MAX; other--) {
-        if (other < 0 || !sameTime(columns.lanes, row, other)) return false;
-        if (same(other)) return true;
-      }
-    }
-    if (this.#index === undefined) {
-      this.#index = new RowIndex();
-      for (let other = 0; other < row; other++) {
-        this.#index.add(hashEntry(columns, other, this.#pairsOf(other)), other);
-      }
-    }
-    return this.#index.has(hashEntry(columns, row, pairs), same);
+    const rows = { columns: this.#columns(), pairsOf: (other: number) => this.#pairsOf(other) };
+    this.#repeats ??= new Repeats();
+    return this.#repeats.has(rows, row, this.#pairsIn(interned, 0, interned.length), order === 0);
   }
 
   #pairsOf(row: number): Pairs {
@@ -267,8 +249,9 @@ export class HeadBlock {
   #reserve(size: number): number {
     const end = this.#textSize + size;
     if (end > this.#text.length) {
-      const text = new Uint8Array(Math.max(end, 2 * this.#text.length, this.#room.textSize));
+      const text = takeBuffer(Math.max(end, 2 * this.#text.length, this.#room.textSize));
       text.set(this.#text.subarray(0, this.#textSize));
+      this.release();
       this.#text = text;
       this.#view = viewOf(text);
       this.#isLent = false;
@@ -302,8 +285,4 @@ function longer(column: Uint32Array, size: number): Uint32Array {
   const larger = new Uint32Array(Math.max(size, 2 * column.length));
   larger.set(column);
   return larger;
-}
-
-function sameTime(lanes: Uint32Array, a: number, b: number): boolean {
-  return lanes[2 * a] === lanes[2 * b] && lanes[2 * a + 1] === lanes[2 * b + 1];
 }

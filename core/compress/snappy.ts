@@ -10,8 +10,15 @@ import { readBlockSize } from "./snappy-size.ts";
 /** Blocks are encoded in pieces of this, so that an offset fits into two bytes. */
 export const PIECE_SIZE = 65_536;
 
-/** The bytes of a raw block. Corrupt on damage, or before any memory is taken when it declares more than `sizeMax`. */
-export function snappyDecodeBlock(bytes: Uint8Array, sizeMax: number): Uint8Array {
+/**
+ * The bytes of a raw block. Corrupt on damage, or before any memory is taken when it declares more than `sizeMax`. `take` may be
+ * asked for the memory, and gives at least so much.
+ */
+export function snappyDecodeBlock(
+  bytes: Uint8Array,
+  sizeMax: number,
+  take?: (size: number) => Uint8Array,
+): Uint8Array {
   const { size, at } = readBlockSize(bytes);
   if (size > sizeMax) throw new Corrupt(`snappy block holds ${size} bytes, limit ${sizeMax}`);
   const kernel = snappyKernel(bytes.length + size + 2 * SLOP);
@@ -23,7 +30,10 @@ export function snappyDecodeBlock(bytes: Uint8Array, sizeMax: number): Uint8Arra
   if (!kernel.decode(INPUT + at, INPUT + bytes.length, output, output + size)) {
     throw new Corrupt(`snappy block of ${bytes.length} bytes is damaged`);
   }
-  return memory.slice(output, output + size);
+  if (take === undefined) return memory.slice(output, output + size);
+  const decoded = take(size).subarray(0, size);
+  decoded.set(memory.subarray(output, output + size));
+  return decoded;
 }
 
 /** Blocks are made here and copied out: fresh memory of the worst size costs a third as much as encoding. */

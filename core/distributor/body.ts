@@ -1,5 +1,6 @@
 /** From the body of a push request to raw streams: decompressing, then the decoder that its type asks for. */
 import { release } from "../bytes/release.ts";
+import { takeBuffer } from "../bytes/spare.ts";
 import { fromUtf8 } from "../bytes/text.ts";
 import { snappyDecodeBlock } from "../compress/snappy.ts";
 import { readBlockSize } from "../compress/snappy-size.ts";
@@ -115,7 +116,7 @@ function unpackSnappy(bytes: Uint8Array, sizeMax: number, hold: PushBody["hold"]
     if (size > bytes.length * SNAPPY_RATIO_MAX) throw new Corrupt("more than snappy can pack");
     if (size > sizeMax) throw tooLarge(size, sizeMax);
     hold?.(size);
-    const unpacked = snappyDecodeBlock(bytes, sizeMax);
+    const unpacked = snappyDecodeBlock(bytes, sizeMax, takeBuffer);
     release(bytes);
     return unpacked;
   } catch (error) {

@@ -3,9 +3,9 @@
  * §3.2 from the body to the ingester.
  */
 
-import { release } from "../bytes/release.ts";
+import { returnBuffer } from "../bytes/spare.ts";
+import { Semaphore } from "../concurrency/semaphore.ts";
 import { Pacer } from "../logql/exec/pacer.ts";
-import type { Block } from "../model/block.ts";
 import { BadRequest, LimitExceeded } from "../model/errors.ts";
 import type { Limits, LimitsOf } from "../model/limits.ts";
 import type { PushStream } from "../model/push.ts";
@@ -17,16 +17,14 @@ import type { Meter } from "../ports/meter.ts";
 import type { Pusher } from "../ports/pusher.ts";
 import type { StreamRateBook } from "../ports/stream-rates.ts";
 import { type PushBody, readBody } from "./body.ts";
-import { withLevels } from "./detect-level.ts";
-import { withFields } from "./discover-fields.ts";
-import { LabelCache, type ParsedLabels } from "./label-cache.ts";
+import { discovered, named } from "./discover.ts";
+import { LabelCache } from "./label-cache.ts";
 import { readOtlpBody } from "./otlp-body.ts";
 import { otlpRulesOf } from "./otlp-rules.ts";
 import { OtlpStreams } from "./otlp-streams.ts";
 import { RateLimiter } from "./rate-limit.ts";
 import { countReceived, weigh } from "./received.ts";
 import { ingestionBlocked } from "./refusals.ts";
-import { withServiceName } from "./service-name.ts";
 import { StreamSharder } from "./shard-streams.ts";
 import { divideByTime } from "./time-shards.ts";
 import { type Validated, validate } from "./validate.ts";
@@ -64,6 +62,8 @@ const CHUNK_AGE_MS = 2 * 3_600_000;
 export class Distributor {
   readonly #options: DistributorOptions;
   readonly #labels = new LabelCache();
+  /** Large pushes give turns to others, but not to each other: the lines of one that is overtaken have to be sorted in. */
+  readonly #large = new Semaphore(1);
   readonly #rates: RateLimiter;
   readonly #sharder: StreamSharder | undefined;
 
@@ -91,7 +91,7 @@ export class Distributor {
     );
     const { refused } = await this.#store(tenant, streams, limits);
     // Under load there would be as much of it as of all that is held.
-    if (pusher.returnsRows) for (const { rows } of raw.slice(0, 1)) release(rows.text);
+    if (pusher.returnsRows) for (const { rows } of raw.slice(0, 1)) returnBuffer(rows.text);
     if (refused !== undefined) throw refused;
   }
 
@@ -123,27 +123,39 @@ export class Distributor {
 
   /** Stores what may be; gives what was refused of it. */
   async #store(tenant: Tenant, streams: readonly PushStream[], limits: Limits): Promise<Validated> {
-    const { clock, meter, pusher } = this.#options;
+    const { clock, meter } = this.#options;
     countReceived(meter, tenant, streams, limits);
     if (this.#isBlocked(tenant, streams, limits)) return NOTHING;
     const validated = validate(streams, { tenant, limits, now: clock.now(), meter });
     if (validated.streams.length > 0) {
       this.#takeRate(tenant, limits, validated);
-      const known: PushStream[] = [];
-      // Only from here: a push that gives a turn may be overtaken, and its lines must then be sorted in.
-      const pacer = new Pacer(clock, undefined, STRETCH_MS);
-      for (const stream of validated.streams) {
-        // What is found in the lines of a large push takes longer than all else.
-        const turn = pacer.step();
-        if (turn !== undefined) await turn;
-        known.push(discovered(stream, limits));
-      }
-      const stored = this.#divided(tenant, known, limits);
-      const refused = await pusher.push(tenant, stored).then(nothing, refusalOf);
+      const handOver = () => this.#handOver(tenant, validated.streams, limits);
+      const isLarge = validated.bytes >= LARGE_BYTES;
+      const { answer } = await (isLarge ? this.#large.through(handOver) : handOver());
+      const refused = await answer;
       if (refused !== undefined) return joined(refused, validated);
     }
     if (limits.simulatedPushLatencyMs > 0) await clock.sleep(limits.simulatedPushLatencyMs);
     return validated;
+  }
+
+  /** Resolves when the pusher has the streams, with what it will refuse of them. */
+  async #handOver(
+    tenant: Tenant,
+    streams: readonly PushStream[],
+    limits: Limits,
+  ): Promise<{ answer: Promise<BadRequest | undefined> }> {
+    const { clock, pusher } = this.#options;
+    const known: PushStream[] = [];
+    const pacer = new Pacer(clock, undefined, STRETCH_MS);
+    for (const stream of streams) {
+      known.push(discovered(stream, limits));
+      // What is found in the lines of a large push takes longer than all else.
+      const turn = pacer.step();
+      if (turn !== undefined) await turn;
+    }
+    const stored = this.#divided(tenant, known, limits);
+    return { answer: pusher.push(tenant, stored).then(nothing, refusalOf) };
   }
 
   /** By their time first, then by how fast they come. */
@@ -198,22 +210,6 @@ const NOTHING: Validated = {
   refused: undefined,
   refusedLines: 0,
 };
-
-/** A stream with Loki 3's `service_name`, where the tenant wants it. */
-function named(labels: ParsedLabels, rows: Block, limits: Limits): PushStream {
-  const set = withServiceName(labels, limits.discoverServiceName);
-  return { labels: set.labels, labelText: set.text, rows };
-}
-
-/** A stream with the metadata that Loki 3 finds out by itself. It comes last: limits are for what clients send. */
-function discovered(stream: PushStream, limits: Limits): PushStream {
-  const { discoverFields, discoverLogLevels, allowStructuredMetadata } = limits;
-  if (!allowStructuredMetadata) return stream;
-  let { rows } = stream;
-  if (discoverFields.length > 0) rows = withFields(rows, stream.labels, discoverFields);
-  if (discoverLogLevels) rows = withLevels(rows, stream.labels, limits);
-  return rows === stream.rows ? stream : { ...stream, rows };
-}
 
 const nothing = () => undefined;
 

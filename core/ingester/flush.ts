@@ -260,10 +260,11 @@ export class Flusher {
     const { settings, clock } = this.#ingester.parts;
     const nowMs = clock.nowMs();
     const [oldest, seen] = [nowMs - settings.chunkRetainPeriodMs, nowMs - settings.indexSeenMs];
-    let released = 0;
+    let [released, bytes] = [0, 0];
     for (const { instance, stream, chunk, indexedMs } of this.#retained) {
       if (chunk.flushedMs! > oldest || indexedMs > seen) break;
       released++;
+      bytes += chunk.builder.memoryBytes;
       const at = stream.chunks.indexOf(chunk);
       if (at >= 0) stream.chunks.splice(at, 1);
       stream.held = undefined;
@@ -271,6 +272,7 @@ export class Flusher {
       await pacer.step();
     }
     this.#retained.splice(0, released);
+    if (bytes > 0) this.#ingester.parts.released?.(bytes);
   }
 
   #remove({ instance, stream }: DueStream): void {

@@ -75,7 +75,9 @@ export class HeldSkipFiles {
   filtersForAWhile(): MakeFilter {
     const { clock } = this.#ingester.parts;
     const untilMs = clock.ticksMs() + SEARCHED_MS;
-    return (rows) => (clock.ticksMs() < untilMs ? filterOf(rows) : undefined);
+    // Each in a turn of its own: a large push ends several blocks, and a filter takes a millisecond.
+    return (rows) =>
+      clock.ticksMs() < untilMs ? clock.sleep(0).then(() => filterOf(rows)) : undefined;
   }
 
   /** The runs that a chunk begins with. For its other blocks there will be one later. */

@@ -12,6 +12,8 @@ export interface Clock {
    * so, the signal that has had the fewest turns may go first.
    */
   sleep(ms: number, signal?: AbortSignal): Promise<void>;
+  /** Milliseconds for which timers and sockets have had no turn, whoever worked meanwhile. They count from the first who asks. */
+  heldMs?(): number;
 }
 
 /** Chance as a port, so that a seed reproduces a run. */

@@ -9,11 +9,11 @@ import { QueryMemory } from "./query-memory.ts";
 const MB = 1 << 20;
 const never = new AbortController().signal;
 
-function given({ used = 0 } = {}) {
+function given({ used = 0, limit = 256 * MB } = {}) {
   const clock = new SimClock(0n);
   const pool = new MemoryPool(64 * MB);
   let collected = 0;
-  const process = { limit: 256 * MB, used: () => used, collect: () => void collected++ };
+  const process = { limit, used: () => used, collect: () => void collected++ };
   const memory = new QueryMemory({ pool, process, clock, meter: UNMETERED, waitMs: 1000 });
   return { clock, pool, memory, collected: () => collected };
 }
@@ -89,4 +89,15 @@ test("a small query is not called too large because those who had the memory are
     }
   };
   assert.equal(await memory.run(work, never), "answer");
+});
+
+test("garbage of a query is collected where it is much for the process, and not after each in a large one", async () => {
+  const collections = async (process: { used: number; limit: number }) => {
+    const { memory, collected } = given(process);
+    await memory.run(async (share) => share.hold(40 * MB), never);
+    return collected();
+  };
+  assert.equal(await collections({ used: 150 * MB, limit: 8000 * MB }), 1);
+  assert.equal(await collections({ used: 1000 * MB, limit: 8000 * MB }), 0);
+  assert.equal(await collections({ used: 1000 * MB, limit: 1200 * MB }), 1);
 });

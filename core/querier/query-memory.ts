@@ -24,8 +24,8 @@ export interface QueryMemoryParts {
 /** When others hold less than this part of the pool, who has no room is too large by itself. */
 const OTHERS_PART = 1 / 4;
 const LOOK_MS = 25;
-/** After a query that held so much its garbage is worth collecting. */
-const COLLECT_BYTES = 32 << 20;
+/** After a query that held so much, bytes and part of the process, its garbage is worth the pause of a collection. */
+const [COLLECT_BYTES, COLLECT_PART] = [32 << 20, 1 / 6];
 /** Of a process that uses more than this, no further large query begins, and garbage goes at once. */
 const FULL_PART = 3 / 4;
 const RETRY_SECONDS = 10;
@@ -103,7 +103,9 @@ export class QueryMemory {
     } finally {
       share.close();
       if (isShort || share.most >= COLLECT_BYTES) {
-        process.collect(process.used() > FULL_PART * process.limit);
+        const used = process.used();
+        const isFull = used > FULL_PART * process.limit;
+        if (isShort || isFull || share.most >= COLLECT_PART * used) process.collect(isFull);
       }
     }
   }

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Clock } from "../../ports/clock.ts";
+import { SimClock } from "../../sim/clock.ts";
 import { Pacer, withHeadStart } from "./pacer.ts";
 
 /** `work` takes so many milliseconds, and gives after which of them others had a turn. */
@@ -33,4 +34,11 @@ test("a head start ends with its work, and the next one waits for as long as it 
   assert.deepEqual(await first(5), [4]);
   assert.deepEqual(await work(5), [4]);
   assert.deepEqual(await first(5), []);
+});
+
+test("work that begins behind other work gives a turn at once", () => {
+  const stepAfter = (heldMs: number) =>
+    new Pacer(Object.assign(new SimClock(), { heldMs: () => heldMs })).step();
+  assert.equal(stepAfter(3), undefined);
+  assert.ok(stepAfter(4) instanceof Promise);
 });

@@ -49,7 +49,9 @@ export class Pacer {
   step(): Promise<void> | undefined {
     this.#signal?.throwIfAborted();
     const nowMs = this.#clock.ticksMs();
-    if (nowMs - this.#turnMs < this.#stretchMs) return undefined;
+    // Work that begins behind other work in one round would add its stretch to theirs.
+    const heldMs = this.#clock.heldMs?.() ?? 0;
+    if (nowMs - this.#turnMs < this.#stretchMs && heldMs < STRETCH_MS) return undefined;
     if (nowMs < (headStarts.get(this.#clock)?.untilMs ?? nowMs)) return undefined;
     return this.#giveTurn();
   }

@@ -1,0 +1,48 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { returnBuffer, takeBuffer } from "./spare.ts";
+
+const SIZE = 300_000;
+
+test("a buffer that came back is taken next by who wants about as much, and by one only", () => {
+  const first = takeBuffer(SIZE);
+  returnBuffer(first.subarray(0, 10));
+  returnBuffer(first);
+  assert.notEqual(takeBuffer(SIZE / 4).buffer, first.buffer);
+  assert.notEqual(takeBuffer(2 * SIZE).buffer, first.buffer);
+  assert.equal(takeBuffer(SIZE - 1000).buffer, first.buffer);
+  assert.notEqual(takeBuffer(SIZE).buffer, first.buffer);
+});
+
+test("a buffer from elsewhere is given to nobody, and few are kept", () => {
+  const foreign = new Uint8Array(SIZE + 27_680);
+  returnBuffer(foreign);
+  const many = new Set(Array.from({ length: 100 }, () => takeBuffer(SIZE).buffer));
+  assert.ok(!many.has(foreign.buffer));
+  for (const buffer of many) returnBuffer(new Uint8Array(buffer));
+  const kept = Array.from({ length: 100 }, () => takeBuffer(SIZE)).filter(({ buffer }) =>
+    many.has(buffer),
+  );
+  assert.ok(kept.length > 0 && kept.length * SIZE <= 6 << 20, `${kept.length} were kept`);
+});
+
+test("whatever is taken and returned, who has a buffer has it alone, with room and little more", () => {
+  const step = fc.oneof(fc.integer({ min: 1, max: 3 << 20 }), fc.constantFrom(0, 0, SIZE));
+  fc.assert(
+    fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
+      const held: Uint8Array[] = [];
+      for (const size of steps) {
+        if (size === 0) {
+          for (const oldest of held.splice(0, 1)) returnBuffer(oldest);
+          continue;
+        }
+        const bytes = takeBuffer(size);
+        assert.ok(bytes.length >= size && bytes.length <= 1.25 * size);
+        assert.ok(held.every(({ buffer, length }) => buffer !== bytes.buffer && length > 0));
+        held.push(bytes);
+      }
+    }),
+    { seed: 14, numRuns: 100 },
+  );
+});

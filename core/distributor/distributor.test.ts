@@ -1,0 +1,80 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ProtoWriter } from "../bytes/proto.ts";
+import { fromUtf8 } from "../bytes/text.ts";
+import { snappyEncodeBlock } from "../compress/snappy.ts";
+import { portableCodecs } from "../compress/table.ts";
+import { DEFAULT_LIMITS } from "../model/limits.ts";
+import type { PushStream } from "../model/push.ts";
+import { SINGLE_TENANT } from "../model/tenant.ts";
+import { SILENT } from "../ports/journal.ts";
+import { UNMETERED } from "../ports/meter.ts";
+import { SimClock } from "../sim/clock.ts";
+import { Distributor } from "./distributor.ts";
+
+const LINE_SIZE = 100_000;
+
+/** Every step of work takes longer than a stretch. */
+class SlowClock extends SimClock {
+  #ticks = 0;
+
+  override ticksMs(): number {
+    return (this.#ticks += 5);
+  }
+}
+
+/** `push` sends streams of one line each, all of one letter; `given` has the first stream of each push as the pusher got it. */
+function distributing({
+  returnsRows = false,
+  answered = Promise.resolve(),
+  clock = new SimClock(),
+}) {
+  const given: PushStream[] = [];
+  const pusher = {
+    ...(returnsRows && { returnsRows }),
+    push: (_: unknown, streams: readonly PushStream[]) => {
+      given.push(streams[0]!);
+      return answered;
+    },
+  };
+  const distributor = new Distributor({
+    ...{ pusher, clock, codecs: portableCodecs, meter: UNMETERED, journal: SILENT },
+    ...{ limits: { of: () => DEFAULT_LIMITS }, bodyBytesMax: 4 << 20 },
+  });
+  const push = (letter: string, { streams = 1, size = LINE_SIZE } = {}) => {
+    const stamp = new ProtoWriter().int64(1, clock.now() / 1_000_000_000n);
+    const entry = new ProtoWriter().message(1, stamp).string(2, letter.repeat(size));
+    const body = new ProtoWriter();
+    for (let pod = 0; pod < streams; pod++)
+      body.message(1, new ProtoWriter().string(1, `{pod="${pod}"}`).message(2, entry));
+    const bytes = snappyEncodeBlock(body.take());
+    const types = { contentType: "application/x-protobuf", contentEncoding: "" };
+    return distributor.push(SINGLE_TENANT, { bytes, ...types });
+  };
+  const letters = () =>
+    given.map(({ rows: { text, starts } }) => fromUtf8(text, starts[0]!, starts[0]! + 1)).join("");
+  return { push, letters };
+}
+
+test("the memory of a push is the next one's once it is answered, if nobody looks at its rows any more", async () => {
+  const lettersAfter = async (returnsRows: boolean) => {
+    const { push, letters } = distributing({ returnsRows });
+    await push("a");
+    await push("b");
+    return letters();
+  };
+  assert.notEqual(await lettersAfter(true), "ab");
+  // Replicas may still be on their way.
+  assert.equal(await lettersAfter(false), "ab");
+});
+
+test("large pushes are handed on as they came, none waits for another's answer, and small ones pass", async () => {
+  const clock = new SlowClock();
+  const { promise: answered, resolve: answer } = Promise.withResolvers<void>();
+  const { push, letters } = distributing({ clock, answered });
+  const all = [push("a", { streams: 20 }), push("b"), push("c", { size: 10 })];
+  await clock.advance(1);
+  assert.equal(letters(), "cab");
+  answer();
+  await Promise.all(all);
+});

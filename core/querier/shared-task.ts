@@ -1,0 +1,33 @@
+/**
+ * A task as it goes to another thread. A message takes along the whole buffer of each view in it, and that of a head is as large
+ * as a block from its first row on. So the bytes that count go into memory that threads share.
+ */
+import { shared } from "../bytes/copy.ts";
+import type { HeldBlock } from "../ports/log-source.ts";
+import type { PartSpan, PartTask } from "./tasks.ts";
+
+/** A smaller buffer is copied sooner than shared memory is made. */
+const SHARED_MIN = 32 << 10;
+
+export function sharedTask(task: PartTask): PartTask {
+  if (task.kind !== "metric" && task.kind !== "filter") return task;
+  const streams = task.streams.map((one) => ({ ...one, spans: one.spans.map(sharedSpan) }));
+  return { ...task, streams };
+}
+
+function sharedSpan(span: PartSpan): PartSpan {
+  const { data } = span;
+  if (data.kind !== "held") return span;
+  return { ...span, data: { ...data, blocks: data.blocks.map(sharedBlock) } };
+}
+
+function sharedBlock(block: HeldBlock): HeldBlock {
+  const { content } = block;
+  return "packed" in content
+    ? { ...block, content: { ...content, packed: sharedIfLarge(content.packed) } }
+    : { ...block, content: { ...content, text: sharedIfLarge(content.text) } };
+}
+
+function sharedIfLarge(bytes: Uint8Array): Uint8Array {
+  return bytes.buffer.byteLength < SHARED_MIN ? bytes : shared(bytes);
+}
