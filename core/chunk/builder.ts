@@ -206,7 +206,7 @@ export class ChunkBuilder {
         done: (size) => {
           this.#packedSize += size - countedSize;
           this.#ratio = size / payload.length;
-          // Now and not at the cut: where blocks are packed beside us, it is no part of a push's turn.
+          // Not at the cut: a push that has its blocks packed beside it leaves their filters for later too.
           return head instanceof HeadBlock
             ? this.makeFilter && head.shown(this.makeFilter)
             : undefined;
