@@ -13,6 +13,8 @@ const READ_BYTES: Record<PartTask["kind"], number> = {
   pack: 768 << 20,
   skip: 8 << 20,
 };
+/** A collection for each chunk is a sixth of the work on its skip file, and worth that only in a process of this size. */
+const [SMALL_BYTES, LARGER_MAX] = [256 << 20, 6];
 /** What is left is collected when no task has come for so long. */
 const IDLE_MS = 500;
 
@@ -31,6 +33,11 @@ function collect(): void {
   collectGarbage(true);
 }
 
+function readBytesOf({ kind }: PartTask): number {
+  const larger = kind === "skip" ? process.memoryUsage.rss() / SMALL_BYTES : 1;
+  return READ_BYTES[kind] * Math.max(1, Math.min(LARGER_MAX, larger));
+}
+
 const tools = { ...runtime, collect: () => void (share = 1) };
 
 serveTasks(async (task: PartTask, signal): Promise<PartResult> => {
@@ -39,7 +46,7 @@ serveTasks(async (task: PartTask, signal): Promise<PartResult> => {
   try {
     return await doPart(task, tools, signal);
   } finally {
-    share += task.lineBytes / READ_BYTES[task.kind];
+    share += task.lineBytes / readBytesOf(task);
     collectAfter(share >= 1 ? 0 : IDLE_MS);
   }
 });

@@ -19,9 +19,9 @@ test("heldMs() counts on through promises, and anew after a turn", async () => {
     for (const began = performance.now(); performance.now() - began < 5; );
   };
   await systemClock.sleep(1);
-  assert.equal(systemClock.heldMs!(), 0);
+  assert.equal(systemClock.heldMs!(performance.now()), 0);
   await Promise.resolve().then(work).then(work);
-  assert.ok(systemClock.heldMs!() >= 10);
+  assert.ok(systemClock.heldMs!(performance.now()) >= 10);
   await systemClock.sleep(0);
-  assert.equal(systemClock.heldMs!(), 0);
+  assert.equal(systemClock.heldMs!(performance.now()), 0);
 });

@@ -1,5 +1,5 @@
 /** The machine's clock. Nanoseconds are the wall clock at the start and the monotonic one since. */
-import { ShortFirst } from "../../core/concurrency/short-first.ts";
+import { Turns } from "../../core/concurrency/turns.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 
 /** Read anew when the two clocks part by more: the wall clock was set. */
@@ -15,6 +15,7 @@ export const systemClock: Clock = {
   ticksMs: () => performance.now(),
   sleep,
   heldMs,
+  headStart: (signals) => turns.headStart(signals),
 };
 
 /** Ever rising while the wall clock is not set back, so that entries stamped here keep their order. */
@@ -45,32 +46,24 @@ async function sleep(ms: number, signal?: AbortSignal): Promise<void> {
   }
 }
 
-/** Who waits for a turn after timers and sockets have had theirs. */
-const waiting = new ShortFirst<() => void>();
+const turns = new Turns({
+  ticksMs: () => performance.now(),
+  nextRound: (then) => setImmediate(then),
+  after: (ms, then) => setTimeout(then, ms),
+});
 
-/**
- * One in each round of the loop: were all let go at once, a socket would wait for as many stretches of work as
- * there are queries.
- */
 function takeTurn(resolve: () => void, signal: AbortSignal | undefined): void {
-  if (waiting.isEmpty) setImmediate(giveTurn);
-  waiting.add(signal, resolve);
-}
-
-function giveTurn(): void {
-  const [owner, turn] = waiting.take();
-  waiting.charge(owner, 1);
-  if (!waiting.isEmpty) setImmediate(giveTurn);
-  // Who has waited for it has a whole stretch.
-  if (heldSinceMs !== undefined) heldSinceMs = performance.now();
-  turn();
+  turns.take(signal, () => {
+    // Who has waited for it has a whole stretch.
+    if (heldSinceMs !== undefined) heldSinceMs = performance.now();
+    resolve();
+  });
 }
 
 /** Undefined while nobody has asked in this round of the loop. */
 let heldSinceMs: number | undefined;
 
-function heldMs(): number {
-  const nowMs = performance.now();
+function heldMs(nowMs: number): number {
   if (heldSinceMs !== undefined) return nowMs - heldSinceMs;
   heldSinceMs = nowMs;
   setImmediate(() => {

@@ -16,27 +16,31 @@ export function compareTimes(left: Uint32Array, a: number, right: Uint32Array, b
 
 /** The first of `rows` rows that is not before `time`; `rows` when all are. The column is ascending. */
 export function firstRowAt(lanes: Uint32Array, rows: number, time: bigint): number {
-  const wanted = lanesOf(BigInt64Array.of(BigInt.asIntN(64, time)));
   // A bound may lie outside of 64 bits, as the end of all time does.
   if (time > TIME_MAX) return rows;
   if (time < TIME_MIN) return 0;
-  let low = 0;
-  let high = rows;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (compareTimes(lanes, middle, wanted, 0) < 0) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  WANTED_TIME[0] = time;
+  return firstRowBeyond(lanes, rows, -1);
 }
 
 /** The first of `rows` ascending rows that is later than row `row` of the same column; `rows` when none is. */
 export function firstRowAfter(lanes: Uint32Array, rows: number, row: number): number {
+  WANTED[0] = lanes[2 * row]!;
+  WANTED[1] = lanes[2 * row + 1]!;
+  return firstRowBeyond(lanes, rows, 0);
+}
+
+/** Scratch: the time that is looked for. */
+const WANTED_TIME = new BigInt64Array(1);
+const WANTED = lanesOf(WANTED_TIME);
+
+/** The first row that compares to it by more than `order`. */
+function firstRowBeyond(lanes: Uint32Array, rows: number, order: -1 | 0): number {
   let low = 0;
   let high = rows;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if (compareTimes(lanes, middle, lanes, row) <= 0) low = middle + 1;
+    if (compareTimes(lanes, middle, WANTED, 0) <= order) low = middle + 1;
     else high = middle;
   }
   return low;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { returnBuffer, takeBuffer } from "./spare.ts";
+import { BufferLoan, returnBuffer, takeBuffer } from "./spare.ts";
 
 const SIZE = 300_000;
 
@@ -45,4 +45,27 @@ test("whatever is taken and returned, who has a buffer has it alone, with room a
     }),
     { seed: 14, numRuns: 100 },
   );
+});
+
+test("a buffer that is lent comes back when its owner and every loan have let go, in any order", () => {
+  fc.assert(
+    fc.property(fc.shuffledSubarray([0, 1, 2], { minLength: 3 }), (order) => {
+      const bytes = takeBuffer(SIZE);
+      const [first, second] = [new BufferLoan(), new BufferLoan()];
+      assert.ok(first.add(bytes) && first.add(bytes.subarray(5)) && second.add(bytes));
+      const ends = [() => returnBuffer(bytes), () => first.end(), () => second.end()];
+      const isBack = order.map((at) => {
+        ends[at]!();
+        return takeBuffer(SIZE).buffer === bytes.buffer;
+      });
+      assert.deepEqual(isBack, [false, false, true]);
+    }),
+  );
+});
+
+test("a loan takes no buffer from elsewhere, and none after its end", () => {
+  const loan = new BufferLoan();
+  assert.equal(loan.add(new Uint8Array(SIZE)), false);
+  loan.end();
+  assert.equal(loan.add(takeBuffer(SIZE)), false);
 });

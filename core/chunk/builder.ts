@@ -7,6 +7,7 @@ import { release } from "../bytes/release.ts";
 import { utf8Size } from "../bytes/text.ts";
 import type { Block } from "../model/block.ts";
 import { assert } from "../model/errors.ts";
+import type { Loan } from "../model/loan.ts";
 import { ENCODINGS } from "../ports/codecs.ts";
 import type { BlockHandle } from "../ports/log-source.ts";
 import { decodeHead, encodeHead } from "./checkpoint.ts";
@@ -244,17 +245,22 @@ export class ChunkBuilder {
   }
 
   /** The blocks in the order they were cut, and the head, for queries while the chunk is in memory. */
-  handles(): BlockHandle[] {
-    const handles = this.#blocks.map((block) => block.handle(this.#symbols.list));
+  handles(loan?: Loan): BlockHandle[] {
+    const handles = this.cutHandles();
     const head = this.#head;
     if (head.rows > 0) {
       // The head as it is now: rows that come later may lie outside of these bounds.
-      const block = head instanceof FewRows ? undefined : head.block();
+      const block = head instanceof FewRows ? undefined : head.block(loan);
       const { minTime, maxTime, rows, size: bytes } = head;
       const read = () => block ?? head.block();
       handles.push({ minTime, maxTime, rows, bytes, read, content: read });
     }
     return handles;
+  }
+
+  /** The same without the head. */
+  cutHandles(): BlockHandle[] {
+    return this.#blocks.map((block) => block.handle(this.#symbols.list));
   }
 
   /** The chunk and its head as a checkpoint has them. Where the codec is asynchronous, `settle` comes before. */

@@ -12,6 +12,7 @@ import { lanesOf } from "../bytes/lanes.ts";
 import { returnBuffer, takeBuffer } from "../bytes/spare.ts";
 import { uvarintSize, writeUvarint, writeVarint64 } from "../bytes/varint.ts";
 import type { Block } from "../model/block.ts";
+import type { Loan } from "../model/loan.ts";
 import { PAIR_SIZE, type WrittenFormat } from "./layout.ts";
 import { Repeats } from "./repeats.ts";
 import { NO_PAIRS, type Pairs } from "./same-entry.ts";
@@ -36,8 +37,8 @@ export class HeadBlock {
   #text = NO_BYTES;
   #view = NO_VIEW;
   #textSize = 0;
-  /** Whether somebody may have a view of the text. */
-  #isLent = false;
+  /** Whether somebody may have a view of the text for good. */
+  #isShown = false;
   #times = NO_TIMES;
   #lanes = NO_NUMBERS;
   #starts = NO_NUMBERS;
@@ -118,9 +119,9 @@ export class HeadBlock {
     return "appended";
   }
 
-  /** The rows in time order. Text is shared, and stays as it is while more is appended. */
-  block(): Block {
-    this.#isLent = true;
+  /** The rows in time order. Text is shared, and stays as it is while more is appended: for good, or while the loan lasts. */
+  block(loan?: Loan): Block {
+    if (!loan?.add(this.#text)) this.#isShown = true;
     this.#snapshot ??= sortedByTime(this.#arrived());
     return this.#snapshot;
   }
@@ -141,9 +142,11 @@ export class HeadBlock {
     return sorted.payload();
   }
 
-  /** Gives the memory of the text back, unless `block` has shown it to somebody. Its payload is void afterwards. */
+  /** Gives the memory of the text back, unless `block` has shown it to somebody for good. Its payload is void afterwards. */
   release(): void {
-    if (!this.#isLent) returnBuffer(this.#text);
+    if (!this.#isShown) returnBuffer(this.#text);
+    // A second call would end a loan in its place.
+    this.#isShown = true;
   }
 
   /** The row is written; makes it count. */
@@ -254,7 +257,8 @@ export class HeadBlock {
       this.release();
       this.#text = text;
       this.#view = viewOf(text);
-      this.#isLent = false;
+      this.#isShown = false;
+      this.#snapshot = undefined;
     }
     return this.#textSize;
   }

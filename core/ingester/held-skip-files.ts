@@ -108,7 +108,7 @@ export class HeldSkipFiles {
     const first = endOf(runs);
     const end = endOfRun(blocks, first);
     const filters = blocks.slice(first, end).map(({ filter }) => filter);
-    const lines = builder.handles().slice(first, end).map(heldBlock);
+    const lines = builder.cutHandles().slice(first, end).map(heldBlock);
     const bytes = await this.#parts.make(lines, filters);
     let counted = 0;
     const count = () => {

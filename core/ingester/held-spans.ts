@@ -12,7 +12,7 @@ export function spansOf(
   consulting: Consulting,
 ): Span[] {
   const { select } = consulting;
-  const all = builder.handles().map((handle) => counted(handle, select.stats));
+  const all = builder.handles(select.loan).map((handle) => counted(handle, select.stats));
   if (select.stats !== undefined) select.stats.ingesterChunks++;
   const spans: Span[] = [];
   let first = 0;

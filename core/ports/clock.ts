@@ -12,8 +12,10 @@ export interface Clock {
    * so, the signal that has had the fewest turns may go first.
    */
   sleep(ms: number, signal?: AbortSignal): Promise<void>;
-  /** Milliseconds for which timers and sockets have had no turn, whoever worked meanwhile. They count from the first who asks. */
-  heldMs?(): number;
+  /** Milliseconds up to `ticksMs` for which timers and sockets have had no turn, whoever worked meanwhile. They count from the first who asks. */
+  heldMs?(ticksMs: number): number;
+  /** Those who sleep for 0 milliseconds with one of these signals may go before all others for a moment, or until the result is called. */
+  headStart?(signals: readonly AbortSignal[]): () => void;
 }
 
 /** Chance as a port, so that a seed reproduces a run. */

@@ -8,6 +8,7 @@ import type { Block, StreamId } from "../model/block.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
 import type { DeleteRequest } from "../model/delete-request.ts";
 import type { Digests } from "../model/digests.ts";
+import type { Loan } from "../model/loan.ts";
 import type { Matcher } from "../model/matcher.ts";
 import type { Outline, OutlineNeed } from "../model/outline.ts";
 import type { ScanStats } from "../model/stats.ts";
@@ -39,6 +40,8 @@ export interface Select {
   readonly wants?: (stream: StreamId) => boolean;
   /** Streams are read one after the other, not side by side in the order of time. */
   readonly byStream?: boolean;
+  /** Blocks are void when it has ended. Without one they stay for good. */
+  readonly loan?: Loan;
 }
 
 export interface RowTest {

@@ -7,7 +7,7 @@ import { uniteCopies } from "../chunk/copies.ts";
 import { Pacer } from "../logql/exec/pacer.ts";
 import { rowTestOf } from "../logql/exec/row-test.ts";
 import type { Scanner, ScanRequest } from "../logql/exec/scanner.ts";
-import { needlesOf } from "../logql/stages/needles.ts";
+import { type Needles, needlesOf } from "../logql/stages/needles.ts";
 import type { Block, StreamBlock } from "../model/block.ts";
 import { Corrupt } from "../model/errors.ts";
 import { addWarning, newScanStats } from "../model/stats.ts";
@@ -42,7 +42,7 @@ export interface ScannerOptions {
   readonly partBytes?: number | undefined;
   /** With it sources are told which lines are of no use. */
   readonly search?: ByteSearch | undefined;
-  /** With it others have their turn while very many streams are put in order. */
+  /** With it others have their turn while very many streams are put in order, and a needle has a head start. */
   readonly clock?: Clock | undefined;
 }
 
@@ -76,9 +76,13 @@ export class SourceScanner implements Scanner {
     const left = new AbortController();
     const signals = request.signal === undefined ? [] : [request.signal];
     const signal = AbortSignal.any([...signals, left.signal]);
+    const needles = needlesOf(request.reader?.stages ?? []);
+    const endHeadStart =
+      needles.length > 0 ? this.#clock?.headStart?.([...signals, signal]) : undefined;
     try {
-      yield* this.#scan({ ...request, signal });
+      yield* this.#scan({ ...request, signal }, needles);
     } finally {
+      endHeadStart?.();
       // Who has enough lines is not interested in what was fetched ahead.
       left.abort();
     }
@@ -93,10 +97,9 @@ export class SourceScanner implements Scanner {
     return new FilterAhead({ ...window, log: reader, stats }, this.#parts);
   }
 
-  async *#scan(request: ScanRequest): AsyncGenerator<StreamBlock> {
+  async *#scan(request: ScanRequest, needles: readonly Needles[]): AsyncGenerator<StreamBlock> {
     const filtering = this.#filterAhead(request);
     const stages = request.reader?.stages ?? [];
-    const needles = needlesOf(stages);
     const test = this.#search && rowTestOf(stages, this.#search);
     const answers = [];
     for (const source of this.#sources) {

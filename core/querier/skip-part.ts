@@ -14,7 +14,7 @@ export async function doSkipPart(
   const blocks: Block[] = [];
   for (const handle of await openSpan({ kind: "held", blocks: lines }, texts))
     blocks.push(await handle.read());
-  const bytes = await skipFileOf(blocks, tools, filters);
+  const bytes = await skipFileOf(blocks, tools, { filters });
   for (const block of blocks) texts.release(block);
   return { bytes };
 }

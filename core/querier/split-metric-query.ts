@@ -3,6 +3,7 @@
  * side by side wherever there are workers, and what they collect is joined in a fixed order.
  */
 
+import { BufferLoan } from "../bytes/spare.ts";
 import type { Places } from "../concurrency/places.ts";
 import type { Gather, GatherContext } from "../logql/exec/context.ts";
 import type { LeafRun } from "../logql/exec/leaf.ts";
@@ -10,6 +11,7 @@ import type { MetricPart, MetricWork } from "../logql/exec/metric-work.ts";
 import { Pacer } from "../logql/exec/pacer.ts";
 import { RowCounter } from "../logql/exec/row-counter.ts";
 import { Corrupt } from "../model/errors.ts";
+import type { Loan } from "../model/loan.ts";
 import { addStats, addWarning, type ScanStats } from "../model/stats.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type { HeldBlock, Span, SpanData } from "../ports/log-source.ts";
@@ -48,12 +50,19 @@ const HELD_SHARE = 1 / 4;
 const PLACED_BYTES = 256 << 10;
 
 export function gatherOver(parts: GatherParts): Gather {
-  return (work, context, leaves) => gather(work, context, leaves, parts);
+  return async function* (work, context, leaves) {
+    const loan = new BufferLoan();
+    try {
+      yield* gather(work, { ...context, loan }, leaves, parts);
+    } finally {
+      loan.end();
+    }
+  };
 }
 
 async function* gather(
   work: MetricWork,
-  { stats, signal: asked, search, clock, memory }: GatherContext,
+  { stats, signal: asked, search, clock, memory, loan }: GatherContext & { loan: Loan },
   leaves: readonly LeafRun[],
   { tenant, sources, workers, memoryBytesMax, places, partBytes = PART_BYTES }: GatherParts,
 ): AsyncGenerator<MetricPart> {
@@ -64,7 +73,7 @@ async function* gather(
   const need = outlineNeedOf(work);
   const manner = { needles: needlesOfWork(work), byStream: true, isCounting: need !== undefined };
   for (const source of sources)
-    answers.push(await source.streams({ tenant, ...window, stats, signal, ...manner }));
+    answers.push(await source.streams({ tenant, ...window, stats, signal, loan, ...manner }));
   const dataOf = spanReader(stats);
   const run = async (part: Part): Promise<MetricResult> => {
     const { pieces, lineBytes } = part;

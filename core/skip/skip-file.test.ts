@@ -55,7 +55,7 @@ test("digests are made as they were, and a file without them is read all the sam
   ] as const;
   for (const metadata of [pairs, pairs.toReversed()]) {
     const block = blockOf([{ time: 1_700_000_000_000_000_001n, line: "seven b", metadata }]);
-    assert.deepEqual(await digestsOf(await skipFileOf([block], tools)), {
+    assert.deepEqual(await digestsOf(await skipFileOf([block], tools, { hasDigests: true })), {
       ...{ widthMs: 1, firstCell: 1_700_000_000_001 },
       sums: Int32Array.of(0, 0, 1_322_247_621, -1_570_696_169),
     });

@@ -59,16 +59,22 @@ export async function makeSkipFile(
   const blocks: Block[] = [];
   for (const meta of table.blocks)
     blocks.push(await readBlock(chunk, table, meta, symbols, codecs));
-  const bytes = await skipFileOf(blocks, tools, filters);
+  const bytes = await skipFileOf(blocks, tools, { filters, hasDigests: true });
   for (const { text } of blocks) if (text.buffer !== chunk.buffer) release(text);
   return bytes;
+}
+
+export interface SkipFileOptions {
+  readonly filters?: Filters | undefined;
+  /** Only those of stored chunks are compared. */
+  readonly hasDigests?: boolean;
 }
 
 /** The same of blocks that are decoded. Those that touch must have no entry in common. */
 export async function skipFileOf(
   blocks: readonly Block[],
   { codecs, search }: SkipTools,
-  filters: Filters = [],
+  { filters = [], hasDigests = false }: SkipFileOptions,
 ): Promise<Uint8Array | undefined> {
   const all = inTimeOrder(blocks);
   const outline = encodeOutline(all);
@@ -92,7 +98,8 @@ export async function skipFileOf(
     out.uvarint(filter.length);
     out.raw(filter);
   }
-  await writePacked(out, outline.times && encodeDigests(all, outline.times), codecs);
+  const digests = hasDigests ? outline.times && encodeDigests(all, outline.times) : undefined;
+  await writePacked(out, digests, codecs);
   const slots = slotsOf(all);
   await writeFieldTable(out, slots && { ...slots, head: encodeSlots(slots) }, codecs);
   out.patch32(4, crc32c(out.view(), HEAD_SIZE));

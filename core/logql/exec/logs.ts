@@ -1,6 +1,6 @@
 /** Log queries: the lines of all blocks, through the stages, in order, up to the limit. */
 
-import { lanesOf } from "../../bytes/lanes.ts";
+import { BufferLoan } from "../../bytes/spare.ts";
 import { compareText } from "../../bytes/text.ts";
 import { rowsWithin } from "../../chunk/merge.ts";
 import type { Block, StreamBlock } from "../../model/block.ts";
@@ -9,7 +9,6 @@ import type { ResultEntry, ResultStream, StreamsResult } from "../../model/resul
 import { spansPieces } from "../plan/pieces.ts";
 import type { LogPlan } from "../plan/plan.ts";
 import type { RowRange } from "../stages/machine.ts";
-import { needlesOf } from "../stages/needles.ts";
 import { compilePipeline, type Pipeline, type Survivors } from "../stages/pipeline.ts";
 import type { Budget } from "./budget.ts";
 import type { QueryContext } from "./context.ts";
@@ -20,8 +19,8 @@ import {
   type ScanOrder,
   scanOrder,
 } from "./line-order.ts";
-import { Pacer, withHeadStart } from "./pacer.ts";
-import { type Candidate, Sequence, timeOf } from "./sequence.ts";
+import { Pacer } from "./pacer.ts";
+import { bytesOf, type Candidate, candidatesOf, Sequence, timeOf } from "./sequence.ts";
 import { Stretches } from "./stretches.ts";
 import { Thinning } from "./thinning.ts";
 
@@ -40,19 +39,21 @@ export async function runLogs(
     through,
     direction: run.order.direction,
     reader: plan.log,
+    loan: new BufferLoan(),
     ...(context.memory && { memory: context.memory }),
     stats: context.stats,
     ...(context.signal === undefined ? {} : { signal: context.signal }),
   };
-  const scan = async () => {
-    for await (const block of context.scanner.scan(request)) {
+  try {
+    for await (const block of from < through ? context.scanner.scan(request) : []) {
       await pacer.step();
       if (!(await run.take(block))) break;
     }
-  };
-  const isNeedle = needlesOf(plan.log.stages).length > 0;
-  if (from < through) await (isNeedle ? withHeadStart(context.clock, scan) : scan());
-  return run.finish();
+    return run.finish();
+  } finally {
+    // Lines that waited are made only at the finish.
+    request.loan.end();
+  }
 }
 
 /** Bytes of blocks that may be kept for the sake of lines that are not made yet. */
@@ -139,24 +140,12 @@ class LogRun {
 
   /** Takes the survivors of a block that may become part of the answer. */
   #collect({ stream, block }: StreamBlock, survivors: Survivors, wanted: number): void {
-    const lanes = lanesOf(block.times);
-    const fresh: Candidate[] = [];
     this.#seenBytes += block.text.length;
     const isKept = this.#seenBytes <= KEPT_BYTES_MAX && !survivors.isChanged;
-    const forward = this.order.direction === "forward";
-    for (let index = 0; index < survivors.count; index++) {
-      const at = forward ? index : survivors.count - 1 - index;
-      const row = survivors.rows[at]!;
-      const high = lanes[2 * row + 1]! | 0;
-      const low = lanes[2 * row]!;
-      const line = isKept ? survivors : survivors.line(at);
-      const bytes = waitingBytes(typeof line === "string" ? line.length : line.lineBytes(at));
-      this.#budget.hold(bytes);
-      fresh.push({ high, low, stream, labels: survivors.labelsOf(at), line, index: at, bytes });
-    }
-    this.#budget.release(
-      this.#sequence.add(fresh, wanted).reduce((sum, { bytes }) => sum + bytes, 0),
-    );
+    const fresh = candidatesOf({ stream, block }, survivors, isKept);
+    if (this.order.direction === "backward") fresh.reverse();
+    this.#budget.hold(bytesOf(fresh));
+    this.#budget.release(this.#sequence.add(fresh, wanted));
   }
 
   /** The next lines of the sequence. False when there are enough. */
@@ -197,9 +186,4 @@ class LogRun {
       .sort(([a], [b]) => (descending ? compareText(b, a) : compareText(a, b)))
       .map(([, stream]) => stream);
   }
-}
-
-/** Roughly what a line takes while it waits: its text, its time and its place. */
-function waitingBytes(length: number): number {
-  return 120 + 2 * length;
 }

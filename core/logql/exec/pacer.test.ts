@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Clock } from "../../ports/clock.ts";
 import { SimClock } from "../../sim/clock.ts";
-import { Pacer, withHeadStart } from "./pacer.ts";
+import { Pacer } from "./pacer.ts";
 
-/** `work` takes so many milliseconds, and gives after which of them others had a turn. */
+/** Work that takes so many milliseconds, and gives after which of them others had a turn. */
 function given() {
   let ms = 0;
   const clock: Clock = { now: () => 0n, nowMs: () => ms, ticksMs: () => ms, sleep: async () => {} };
@@ -19,21 +19,11 @@ function given() {
     }
     return turns;
   };
-  return { work, first: (length: number) => withHeadStart(clock, () => work(length)) };
+  return work;
 }
 
-test("withHeadStart() lets short work through whole, and long work takes turns afterwards", async () => {
-  assert.deepEqual(await given().work(10), [4, 8]);
-  assert.deepEqual(await given().first(10), []);
-  assert.deepEqual(await given().first(40), [30, 34, 38]);
-});
-
-test("a head start ends with its work, and the next one waits for as long as it took", async () => {
-  const { work, first } = given();
-  await first(10);
-  assert.deepEqual(await first(5), [4]);
-  assert.deepEqual(await work(5), [4]);
-  assert.deepEqual(await first(5), []);
+test("long work gives a turn after each stretch", async () => {
+  assert.deepEqual(await given()(10), [4, 8]);
 });
 
 test("work that begins behind other work gives a turn at once", () => {

@@ -1,6 +1,7 @@
 /** Where execution gets its blocks: whoever can put all sources of a tenant in one order. */
 import type { MemoryShare } from "../../concurrency/memory-pool.ts";
 import type { StreamBlock } from "../../model/block.ts";
+import type { Loan } from "../../model/loan.ts";
 import type { Matcher } from "../../model/matcher.ts";
 import type { ScanStats } from "../../model/stats.ts";
 import type { LogExpr } from "../syntax/ast.ts";
@@ -18,6 +19,8 @@ export interface ScanRequest {
   readonly stats?: ScanStats;
   /** Where what is fetched for the scan counts. */
   readonly memory?: MemoryShare;
+  /** Blocks are void when it has ended. */
+  readonly loan?: Loan;
 }
 
 /**

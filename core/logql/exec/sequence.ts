@@ -7,8 +7,8 @@
  */
 
 import { lanesOf } from "../../bytes/lanes.ts";
-import type { StreamId } from "../../model/block.ts";
-import type { LabelSet } from "../stages/label-set.ts";
+import type { StreamBlock, StreamId } from "../../model/block.ts";
+import { LabelSet } from "../stages/label-set.ts";
 import type { Survivors } from "../stages/survivors.ts";
 
 /** A line that may become part of the answer. */
@@ -24,6 +24,41 @@ export interface Candidate {
   readonly index: number;
   /** Roughly what it takes while it waits. */
   readonly bytes: number;
+}
+
+/** In ascending order. Unless their block is kept, their lines are made now. */
+export function candidatesOf(
+  { stream, block: { times, starts, ends } }: StreamBlock,
+  survivors: Survivors,
+  isKept: boolean,
+): Candidate[] {
+  const lanes = lanesOf(times);
+  const { count, rows, labels: sets } = survivors;
+  const shared = sets instanceof LabelSet ? sets : undefined;
+  const all: Candidate[] = [];
+  for (let index = 0; index < count; index++) {
+    const row = rows[index]!;
+    const line = isKept ? survivors : survivors.line(index);
+    const size = typeof line === "string" ? line.length : ends[row]! - starts[row]!;
+    all.push({
+      high: lanes[2 * row + 1]! | 0,
+      low: lanes[2 * row]!,
+      stream,
+      labels: shared ?? survivors.labelsOf(index),
+      line,
+      index,
+      // Its text, its time and its place.
+      bytes: 120 + 2 * size,
+    });
+  }
+  return all;
+}
+
+/** What candidates take, from `first` on. */
+export function bytesOf(candidates: readonly Candidate[], first = 0): number {
+  let bytes = 0;
+  for (let at = first; at < candidates.length; at++) bytes += candidates[at]!.bytes;
+  return bytes;
 }
 
 /** Unix nanoseconds. */
@@ -51,17 +86,19 @@ export class Sequence {
     return worst === undefined ? undefined : timeOf(worst);
   }
 
-  /** Takes lines of one block in the order of the query. Gives back what comes after the first `wanted`. */
-  add(fresh: readonly Candidate[], wanted: number): Candidate[] {
-    const [known, merged]: [Candidate[], Candidate[]] = [this.#waiting, []];
-    let [a, b] = [0, 0];
-    while (merged.length < wanted && (a < known.length || b < fresh.length)) {
+  /** Takes lines of one block in the order of the query. Drops what comes after the first `wanted`, and gives its bytes. */
+  add(fresh: readonly Candidate[], wanted: number): number {
+    const known = this.#waiting;
+    const merged: Candidate[] = [];
+    let a = 0;
+    let b = 0;
+    for (let left = Math.min(wanted, known.length + fresh.length); left > 0; left--) {
       const takeKnown =
         b === fresh.length || (a < known.length && this.#compare(known[a]!, fresh[b]!) <= 0);
       merged.push(takeKnown ? known[a++]! : fresh[b++]!);
     }
     this.#waiting = merged;
-    return known.slice(a).concat(fresh.slice(b));
+    return bytesOf(known, a) + bytesOf(fresh, b);
   }
 
   /** The lines that go before every line of a block that starts (backward: ends) at this time. */
@@ -78,7 +115,7 @@ export class Sequence {
   }
 
   #compare(a: Candidate, b: Candidate): number {
-    const order = this.#order(a.high, a.low, b);
+    const order = (a.high - b.high || a.low - b.low) * this.#sign;
     if (order !== 0 || a.stream === b.stream) return order;
     const [left, right] = [a.stream.fingerprint, b.stream.fingerprint];
     return left < right ? -1 : left > right ? 1 : 0;

@@ -271,7 +271,6 @@ function run(
   const survivors = pipeline.run(block, range, options);
   return Array.from({ length: survivors.count }, (_, index) => {
     const line = survivors.line(index);
-    assert.equal(survivors.lineBytes(index), survivors.bytes(index).length);
     return show(survivors.rows[index]!, survivors.labelsOf(index).labels, line);
   });
 }

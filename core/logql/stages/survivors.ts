@@ -1,5 +1,5 @@
 /** What a log pipeline leaves of a block: rows, their labels, and lines that are made when asked for. */
-import { utf8, utf8Size } from "../../bytes/text.ts";
+import { utf8 } from "../../bytes/text.ts";
 import type { Block } from "../../model/block.ts";
 import type { LabelSet } from "./label-set.ts";
 import { decodeText } from "./text.ts";
@@ -61,14 +61,6 @@ export class Survivors {
     if (changed !== undefined) return utf8(changed);
     const row = this.rows[index]!;
     return this.#block.text.subarray(this.#block.starts[row]!, this.#block.ends[row]!);
-  }
-
-  /** Bytes of the line. */
-  lineBytes(index: number): number {
-    const changed = this.#changed?.[index];
-    if (changed !== undefined) return utf8Size(changed);
-    const row = this.rows[index]!;
-    return this.#block.ends[row]! - this.#block.starts[row]!;
   }
 }
 
