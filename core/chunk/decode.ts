@@ -20,7 +20,8 @@ import {
   OLDEST_FORMAT,
   SYMBOL_BYTES_MAX,
 } from "./layout.ts";
-import { splitRows } from "./rows.ts";
+import { type RowTail, splitRows } from "./rows.ts";
+import type { RowBytes } from "./sift-rows.ts";
 import { decodeSymbols } from "./symbols.ts";
 
 /** What is known of a block before opening it. */
@@ -43,6 +44,12 @@ export interface ChunkTable {
   readonly blocks: readonly BlockMeta[];
   /** Where the symbols lie; formats 1 to 3 have none. */
   readonly symbols?: { readonly offset: number; readonly size: number };
+}
+
+/** Those of a reader that wants some rows only. */
+export interface BlockCodecs extends Codecs {
+  /** Leaves out rows that are of no use to it, before they are split. */
+  sift?(all: RowBytes, tail: RowTail): RowBytes;
 }
 
 /** Reads the header and the table of blocks. A query drops blocks by time before it opens any. */
@@ -101,7 +108,7 @@ export function readBlock(
   table: ChunkTable,
   meta: BlockMeta,
   symbols: readonly string[],
-  codecs: Codecs,
+  codecs: BlockCodecs,
 ): Block | Promise<Block> {
   const { format, encoding } = table;
   const packed = blockBytes(chunk, table, meta);
@@ -125,21 +132,20 @@ function timely(block: Block, { offset, minTime, maxTime }: BlockMeta): Block {
 export function decodeBlock(
   packed: Uint8Array,
   meta: Pick<BlockMeta, "rows" | "uncompressedSize">,
-  options: { format: number; encoding: Encoding; symbols: readonly string[]; codecs: Codecs },
+  options: { format: number; encoding: Encoding; symbols: readonly string[]; codecs: BlockCodecs },
 ): Block | Promise<Block> {
   const { format, encoding, symbols, codecs } = options;
   const text = codecs.decompress(encoding, packed, {
     sizeMax: decodedSizeMax(meta),
     sizeHint: meta.uncompressedSize + ROW_OVERHEAD * meta.rows,
   });
-  const rows = {
-    rowsMax: meta.rows,
-    tail: format >= 4 ? "sized-pairs" : "none",
-    symbols,
-  } as const;
-  return text instanceof Promise
-    ? text.then((bytes) => splitRows(bytes, rows))
-    : splitRows(text, rows);
+  const tail = format >= 4 ? "sized-pairs" : "none";
+  const split = (bytes: Uint8Array) => {
+    const all = { text: bytes, rows: meta.rows };
+    const wanted = codecs.sift?.(all, tail) ?? all;
+    return splitRows(wanted.text, { rowsMax: wanted.rows, tail, symbols });
+  };
+  return text instanceof Promise ? text.then(split) : split(text);
 }
 
 /** The compressed bytes of a block, checked. A view of the chunk. */

@@ -126,3 +126,21 @@ test("of two fields that come to one name, the first of the line counts", async 
     }
   }
 });
+
+test("streams that are counted alike keep the labels that a query asks for, and rows with an error all", async () => {
+  const given = Array.from({ length: 12 }, (_, index) => ({
+    labels: labelsOf({ app: "x", pod: `p${index % 3}`, ...(index % 3 === 2 && { n: "7" }) }),
+    ...{ metadata: [], time: EPOCH + BigInt(index + 1) },
+    line: index === 11 ? '{"cut' : json({ n: index % 2, took: index, ok: true }),
+  }));
+  const cut = { ...MEMORY, flushed: 10, skips: true };
+  const [want, got] = [await querierOf(given, MEMORY), await querierOf(given, cut, 1 << 20)];
+  for (const query of [
+    'sum by (n) (count_over_time({app="x"} | json | __error__="" [15s]))',
+    'sum by (n_extracted) (count_over_time({app="x"} | json | __error__="" [15s]))',
+    'sum by (was) (count_over_time({app="x"} | label_format was=pod [15s]))',
+    'sum(count_over_time({app="x"} | json | __error__="" | pod="p1" or n="0" [15s]))',
+    'max_over_time({app="x"} | json | unwrap n [15s]) by (__error__)',
+  ])
+    assert.deepEqual(await answer(got, query), await answer(want, query), query);
+});

@@ -34,6 +34,7 @@ export class Regex {
   readonly #needle: Needle | undefined;
   /** Where the needle begins every match: the automaton for matches that begin where it does. */
   readonly #prefixDfa: Dfa | undefined;
+  #literalSets: readonly (readonly string[])[] | undefined;
   #finder: Finder | undefined;
   /** null when the pattern is not for the runtime's own engine. */
   #native: NativeRegex | null | undefined;
@@ -58,7 +59,8 @@ export class Regex {
 
   /** Every match contains one text of each of these, case and all; those that tell most come first. */
   literalSets(): readonly (readonly string[])[] {
-    return literalSetsOf(this.#node);
+    this.#literalSets ??= literalSetsOf(this.#node);
+    return this.#literalSets;
   }
 
   /** Whether the pattern is found in the text (in all of it, when anchored). */

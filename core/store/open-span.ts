@@ -1,6 +1,7 @@
 /** Opens what a span holds, wherever that came from: its blocks, each decoded when it is read. */
 
 import {
+  type BlockCodecs,
   type ChunkTable,
   decodeBlock,
   readBlock,
@@ -17,7 +18,7 @@ import type { RecentBlocks } from "./recent-blocks.ts";
 export interface OpenOptions {
   readonly codecs: Codecs;
   /** Those that decode blocks, where they are others. */
-  readonly blockCodecs?: Codecs;
+  readonly blockCodecs?: BlockCodecs;
   readonly recent?: RecentBlocks | undefined;
   readonly stats?: ScanStats | undefined;
 }

@@ -3,12 +3,13 @@
  * line for each kind goes through the stages for all of them.
  */
 
+import { labelValue } from "../../labels/labels.ts";
 import type { StreamId } from "../../model/block.ts";
 import type { Outline, OutlineNeed } from "../../model/outline.ts";
 import type { ValueColumn } from "../../model/value-column.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { Clock } from "../../ports/clock.ts";
-import { compileExtractor, type Extractor } from "../stages/extract.ts";
+import { compileExtractor, type Extractor, type Samples } from "../stages/extract.ts";
 import { LabelSet } from "../stages/label-set.ts";
 import { PipelineError } from "../stages/pipeline-error.ts";
 import type { RangeAggregation } from "../syntax/ast.ts";
@@ -17,6 +18,7 @@ import { cutRows, type MsEdges, type MsWindow, msEdgesOf, rowsIn } from "./cut-r
 import type { LeafRun } from "./leaf.ts";
 import type { MetricWork } from "./metric-work.ts";
 import { type KindSamples, kindsOf, neededColumns, type RowKinds } from "./row-kinds.ts";
+import { StandIns } from "./stand-ins.ts";
 import { type UnwrappedColumn, unwrappedColumn } from "./unwrapped-values.ts";
 import { type WordFilter, wordFilters, wordTest } from "./word-filters.ts";
 
@@ -41,12 +43,14 @@ export class RowCounter {
   readonly #reads: readonly CountedRead[];
   readonly #need: OutlineNeed;
   readonly #search: ByteSearch;
+  readonly #standIns: StandIns;
 
   constructor({ scan }: MetricWork, need: OutlineNeed, { search, clock, leaves }: RowCounterTools) {
     this.#leaves = leaves;
     this.#edges = this.#leaves.map(({ panes }) => msEdgesOf(panes));
     this.#need = need;
     this.#search = search;
+    this.#standIns = new StandIns(need.metadata);
     this.#reads = scan.reads.map(({ aggregation, leaves: own }) => {
       const { range } = aggregation;
       const { filters, others } = wordFilters(range.log.stages);
@@ -90,9 +94,12 @@ export class RowCounter {
     try {
       return this.#reads.map(({ extractor, filters }) => {
         const hasWords = wordTest(filters, words, kinds);
-        const { count, rows, labels, values } = extractor
-          .forStream(stream)
-          .run(lines, { first: 0, end: lines.rows });
+        const run = (own: StreamId) =>
+          extractor.forStream(own).run(lines, { first: 0, end: lines.rows });
+        const standIn = this.#standIns.of(stream);
+        const found = run(standIn);
+        const { count, rows, labels, values } =
+          standIn !== stream && hasError(found) ? run(stream) : found;
         const all: KindSamples = {
           sets: new Array<LabelSet | undefined>(lines.rows).fill(undefined),
           values: new Float64Array(lines.rows),
@@ -133,4 +140,9 @@ export class RowCounter {
     );
     return kindsOf(outline, { ...needed, fields: { ...fields, columns } });
   }
+}
+
+function hasError({ labels }: Samples): boolean {
+  const sets = labels instanceof LabelSet ? [labels] : labels;
+  return sets.some((set) => labelValue(set.labels, "__error__") !== "");
 }

@@ -11,11 +11,24 @@ export type Needles = readonly string[];
 export function needlesOf(stages: readonly Stage[]): Needles[] {
   const own = stages.filter((stage): stage is LokiStage => !isBeyond(stage));
   // Filters behind a stage that replaces the line see another one.
-  return reorder(own)[0]!.filters.flatMap((filter) => {
-    const texts = textsOf(filter);
-    // What is no UTF-8 in a line reads as U+FFFD, which is other bytes there.
-    return texts === undefined || texts.some((text) => text.includes("\ufffd")) ? [] : [texts];
-  });
+  const all = reorder(own)[0]!.filters.flatMap(needlesOfFilter);
+  // What is no UTF-8 in a line reads as U+FFFD, which is other bytes there.
+  return all.filter((texts) => !texts.some((text) => text.includes("\ufffd")));
+}
+
+/** A pattern may tell of several texts; a shorter one is in most lines. */
+const [FURTHER_MAX, FURTHER_SIZE_MIN] = [2, 3];
+
+function needlesOfFilter(filter: LineFilterStage): Needles[] {
+  const texts = textsOf(filter);
+  if (texts === undefined) return [];
+  const isOne = filter.op === "|~" && filter.or.length === 0;
+  const pattern = isOne ? simplifyRegex(filter.match, "line") : undefined;
+  const further = pattern?.kind === "regex" ? pattern.regex.literalSets().slice(1) : [];
+  const telling = further.filter(
+    (some) => some.length === 1 && some[0]!.length >= FURTHER_SIZE_MIN,
+  );
+  return [texts, ...telling.slice(0, FURTHER_MAX)];
 }
 
 function textsOf({ op, match, ip, or }: LineFilterStage): string[] | undefined {

@@ -1,0 +1,99 @@
+/**
+ * Of the bytes of a block those rows alone that have a text, as a smaller block. To pass over a row takes a third of what it takes
+ * to put it into columns, and no stage has to look at it afterwards.
+ */
+import { copyBytes, viewOf } from "../bytes/copy.ts";
+import type { RowTail } from "./rows.ts";
+
+/** The bytes of a block, and the most rows that they hold. */
+export interface RowBytes {
+  readonly text: Uint8Array;
+  readonly rows: number;
+}
+
+export interface Sieve {
+  /** Where the text is next, from an offset on; -1 for nowhere. */
+  find(from: number): number;
+  /** Of more rows too much would be copied. */
+  readonly rowsMax: number;
+  readonly tail: RowTail;
+}
+
+/** Some may have it in their time or across their end. Undefined when they are too many, or damaged: who splits them says how. */
+export function siftRows(text: Uint8Array, { find, rowsMax, tail }: Sieve): RowBytes | undefined {
+  const view = viewOf(text);
+  const bounds: number[] = [];
+  let size = 0;
+  for (let hit = find(0), end = 0; hit >= 0; hit = find(end)) {
+    end = passRows(view, end, hit, tail);
+    if (end > text.length || bounds.length >= 2 * rowsMax) return undefined;
+    bounds.push(rowStart, end);
+    size += end - rowStart;
+  }
+  const kept = new Uint8Array(size);
+  const target = viewOf(kept);
+  for (let index = 0, at = 0; index < bounds.length; index += 2) {
+    copyBytes(view, bounds[index]!, bounds[index + 1]!, target, at);
+    at += bounds[index + 1]! - bounds[index]!;
+  }
+  return { text: kept, rows: bounds.length / 2 };
+}
+
+/** Scratch: where the row begins that was passed last, and the number that was read last. */
+let rowStart = 0;
+let number = 0;
+
+/** Beyond the end of every text. */
+const CUT = 0x7fffffff;
+/** Nine bytes of time, two of length, and one that is read with them. */
+const HEAD_SIZE = 12;
+/** Four bytes that each say that the number goes on. */
+const GOING = 0x80808080 | 0;
+/** Behind a line: a size of one and a count of none. */
+const NO_PAIRS = 0x0100;
+
+/** From the start of a row to the end of that in which `hit` lies. */
+function passRows(view: DataView, from: number, hit: number, tail: RowTail): number {
+  const size = view.byteLength;
+  const [hasTail, isSized] = [tail !== "none", tail === "sized-pairs"];
+  let at = from;
+  let start = from;
+  while (at <= hit) {
+    start = at;
+    at = passLine(view, at, size);
+    if (isSized && at <= size - 2 && view.getUint16(at) === NO_PAIRS) at += 2;
+    else if (hasTail) at = passPairs(view, isSized ? passNumber(view, at) : at);
+  }
+  rowStart = start;
+  return at;
+}
+
+function passLine(view: DataView, at: number, size: number): number {
+  // Fast path: nine bytes of time, as in all of this century, and at most two of length.
+  if (at + HEAD_SIZE <= size && (view.getInt32(at) & view.getInt32(at + 4) & GOING) === GOING) {
+    const third = view.getInt32(at + 8, true);
+    const wide = (third << 16) >> 31;
+    if ((third & 0x80) === 0 && (third & 0x808000) !== 0x808000)
+      return at + 10 - wide + (((third >> 8) & 0x7f) | ((third >> 9) & 0x3f80 & wide));
+  }
+  const start = passNumber(view, passNumber(view, at));
+  return Math.min(CUT, start + number) | 0;
+}
+
+function passPairs(view: DataView, from: number): number {
+  let at = passNumber(view, from);
+  for (let left = 2 * number; left > 0 && at !== CUT; left--) at = passNumber(view, at);
+  return at;
+}
+
+/** A varint has ten bytes at most. */
+function passNumber(view: DataView, from: number): number {
+  const end = Math.min(view.byteLength, from + 10);
+  number = 0;
+  for (let at = from, scale = 1; at < end; scale *= 128) {
+    const byte = view.getUint8(at++);
+    number += (byte & 0x7f) * scale;
+    if (byte < 0x80) return at;
+  }
+  return CUT;
+}
