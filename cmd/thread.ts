@@ -13,7 +13,7 @@ const READ_BYTES: Record<PartTask["kind"], number> = {
   pack: 768 << 20,
   skip: 8 << 20,
 };
-/** A collection for each chunk is a sixth of the work on its skip file, and worth that only in a process of this size. */
+/** A collection for each chunk is worth its time only in a process of this size. */
 const [SMALL_BYTES, LARGER_MAX] = [256 << 20, 6];
 /** What is left is collected when no task has come for so long. */
 const IDLE_MS = 500;

@@ -37,8 +37,8 @@ export class HeadBlock {
   #text = NO_BYTES;
   #view = NO_VIEW;
   #textSize = 0;
-  /** Whether somebody may have a view of the text for good. */
-  #isShown = false;
+  /** Whether the text is not ours to return: somebody may have a view of it for good, or it is returned already. */
+  #isGivenAway = false;
   #times = NO_TIMES;
   #lanes = NO_NUMBERS;
   #starts = NO_NUMBERS;
@@ -121,7 +121,7 @@ export class HeadBlock {
 
   /** The rows in time order. Text is shared, and stays as it is while more is appended: for good, or while the loan lasts. */
   block(loan?: Loan): Block {
-    if (!loan?.add(this.#text)) this.#isShown = true;
+    if (!loan?.add(this.#text)) this.#isGivenAway = true;
     this.#snapshot ??= sortedByTime(this.#arrived());
     return this.#snapshot;
   }
@@ -144,9 +144,9 @@ export class HeadBlock {
 
   /** Gives the memory of the text back, unless `block` has shown it to somebody for good. Its payload is void afterwards. */
   release(): void {
-    if (!this.#isShown) returnBuffer(this.#text);
+    if (!this.#isGivenAway) returnBuffer(this.#text);
     // A second call would end a loan in its place.
-    this.#isShown = true;
+    this.#isGivenAway = true;
   }
 
   /** The row is written; makes it count. */
@@ -257,7 +257,7 @@ export class HeadBlock {
       this.release();
       this.#text = text;
       this.#view = viewOf(text);
-      this.#isShown = false;
+      this.#isGivenAway = false;
       this.#snapshot = undefined;
     }
     return this.#textSize;

@@ -63,11 +63,11 @@ interface Columns {
 }
 
 /** Nine bytes of time, two of length, and one that is read with them. */
-const HEAD_SIZE = 12;
+export const HEAD_SIZE = 12;
 /** Four bytes that each say that the number goes on. */
-const GOING = 0x80808080 | 0;
+export const GOING = 0x80808080 | 0;
 /** Behind a line: a size of one and a count of none. */
-const NO_PAIRS = 0x0100;
+export const NO_PAIRS = 0x0100;
 
 /**
  * Reads rows with nine bytes of time, as in all of this century, and at most two of length, up to the first that has

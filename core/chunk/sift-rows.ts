@@ -1,9 +1,9 @@
 /**
- * Of the bytes of a block those rows alone that have a text, as a smaller block. To pass over a row takes a third of what it takes
- * to put it into columns, and no stage has to look at it afterwards.
+ * Of the bytes of a block those rows alone that have a text, as a smaller block. A row that is passed over is not put into
+ * columns, and no stage has to look at it.
  */
 import { copyBytes, viewOf } from "../bytes/copy.ts";
-import type { RowTail } from "./rows.ts";
+import { GOING, HEAD_SIZE, NO_PAIRS, type RowTail } from "./rows.ts";
 
 /** The bytes of a block, and the most rows that they hold. */
 export interface RowBytes {
@@ -45,12 +45,6 @@ let number = 0;
 
 /** Beyond the end of every text. */
 const CUT = 0x7fffffff;
-/** Nine bytes of time, two of length, and one that is read with them. */
-const HEAD_SIZE = 12;
-/** Four bytes that each say that the number goes on. */
-const GOING = 0x80808080 | 0;
-/** Behind a line: a size of one and a count of none. */
-const NO_PAIRS = 0x0100;
 
 /** From the start of a row to the end of that in which `hit` lies. */
 function passRows(view: DataView, from: number, hit: number, tail: RowTail): number {

@@ -86,3 +86,17 @@ test("needles that never cease leave others a part of the time", () => {
   const first = run().slice(0, 1000);
   assert.ok(first.replaceAll("N", "").length >= 200, first);
 });
+
+test("a head start ends with its work, and the next one waits for as long as it took", () => {
+  const secondAt = (ms: number) => {
+    const { state, work, needle, run } = given();
+    needle("N", 5);
+    run();
+    state.ms = ms;
+    work("a", 2);
+    needle("M", 2);
+    return run();
+  };
+  assert.equal(secondAt(39), "NNNNNaMaM");
+  assert.equal(secondAt(40), "NNNNNMMaa");
+});

@@ -115,7 +115,7 @@ export class Sequence {
   }
 
   #compare(a: Candidate, b: Candidate): number {
-    const order = (a.high - b.high || a.low - b.low) * this.#sign;
+    const order = this.#order(a.high, a.low, b);
     if (order !== 0 || a.stream === b.stream) return order;
     const [left, right] = [a.stream.fingerprint, b.stream.fingerprint];
     return left < right ? -1 : left > right ? 1 : 0;

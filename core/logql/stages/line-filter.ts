@@ -92,14 +92,21 @@ const SEARCHES_MAX = 2;
 
 /** Texts that a line must have for the pattern to be tried on it. */
 function requiredOf(regex: Regex, search: ByteSearch): LineTest[] {
-  return regex
-    .literalSets()
-    .filter(
-      (texts, index) =>
-        (index === 0 || texts.length === 1) && texts.every(({ length }) => length >= TELLING_MIN),
-    )
+  return [...regex.literalSets().slice(0, 1).filter(areTelling), ...furtherTextsOf(regex)]
     .slice(0, SEARCHES_MAX)
     .map((texts) => new AnyTest(texts.map((text) => contains(text, search))));
+}
+
+/** Single texts that every match has, besides those that tell most. */
+export function furtherTextsOf(regex: Regex): (readonly string[])[] {
+  return regex
+    .literalSets()
+    .slice(1)
+    .filter((texts) => texts.length === 1 && areTelling(texts));
+}
+
+function areTelling(texts: readonly string[]): boolean {
+  return texts.every(({ length }) => length >= TELLING_MIN);
 }
 
 const ASCII = /^[\x00-\x7f]*$/;

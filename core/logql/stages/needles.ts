@@ -1,6 +1,7 @@
 /** What a query looks for in the text of lines: a source that knows what its blocks hold may pass over some. */
 import { simplifyRegex } from "../../regex/simplify.ts";
 import type { LineFilterStage, Stage } from "../syntax/ast.ts";
+import { furtherTextsOf } from "./line-filter.ts";
 import { literalsOf } from "./prefilter.ts";
 import { isBeyond, type LokiStage, reorder } from "./reorder.ts";
 
@@ -16,19 +17,16 @@ export function needlesOf(stages: readonly Stage[]): Needles[] {
   return all.filter((texts) => !texts.some((text) => text.includes("\ufffd")));
 }
 
-/** A pattern may tell of several texts; a shorter one is in most lines. */
-const [FURTHER_MAX, FURTHER_SIZE_MIN] = [2, 3];
+/** Of a pattern that tells of several texts. */
+const FURTHER_MAX = 2;
 
 function needlesOfFilter(filter: LineFilterStage): Needles[] {
   const texts = textsOf(filter);
   if (texts === undefined) return [];
   const isOne = filter.op === "|~" && filter.or.length === 0;
   const pattern = isOne ? simplifyRegex(filter.match, "line") : undefined;
-  const further = pattern?.kind === "regex" ? pattern.regex.literalSets().slice(1) : [];
-  const telling = further.filter(
-    (some) => some.length === 1 && some[0]!.length >= FURTHER_SIZE_MIN,
-  );
-  return [texts, ...telling.slice(0, FURTHER_MAX)];
+  const further = pattern?.kind === "regex" ? furtherTextsOf(pattern.regex) : [];
+  return [texts, ...further.slice(0, FURTHER_MAX)];
 }
 
 function textsOf({ op, match, ip, or }: LineFilterStage): string[] | undefined {
