@@ -5,6 +5,7 @@
  */
 import { utf8 } from "../bytes/text.ts";
 import type { Pacer } from "../logql/exec/pacer.ts";
+import { ERROR } from "../logql/stages/error-labels.ts";
 import { compilePipeline, type Pipeline } from "../logql/stages/pipeline.ts";
 import type { Stage } from "../logql/syntax/ast.ts";
 import type { Block, StreamId } from "../model/block.ts";
@@ -118,7 +119,7 @@ export class FieldDetector {
       .run(blockOf(line), { first: 0, end: 1 });
     if (survivors.count === 0) return undefined;
     const { parsed } = survivors.labelsOf(0);
-    return parsed.some(([name]) => name === "__error__") ? undefined : new Map(parsed);
+    return parsed.some(([name]) => name === ERROR) ? undefined : new Map(parsed);
   }
 
   /** A line's new fields come one after the other. */

@@ -9,6 +9,7 @@ import type { Outline, OutlineNeed } from "../../model/outline.ts";
 import type { ValueColumn } from "../../model/value-column.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { Clock } from "../../ports/clock.ts";
+import { ERROR } from "../stages/error-labels.ts";
 import { compileExtractor, type Extractor, type Samples } from "../stages/extract.ts";
 import { LabelSet } from "../stages/label-set.ts";
 import { PipelineError } from "../stages/pipeline-error.ts";
@@ -144,5 +145,5 @@ export class RowCounter {
 
 function hasError({ labels }: Samples): boolean {
   const sets = labels instanceof LabelSet ? [labels] : labels;
-  return sets.some((set) => labelValue(set.labels, "__error__") !== "");
+  return sets.some((set) => labelValue(set.labels, ERROR) !== "");
 }

@@ -1,12 +1,11 @@
 /** `| drop a, b="x"` and `| keep …` (spec logql §11). Their patterns are anchored. */
 import { type CompiledMatcher, compileMatcher } from "../../labels/matcher.ts";
 import type { NamesStage } from "../syntax/ast.ts";
+import { DETAILS, ERROR } from "./error-labels.ts";
 import type { LabelBuilder } from "./label-builder.ts";
 import type { Names } from "./names.ts";
 import type { Row, RowStage } from "./row.ts";
 
-const ERROR = "__error__";
-const DETAILS = "__error_details__";
 const PRESERVE = "__preserve_error__";
 
 interface Choice {

@@ -3,6 +3,7 @@
  * optimisation that users see: what a parser does not read can neither fail nor overwrite.
  */
 import type { Grouping, LabelFilter, Stage, Unwrap } from "../syntax/ast.ts";
+import { ERROR } from "./error-labels.ts";
 import { bareName, extractedName } from "./names.ts";
 
 export interface Hints {
@@ -17,8 +18,6 @@ export interface Hints {
   /** Whether a filter that is applied early may leave its error there, where other stages see it. */
   readonly earlyErrors: boolean;
 }
-
-const ERROR = "__error__";
 
 /** Log queries extract everything. */
 export function logHints(stages: readonly Stage[]): Hints {

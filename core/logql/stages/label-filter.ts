@@ -3,13 +3,13 @@
 import { utf8 } from "../../bytes/text.ts";
 import { compileIp } from "../../regex/ip.ts";
 import type { CompareOp, LabelFilter } from "../syntax/ast.ts";
+import { ERROR } from "./error-labels.ts";
 import type { LabelBuilder, LabelTest } from "./label-builder.ts";
 import type { Names } from "./names.ts";
 import { QUANTITIES, type Quantity, quantityOf } from "./quantity.ts";
 import type { Row, RowStage } from "./row.ts";
 import { patternTest, type ValueTest } from "./value-test.ts";
 
-const ERROR = "__error__";
 const FILTER_ERROR = "LabelFilterErr";
 const NS_PER_SECOND = 1_000_000_000n;
 

@@ -2,6 +2,7 @@
 import type { TemplateData } from "../../golang/template/values.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { LabelFormat } from "../syntax/ast.ts";
+import { ERROR } from "./error-labels.ts";
 import type { LabelBuilder } from "./label-builder.ts";
 import type { Names } from "./names.ts";
 import type { Row, RowStage } from "./row.ts";
@@ -13,8 +14,6 @@ import {
   TEMPLATE_ERROR,
   templateOf,
 } from "./template.ts";
-
-const ERROR = "__error__";
 
 type Step =
   | { readonly kind: "rename"; readonly id: number; readonly source: number }

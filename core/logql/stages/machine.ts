@@ -3,6 +3,7 @@ import { TemplateEffort } from "../../golang/template/limits.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import { builderHints, compileStages } from "./compile.ts";
+import { DETAILS, ERROR } from "./error-labels.ts";
 import { Growth } from "./growth.ts";
 import type { Hints } from "./hints.ts";
 import { LabelBuilder } from "./label-builder.ts";
@@ -33,7 +34,7 @@ export interface RowRange {
   readonly end: number;
 }
 
-const ERROR_LABELS = ["__error__", "__error_details__"];
+const ERROR_LABELS = [ERROR, DETAILS];
 const LABEL_BYTES_MAX = 256 * 1024 * 1024;
 const NO_STREAM = new StreamBase([], new Names());
 

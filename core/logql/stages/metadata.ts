@@ -1,10 +1,8 @@
 /** Structured metadata of a row as labels (spec logql §6.2). */
 import type { MetadataColumn } from "../../model/block.ts";
+import { DETAILS, ERROR } from "./error-labels.ts";
 import type { LabelBuilder } from "./label-builder.ts";
 import { hashText } from "./text.ts";
-
-const ERROR = "__error__";
-const DETAILS = "__error_details__";
 
 /** Numbers instead of a name: what the symbol is not known to be, and what it is not. */
 const UNKNOWN = -1;

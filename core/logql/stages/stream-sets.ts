@@ -5,14 +5,12 @@
  */
 import { compareText } from "../../bytes/text.ts";
 import type { Label } from "../../model/labels.ts";
+import { DETAILS, ERROR } from "./error-labels.ts";
 import { type LabelBuilder, PARSED, STREAM } from "./label-builder.ts";
 import type { LabelSet, LabelSets } from "./label-set.ts";
 import type { Names } from "./names.ts";
 import type { StreamBase } from "./stream-base.ts";
 import { hashText } from "./text.ts";
-
-const ERROR = "__error__";
-const DETAILS = "__error_details__";
 
 /** Which labels a row keeps. Rows with an error keep all (spec logql §13). */
 export type Projection =

@@ -8,12 +8,11 @@ import { TemplateError } from "../../golang/template/template-error.ts";
 import type { TemplateData } from "../../golang/template/values.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Stage } from "../syntax/ast.ts";
+import { DETAILS, ERROR } from "./error-labels.ts";
 import type { Growth } from "./growth.ts";
 import type { LabelBuilder } from "./label-builder.ts";
 import type { Row } from "./row.ts";
 
-const ERROR = "__error__";
-const DETAILS = "__error_details__";
 export const TEMPLATE_ERROR = "TemplateFormatErr";
 
 /** The text that a template makes, or why it makes none. */
