@@ -62,6 +62,11 @@ test("the service and the image start the engine as the launcher does, and Bun k
   assert.match(stderr, /heapGrowthMaxIncrease=0\.4/);
 });
 
+test("one look at a heap that has just been collected does not make a server idle", () => {
+  const idleMs = 1000 * Number.parseInt(SERVER_ENGINE["BUN_IDLE_GC_SECONDS"] ?? "10", 10);
+  assert.ok(idleMs > 2 * Number(SERVER_ENGINE["BUN_GC_TIMER_INTERVAL"]));
+});
+
 test("the launcher hands on arguments, output and exit code", () => {
   const launch = join(here, "launch.mjs");
   const said = execFileSync("node", [launch, "--version"], { encoding: "utf8" });

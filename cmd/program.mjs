@@ -21,11 +21,11 @@ export const SERVER_ENGINE = {
   // A collection at 1.4 times what is in use: on machines of 16 GB and more, and on smaller ones.
   BUN_JSC_heapGrowthMaxIncrease: "0.4",
   BUN_JSC_smallHeapGrowthFactor: "1.4",
-  // Of old objects too, when less than a fifth of the heap is left for young ones.
-  BUN_JSC_minEdenToOldGenerationRatio: "0.2",
+  // Of old objects too, which stops the program twice as long, when less than this part of the heap is left for young ones.
+  BUN_JSC_minEdenToOldGenerationRatio: "0.16",
   // The engine's own timers count buffers that were released long ago, and would have all collected every two seconds.
   BUN_JSC_percentCPUPerMBForFullTimer: "0.00001",
-  BUN_JSC_percentCPUPerMBForEdenTimer: "0.0002",
+  BUN_JSC_percentCPUPerMBForEdenTimer: "0.00002",
   // None below 32 MiB: threads hold little and go through much.
   BUN_JSC_largeHeapSize: "33554432",
   // The part of the time in which the program goes on meanwhile.
@@ -33,6 +33,8 @@ export const SERVER_ENGINE = {
   BUN_JSC_maximumMutatorUtilization: "0.9",
   // Milliseconds between the collections that Bun adds. Each second, they double the pauses of a busy server.
   BUN_GC_TIMER_INTERVAL: "10000",
+  // Bun collects all after 10 s in which the heap has not grown: in a busy server, right after each time that all was collected.
+  BUN_IDLE_GC_SECONDS: "30,110,480",
   // Milliseconds after which the system has free pages back.
   MIMALLOC_PURGE_DELAY: "25",
 };

@@ -4,6 +4,12 @@ import fc from "fast-check";
 import { BufferLoan, returnBuffer, takeBuffer } from "./spare.ts";
 
 const SIZE = 300_000;
+/** After so many no loan is remembered. */
+const MANY_RETURNS = 2000;
+
+function takeAndReturn(times: number): void {
+  for (let done = 0; done < times; done++) returnBuffer(takeBuffer(SIZE));
+}
 
 test("a buffer that came back is taken next by who wants about as much, and by one only", () => {
   const first = takeBuffer(SIZE);
@@ -16,6 +22,7 @@ test("a buffer that came back is taken next by who wants about as much, and by o
 });
 
 test("a buffer from elsewhere is given to nobody, and few are kept", () => {
+  takeAndReturn(MANY_RETURNS);
   const foreign = new Uint8Array(SIZE + 27_680);
   returnBuffer(foreign);
   const many = new Set(Array.from({ length: 100 }, () => takeBuffer(SIZE).buffer));
@@ -68,4 +75,19 @@ test("a loan takes no buffer from elsewhere, and none after its end", () => {
   assert.equal(loan.add(new Uint8Array(SIZE)), false);
   loan.end();
   assert.equal(loan.add(takeBuffer(SIZE)), false);
+});
+
+test("what a loan gave back waits for the next one, and goes when none comes", () => {
+  const keptAfter = (returns: number) => {
+    const loan = new BufferLoan();
+    const lent = Array.from({ length: 60 }, () => takeBuffer(SIZE));
+    for (const bytes of lent) assert.ok(loan.add(bytes));
+    for (const bytes of lent) returnBuffer(bytes);
+    loan.end();
+    takeAndReturn(returns);
+    const buffers = new Set(lent.map(({ buffer }) => buffer));
+    return lent.filter(() => buffers.has(takeBuffer(SIZE).buffer)).length;
+  };
+  assert.equal(keptAfter(100), 60);
+  assert.ok(keptAfter(MANY_RETURNS) * SIZE <= 6 << 20);
 });

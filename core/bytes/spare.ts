@@ -10,6 +10,8 @@ const [SIZE_MIN, SIZE_MAX] = [32 << 10, 2 << 20];
 const SPARE_BYTES_MAX = 6 << 20;
 /** A loan gives back at once what was cut while it lasted, and as much is wanted during the next. */
 const LENT_BYTES_MAX = 32 << 20;
+/** When so many buffers have come back since a loan ended, no next one is expected. */
+const LENT_RETURNS = 1024;
 /** Sizes are rounded up to one of so many between two powers of two, so that the next of about that size fits. */
 const STEPS = 8;
 /** Whoever takes a buffer may hold it for long: it is at most so many times what was asked for. */
@@ -19,6 +21,8 @@ const FIT = 1.25;
 const spare: ArrayBuffer[] = [];
 /** By buffer, how many use it: who took it, and loans. */
 const users = new WeakMap<ArrayBufferLike, number>();
+
+let returnsSinceLoan = LENT_RETURNS;
 
 /** At least `size` bytes, with whatever they held before: only what is written may be shown to anybody. */
 export function takeBuffer(size: number): Uint8Array {
@@ -34,8 +38,10 @@ export function takeBuffer(size: number): Uint8Array {
  */
 export function returnBuffer(bytes: Uint8Array): void {
   const buffer = bytes.buffer as ArrayBuffer;
-  if (users.has(buffer)) leave(buffer, Math.max(SPARE_BYTES_MAX, spareBytes()));
-  else if (!spare.includes(buffer)) release(bytes);
+  if (users.has(buffer)) {
+    returnsSinceLoan++;
+    leave(buffer);
+  } else if (!spare.includes(buffer)) release(bytes);
 }
 
 /**
@@ -55,16 +61,20 @@ export class BufferLoan implements Loan {
   }
 
   end(): void {
-    for (const buffer of this.#buffers ?? []) leave(buffer, LENT_BYTES_MAX);
+    for (const buffer of this.#buffers ?? []) {
+      returnsSinceLoan = 0;
+      leave(buffer);
+    }
     this.#buffers = undefined;
   }
 }
 
-function leave(buffer: ArrayBuffer, bytesMax: number): void {
+function leave(buffer: ArrayBuffer): void {
   const count = users.get(buffer)!;
   if (count > 1) return void users.set(buffer, count - 1);
   users.delete(buffer);
   spare.push(buffer);
+  const bytesMax = returnsSinceLoan < LENT_RETURNS ? LENT_BYTES_MAX : SPARE_BYTES_MAX;
   while (spareBytes() > bytesMax) release(new Uint8Array(spare.shift()!));
 }
 

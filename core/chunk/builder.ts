@@ -88,6 +88,13 @@ export class ChunkBuilder {
     return builder;
   }
 
+  /** For an empty chunk that goes on where another one is full: its first head need not grow to the size of a block again. */
+  follow(full: ChunkBuilder): void {
+    const head = full.#head;
+    if (head instanceof HeadBlock && this.rows === 0)
+      this.#head = new HeadBlock(this.#options.format, this.#ownSymbols(), head.room);
+  }
+
   /** Those that are cut. The list only grows: a chunk that is put in order has another one. */
   get blocks(): readonly CutBlock[] {
     return this.#blocks;
@@ -216,11 +223,7 @@ export class ChunkBuilder {
     );
     this.#blocks.push(block);
     this.#packedSize += countedSize;
-    // A stream that filled one block most often fills the next with about as much.
-    const room = {
-      textSize: Math.ceil(1.1 * payload.length),
-      rows: Math.ceil(1.1 * head.rows),
-    };
+    const room = head instanceof HeadBlock ? head.nextRoom : undefined;
     this.#head = new HeadBlock(this.#options.format, this.#ownSymbols(), room);
     block.pack();
   }

@@ -19,7 +19,14 @@ import { NO_PAIRS, type Pairs } from "./same-entry.ts";
 import { sortedByTime } from "./sort.ts";
 import type { SymbolTable } from "./symbols.ts";
 
-const ROOM_MIN = { textSize: 256, rows: 4 };
+/** What the first row takes of memory, for a head that is known to fill. */
+export interface Room {
+  readonly textSize: number;
+  readonly rows: number;
+  readonly pairs: number;
+}
+
+const ROOM_MIN: Room = { textSize: 256, rows: 4, pairs: 32 };
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 const NO_VIEW = viewOf(NO_BYTES);
@@ -29,7 +36,7 @@ const NO_NUMBERS: Uint32Array = new Uint32Array(0);
 export class HeadBlock {
   readonly #format: WrittenFormat;
   readonly #symbols: SymbolTable;
-  readonly #room: { readonly textSize: number; readonly rows: number };
+  readonly room: Room;
 
   #rows = 0;
   /** Bytes of lines, and eight a pair of metadata. */
@@ -56,15 +63,10 @@ export class HeadBlock {
   /** The last answer of block(), good until a row is appended. */
   #snapshot: Block | undefined;
 
-  /** `room` is what the first row takes of memory, for a head that is known to fill. */
-  constructor(
-    format: WrittenFormat,
-    symbols: SymbolTable,
-    room: { readonly textSize: number; readonly rows: number } = ROOM_MIN,
-  ) {
+  constructor(format: WrittenFormat, symbols: SymbolTable, room = ROOM_MIN) {
     this.#format = format;
     this.#symbols = symbols;
-    this.#room = room;
+    this.room = room;
   }
 
   get rows(): number {
@@ -80,6 +82,12 @@ export class HeadBlock {
   get memoryBytes(): number {
     const columns = this.#starts.byteLength + this.#ends.byteLength + this.#times.byteLength;
     return this.#text.length + columns + this.#firsts.byteLength + this.#pairs.byteLength;
+  }
+
+  /** A stream that filled one block most often fills the next with about as much. */
+  get nextRoom(): Room {
+    const more = (count: number) => Math.ceil(1.1 * count);
+    return { textSize: more(this.#textSize), rows: more(this.#rows), pairs: more(this.#pairCount) };
   }
 
   /** First time, Unix nanoseconds. Only of a head with rows. */
@@ -134,7 +142,7 @@ export class HeadBlock {
   /** The bytes of a block of these rows, before compression. A view, unless rows came out of order. */
   payload(): Uint8Array {
     if (this.#ascending) return this.#text.subarray(0, this.#textSize);
-    const room = { textSize: this.#text.length, rows: this.#rows };
+    const room = { textSize: this.#text.length, rows: this.#rows, pairs: this.#pairCount };
     const sorted = new HeadBlock(this.#format, this.#symbols, room);
     // Not `block`, which would keep the text from being released.
     const block = sortedByTime(this.#arrived());
@@ -240,7 +248,8 @@ export class HeadBlock {
     if (count > 0) {
       if (this.#firsts.length === 0) this.#firsts = new Uint32Array(this.#times.length + 1);
       const needed = 2 * this.#pairCount + pairs.length;
-      if (needed > this.#pairs.length) this.#pairs = longer(this.#pairs, Math.max(needed, 64));
+      if (needed > this.#pairs.length)
+        this.#pairs = longer(this.#pairs, Math.max(needed, 2 * this.room.pairs));
       for (let index = 0; index < pairs.length; index++)
         this.#pairs[2 * this.#pairCount + index] = pairs[index]!;
       this.#pairCount += count;
@@ -252,7 +261,7 @@ export class HeadBlock {
   #reserve(size: number): number {
     const end = this.#textSize + size;
     if (end > this.#text.length) {
-      const text = takeBuffer(Math.max(end, 2 * this.#text.length, this.#room.textSize));
+      const text = takeBuffer(Math.max(end, 2 * this.#text.length, this.room.textSize));
       text.set(this.#text.subarray(0, this.#textSize));
       this.release();
       this.#text = text;
@@ -264,13 +273,16 @@ export class HeadBlock {
   }
 
   #growRows(): void {
-    const rows = Math.max(this.#room.rows, 2 * this.#times.length);
-    const times = new BigInt64Array(rows);
-    times.set(this.#times);
-    this.#times = times;
-    this.#lanes = lanesOf(times);
-    this.#starts = longer(this.#starts, rows);
-    this.#ends = longer(this.#ends, rows);
+    const rows = Math.max(this.room.rows, 2 * this.#times.length);
+    // One buffer for all: a collection of garbage stops the thread for a moment for each.
+    const all = new Uint32Array(4 * rows);
+    all.set(this.#lanes);
+    all.set(this.#starts, 2 * rows);
+    all.set(this.#ends, 3 * rows);
+    this.#times = new BigInt64Array(all.buffer, 0, rows);
+    this.#lanes = all.subarray(0, 2 * rows);
+    this.#starts = all.subarray(2 * rows, 3 * rows);
+    this.#ends = all.subarray(3 * rows);
     if (this.#firsts.length > 0) this.#firsts = longer(this.#firsts, rows + 1);
   }
 }

@@ -56,8 +56,11 @@ export function pairsOf(metadata: MetadataColumn | undefined, row: number): Pair
 }
 
 /** Names and values in turn, without the table. */
-export function textsOf({ symbols, pairs, start, end }: Pairs): readonly string[] {
-  return Array.from(pairs.subarray(start, end), (index) => symbols[index] ?? "");
+export function textsOf(pairs: Pairs): readonly string[] {
+  // No view: the first one of a small array makes a buffer, and each buffer lengthens the next pause of the collector.
+  const texts: string[] = [];
+  for (let at = 0; at < pairs.end - pairs.start; at++) texts.push(textAt(pairs, at));
+  return texts;
 }
 
 export function pairsOfTexts(texts: readonly string[]): Pairs {

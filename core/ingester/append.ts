@@ -123,7 +123,9 @@ export function appendRows(stream: Stream, rows: Block, context: AppendContext):
         chunk.closed = true;
         filled += chunk.builder.compressedSize;
       }
+      const full = isLeap ? undefined : chunk;
       chunk = addChunk(stream, context);
+      if (full !== undefined) chunk.builder.follow(full.builder);
     }
     if (chunk.builder.append(rows, row) === "duplicate") duplicates++;
     if (row > count) taken ??= rowsBelow(count, rows.rows);

@@ -8,7 +8,7 @@ import { sharedTask } from "./shared-task.ts";
 import type { FilterTask } from "./tasks.ts";
 
 test("of a head that has room for a block, another thread gets the rows and not the room", () => {
-  const head = new HeadBlock(4, new SymbolTable(), { textSize: 300_000, rows: 10 });
+  const head = new HeadBlock(4, new SymbolTable(), { textSize: 300_000, rows: 10, pairs: 0 });
   head.append(blockOf([[5n, "one line"]]), 0);
   const times = { minTime: 5n, maxTime: 5n };
   const blocks = [{ ...times, rows: 1, bytes: head.size, content: head.block() }];

@@ -30,7 +30,7 @@ export function linesOfKinds(kinds: readonly Kind[], { metadata, fields }: LineC
     fields === undefined
       ? NOTHING
       : writeLines(kinds, { ...piecesOf(fields), first: metadata.length, bounds });
-  const [starts, ends] = [bounds.subarray(0, rows), bounds.subarray(1)];
+  const [starts, ends] = [bounds.slice(0, rows), bounds.slice(1)];
   const block = { rows, times: new BigInt64Array(rows), text, starts, ends };
   if (metadata.length === 0) return block;
   const symbols = metadata.flatMap(({ name, values }) => [name, ...values]);
