@@ -1,0 +1,125 @@
+/**
+ * Pushes as fast as the server takes them, beside queries of the same lines. Buffers of heads are used again while queries run:
+ * is every line that comes back one that was pushed at its time, and does every count have all that was acknowledged?
+ *
+ *   bun scripts/soak-reads.ts --seconds 60
+ *
+ * Exit code 1 when an answer was wrong.
+ */
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { parseArgs } from "node:util";
+import { startLokits } from "./bench/subjects.ts";
+
+const { values: flags } = parseArgs({ options: { seconds: { type: "string", default: "60" } } });
+const PODS = 16;
+/** Of each pod. */
+const PUSH_LINES = 300;
+const RARE_EVERY = 97;
+/** Lines of a pod are a millisecond apart, and end before now. */
+const LINES_MAX = 3_000_000;
+const NS_PER_MS = 1_000_000n;
+const FIRST_MS = 1000 * Math.floor(Date.now() / 1000) - LINES_MAX;
+
+interface Found {
+  readonly stream: { readonly pod: string };
+  readonly values: readonly (readonly [time: string, text: string])[];
+}
+
+const folder = mkdtempSync(join(tmpdir(), "lokits-reads-"));
+const server = await startLokits(folder);
+const untilMs = performance.now() + 1000 * Number(flags.seconds);
+const seen = { queries: 0, lines: 0, wrong: 0 };
+/** Lines of each pod. */
+let acknowledged = 0;
+
+const rareOf = (lines: number) => Math.ceil(lines / RARE_EVERY);
+const COUNTS: Readonly<Record<string, (lines: number) => number>> = {
+  "": (lines) => lines,
+  '|= "kind=rare"': rareOf,
+  '| logfmt | kind="plain"': (lines) => lines - rareOf(lines),
+};
+const FILTERS = ["", '|= "kind=rare"', '|~ "n=[0-9]+ kind=rare h="'];
+
+try {
+  await Promise.all([
+    repeat(push),
+    ...FILTERS.map((stages) => repeat(() => checkLines(stages), 20)),
+    ...Object.keys(COUNTS).map((stages) => repeat(() => checkCount(stages), 50)),
+  ]);
+  for (const stages of Object.keys(COUNTS)) await checkCount(stages, 0);
+} finally {
+  await server.stop();
+  rmSync(folder, { recursive: true, force: true });
+}
+console.log(
+  `${PODS * acknowledged} lines pushed beside ${seen.queries} queries, which returned ${seen.lines} lines; ${seen.wrong} wrong`,
+);
+process.exit(seen.wrong > 0 || seen.lines === 0 ? 1 : 0);
+
+async function repeat(work: () => Promise<void>, pauseMs = 0): Promise<void> {
+  while (performance.now() < untilMs && acknowledged + PUSH_LINES < LINES_MAX) {
+    await work();
+    await Bun.sleep(pauseMs);
+  }
+}
+
+function lineOf(pod: number, number: number): string {
+  const kind = number % RARE_EVERY === 0 ? "rare" : "plain";
+  const hash = Bun.hash(`${pod}:${number}`).toString(16);
+  return `pod=${pod} n=${number} kind=${kind} h=${hash} ${"z".repeat(number % 200)}`;
+}
+
+function timeOf(number: number): string {
+  return `${BigInt(FIRST_MS + number) * NS_PER_MS}`;
+}
+
+async function push(): Promise<void> {
+  const numbers = Array.from({ length: PUSH_LINES }, (_, at) => acknowledged + at);
+  const streams = Array.from({ length: PODS }, (_, pod) => ({
+    stream: { app: "a", pod: `${pod}` },
+    values: numbers.map((number) => [timeOf(number), lineOf(pod, number)]),
+  }));
+  const response = await fetch(server.pushUrl, {
+    method: "POST",
+    headers: { "Content-Type": "application/json" },
+    body: JSON.stringify({ streams }),
+  });
+  if (response.status !== 204) throw new Error(`push: ${await response.text()}`);
+  acknowledged += PUSH_LINES;
+}
+
+async function ask(parameters: Record<string, string>): Promise<readonly Found[]> {
+  const asked = new URLSearchParams({ end: timeOf(LINES_MAX), ...parameters });
+  const response = await fetch(server.pushUrl.replace(/push$/, `query_range?${asked}`));
+  if (!response.ok) throw new Error(`${parameters["query"]}: ${await response.text()}`);
+  seen.queries++;
+  return ((await response.json()) as { data: { result: Found[] } }).data.result;
+}
+
+async function checkLines(stages: string): Promise<void> {
+  const found = await ask({ query: `{app="a"} ${stages}`, start: timeOf(0), limit: "5000" });
+  for (const { stream, values } of found) {
+    for (const [time, line] of values) {
+      seen.lines++;
+      const number = Number(BigInt(time) / NS_PER_MS) - FIRST_MS;
+      if (line !== lineOf(Number(stream.pod), number)) wrong(`${time}: ${JSON.stringify(line)}`);
+    }
+  }
+}
+
+/** A push that is under way may be counted already. */
+async function checkCount(stages: string, underWay = PUSH_LINES): Promise<void> {
+  const expected = (lines: number) => PODS * COUNTS[stages]!(lines);
+  const least = expected(acknowledged);
+  const query = `sum(count_over_time({app="a"} ${stages} [1h]))`;
+  const [series] = await ask({ query, start: timeOf(LINES_MAX), step: "1" });
+  const count = Number(series?.values[0]?.[1] ?? 0);
+  const most = expected(acknowledged + underWay);
+  if (count < least || count > most) wrong(`${query}: ${count}, not ${least} to ${most}`);
+}
+
+function wrong(text: string): void {
+  if (seen.wrong++ < 10) console.log(text);
+}
