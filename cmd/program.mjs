@@ -22,7 +22,7 @@ export const SERVER_ENGINE = {
   BUN_JSC_heapGrowthMaxIncrease: "0.4",
   BUN_JSC_smallHeapGrowthFactor: "1.4",
   // Of old objects too, which stops the program twice as long, when less than this part of the heap is left for young ones.
-  BUN_JSC_minEdenToOldGenerationRatio: "0.16",
+  BUN_JSC_minEdenToOldGenerationRatio: "0.2",
   // The engine's own timers count buffers that were released long ago, and would have all collected every two seconds.
   BUN_JSC_percentCPUPerMBForFullTimer: "0.00001",
   BUN_JSC_percentCPUPerMBForEdenTimer: "0.00002",

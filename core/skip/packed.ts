@@ -40,19 +40,25 @@ export class Packed<T> {
   /** Unpacked; 0 for a section that is not there. */
   readonly size: number;
   readonly #encoding: Encoding = ENCODINGS.none;
-  readonly #bytes: Uint8Array = new Uint8Array(0);
+  /** The file, and where the section lies in it. A file has dozens, and the collector stops the thread for each view that is kept. */
+  readonly #file: Uint8Array;
+  readonly #start: number = 0;
+  readonly #end: number = 0;
   readonly #decode: (bytes: Uint8Array) => T;
   #value: Promise<T> | undefined;
 
   /** Throws Corrupt. */
   constructor(cursor: ByteCursor, decode: (bytes: Uint8Array) => T) {
     this.size = cursor.uvarint();
+    this.#file = cursor.bytes;
     this.#decode = decode;
     if (this.size > UNPACKED_MAX) throw new Corrupt(`skip file claims ${this.size} bytes`);
     if (this.size === 0) return;
     const size = cursor.uvarint();
     this.#encoding = cursor.u8() as Encoding;
-    this.#bytes = cursor.take(size);
+    this.#start = cursor.at;
+    cursor.skip(size);
+    this.#end = cursor.at;
   }
 
   /** Bytes that `value` has yet to decode. */
@@ -68,6 +74,7 @@ export class Packed<T> {
 
   async #unpack(codecs: Codecs): Promise<T> {
     const options = { sizeMax: this.size, sizeHint: this.size };
-    return this.#decode(await codecs.decompress(this.#encoding, this.#bytes, options));
+    const bytes = this.#file.subarray(this.#start, this.#end);
+    return this.#decode(await codecs.decompress(this.#encoding, bytes, options));
   }
 }

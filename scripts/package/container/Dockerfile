@@ -10,7 +10,7 @@ USER 10001:10001
 # Garbage is collected sooner, and beside the work.
 ENV BUN_JSC_heapGrowthMaxIncrease=0.4
 ENV BUN_JSC_smallHeapGrowthFactor=1.4
-ENV BUN_JSC_minEdenToOldGenerationRatio=0.16
+ENV BUN_JSC_minEdenToOldGenerationRatio=0.2
 ENV BUN_JSC_percentCPUPerMBForFullTimer=0.00001
 ENV BUN_JSC_percentCPUPerMBForEdenTimer=0.00002
 ENV BUN_JSC_largeHeapSize=33554432
