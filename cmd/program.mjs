@@ -21,7 +21,7 @@ export const SERVER_ENGINE = {
   // A collection at 1.4 times what is in use: on machines of 16 GB and more, and on smaller ones.
   BUN_JSC_heapGrowthMaxIncrease: "0.4",
   BUN_JSC_smallHeapGrowthFactor: "1.4",
-  // Of old objects too, which stops the program twice as long, when less than this part of the heap is left for young ones.
+  // Of old objects too, when less than a fifth of the heap is left for young ones. Later, each would stop the program for longer.
   BUN_JSC_minEdenToOldGenerationRatio: "0.2",
   // The engine's own timers count buffers that were released long ago, and would have all collected every two seconds.
   BUN_JSC_percentCPUPerMBForFullTimer: "0.00001",
