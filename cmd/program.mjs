@@ -33,7 +33,7 @@ export const SERVER_ENGINE = {
   BUN_JSC_maximumMutatorUtilization: "0.9",
   // Milliseconds between the collections that Bun adds. Each second, they double the pauses of a busy server.
   BUN_GC_TIMER_INTERVAL: "10000",
-  // Bun collects all after 10 s in which the heap has not grown: in a busy server, right after each time that all was collected.
+  // Seconds without growth after which Bun collects all. Its own 10 are one look, at a busy heap that has just been collected too.
   BUN_IDLE_GC_SECONDS: "30,110,480",
   // Milliseconds after which the system has free pages back.
   MIMALLOC_PURGE_DELAY: "25",

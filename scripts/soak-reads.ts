@@ -10,6 +10,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { NS_PER_MS } from "../core/model/time.ts";
 import { startLokits } from "./bench/subjects.ts";
 
 const { values: flags } = parseArgs({ options: { seconds: { type: "string", default: "60" } } });
@@ -19,7 +20,6 @@ const PUSH_LINES = 300;
 const RARE_EVERY = 97;
 /** Lines of a pod are a millisecond apart, and end before now. */
 const LINES_MAX = 3_000_000;
-const NS_PER_MS = 1_000_000n;
 const FIRST_MS = 1000 * Math.floor(Date.now() / 1000) - LINES_MAX;
 
 interface Found {

@@ -20,7 +20,7 @@ import { sortedByTime } from "./sort.ts";
 import type { SymbolTable } from "./symbols.ts";
 
 /** What the first row takes of memory, for a head that is known to fill. */
-export interface Room {
+interface Room {
   readonly textSize: number;
   readonly rows: number;
   readonly pairs: number;

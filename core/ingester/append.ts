@@ -123,9 +123,7 @@ export function appendRows(stream: Stream, rows: Block, context: AppendContext):
         chunk.closed = true;
         filled += chunk.builder.compressedSize;
       }
-      const full = isLeap ? undefined : chunk;
-      chunk = addChunk(stream, context);
-      if (full !== undefined) chunk.builder.follow(full.builder);
+      chunk = addChunk(stream, context, isLeap ? undefined : chunk);
     }
     if (chunk.builder.append(rows, row) === "duplicate") duplicates++;
     if (row > count) taken ??= rowsBelow(count, rows.rows);
@@ -219,7 +217,7 @@ function openChunk(stream: Stream): MemChunk | undefined {
   return last?.closed ? undefined : last;
 }
 
-function addChunk(stream: Stream, { newChunk, nowMs }: AppendContext): MemChunk {
+function addChunk(stream: Stream, { newChunk, nowMs }: AppendContext, full?: MemChunk): MemChunk {
   const chunk: MemChunk = {
     builder: newChunk(),
     lastUpdatedMs: nowMs,
@@ -228,6 +226,7 @@ function addChunk(stream: Stream, { newChunk, nowMs }: AppendContext): MemChunk 
     indexed: false,
   };
   chunk.builder.makeFilter = stream.chunks.at(-1)?.builder.makeFilter;
+  if (full !== undefined) chunk.builder.follow(full.builder);
   stream.chunks.push(chunk);
   return chunk;
 }

@@ -4,10 +4,9 @@
  */
 
 import type { Outline } from "../../model/outline.ts";
+import { NS_PER_MS } from "../../model/time.ts";
 import type { RowRange } from "../stages/machine.ts";
 import type { Panes } from "./panes.ts";
-
-const NS_PER_MS = 1_000_000n;
 
 /** The edges of panes in whole Unix milliseconds, rounded up. */
 export interface MsEdges {

@@ -30,6 +30,7 @@ export function linesOfKinds(kinds: readonly Kind[], { metadata, fields }: LineC
     fields === undefined
       ? NOTHING
       : writeLines(kinds, { ...piecesOf(fields), first: metadata.length, bounds });
+  // Copies: a view would make a buffer of these few numbers, for the collector to go through.
   const [starts, ends] = [bounds.slice(0, rows), bounds.slice(1)];
   const block = { rows, times: new BigInt64Array(rows), text, starts, ends };
   if (metadata.length === 0) return block;

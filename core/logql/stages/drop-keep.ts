@@ -1,12 +1,10 @@
 /** `| drop a, b="x"` and `| keep …` (spec logql §11). Their patterns are anchored. */
 import { type CompiledMatcher, compileMatcher } from "../../labels/matcher.ts";
 import type { NamesStage } from "../syntax/ast.ts";
-import { DETAILS, ERROR } from "./error-labels.ts";
+import { DETAILS, ERROR, PRESERVE } from "./error-labels.ts";
 import type { LabelBuilder } from "./label-builder.ts";
 import type { Names } from "./names.ts";
 import type { Row, RowStage } from "./row.ts";
-
-const PRESERVE = "__preserve_error__";
 
 interface Choice {
   readonly name: string;

@@ -2,3 +2,5 @@
 
 export const ERROR = "__error__";
 export const DETAILS = "__error_details__";
+/** Says of a line that its error is asked for. */
+export const PRESERVE = "__preserve_error__";

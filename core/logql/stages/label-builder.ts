@@ -3,6 +3,8 @@
  * and stages added above, and what stages deleted. Values that parsers found stay bytes until somebody
  * asks for them; most rows are dropped before that.
  */
+
+import { PRESERVE } from "./error-labels.ts";
 import { unescapeText } from "./json-text.ts";
 import type { Names } from "./names.ts";
 import type { StreamBase } from "./stream-base.ts";
@@ -76,7 +78,7 @@ export class LabelBuilder {
     this.names = names;
     this.#base = base;
     this.#hints = hints;
-    this.#preserve = names.id("__preserve_error__");
+    this.#preserve = names.id(PRESERVE);
   }
 
   get base(): StreamBase {
