@@ -10,6 +10,7 @@
  * fromMs …     c0  c1  c2      c3  c4
  * ```
  */
+import { firstOf } from "../bytes/copy.ts";
 import { sameLabels } from "../labels/labels.ts";
 import type { StreamId } from "../model/block.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
@@ -108,7 +109,7 @@ export class IndexColumns {
       const row = next++;
       if (this.#firstInside(row, window) >= 0) rows[count++] = row;
     }
-    return rows.subarray(0, count);
+    return firstOf(rows, count);
   }
 
   /** The chunks of a row that overlap the window, in the order of their start. */

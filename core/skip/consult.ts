@@ -4,7 +4,7 @@ import type { Outline, OutlineNeed } from "../model/outline.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Codecs } from "../ports/codecs.ts";
 import type { Select } from "../ports/log-source.ts";
-import { candidatesOf, type Filters } from "./block-filters.ts";
+import { type AnyFilters, candidatesOf, type Filters } from "./block-filters.ts";
 import type { SkipFile } from "./skip-file.ts";
 import { wantedBy } from "./text-filter.ts";
 
@@ -23,7 +23,7 @@ export function isSelective(select: Select): boolean {
 }
 
 /** Which part of the blocks the filters leave. Where that is none, all count as skipped. */
-export function shareLeft(filters: Filters, select: Select): number {
+export function shareLeft(filters: AnyFilters, select: Select): number {
   const wanted = wantedBy(select);
   if (wanted.length === 0) return 1;
   const { length } = candidatesOf(filters, wanted);

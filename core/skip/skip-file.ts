@@ -12,7 +12,7 @@ import type { FieldsNeed, Outline, OutlineNeed } from "../model/outline.ts";
 import type { ValueColumn } from "../model/value-column.ts";
 import type { ByteSearch } from "../ports/byte-search.ts";
 import type { Codecs } from "../ports/codecs.ts";
-import type { Filters } from "./block-filters.ts";
+import { FileFilters, type Filters } from "./block-filters.ts";
 import { decodeDigests, encodeDigests } from "./digests.ts";
 import {
   COLUMN_GROWTH,
@@ -114,7 +114,7 @@ const FILE_BYTES = 2048;
 export class SkipFile {
   /** Bytes of memory, with what has been unpacked so far. */
   size: number;
-  readonly filters: Uint8Array[] = [];
+  readonly filters: FileFilters;
   readonly #grown: () => void;
   /** Names of metadata that the outline lacks. */
   readonly #missing: ReadonlySet<string>;
@@ -131,6 +131,7 @@ export class SkipFile {
   constructor(bytes: Uint8Array, grown: () => void = () => {}) {
     this.size = FILE_BYTES + bytes.length;
     this.#grown = grown;
+    this.filters = new FileFilters(bytes);
     const cursor = new ByteCursor(bytes);
     const magic = cursor.u32();
     if (magic !== MAGIC) throw new Corrupt(`skip file begins with ${magic.toString(16)}`);
@@ -150,7 +151,7 @@ export class SkipFile {
     this.#fields = readFieldTable(cursor, { ...reading, decodeHead: decodeFields });
     for (let left = counted(cursor); left > 0; left--) {
       this.#blockRows.push(cursor.uvarint());
-      this.filters.push(cursor.take(cursor.uvarint()));
+      this.filters.read(cursor);
     }
     this.#digests = cursor.left > 0 ? this.#section(cursor, decodeDigests) : undefined;
     if (cursor.left > 0)

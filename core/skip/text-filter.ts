@@ -69,21 +69,26 @@ function bitOf(hash: number, size: number): number {
   return (hash * (size / (1 << (HASH_BITS - 3)))) | 0;
 }
 
-/** False when the block of this filter has not what is wanted, for sure. */
-export function mayHave(filter: Uint8Array, wanted: Wanted): boolean {
+/** False when the block of this filter has not what is wanted, for sure. It is `size` of the bytes, from `start` on. */
+export function mayHave(
+  bytes: Uint8Array,
+  wanted: Wanted,
+  start = 0,
+  size = bytes.length,
+): boolean {
   for (let list = 0; list < wanted.length; list++) {
     const texts = wanted[list]!;
     let text = 0;
-    while (text < texts.length && !hasAll(filter, texts[text]!)) text++;
+    while (text < texts.length && !hasAll(bytes, start, size, texts[text]!)) text++;
     if (text === texts.length) return false;
   }
   return true;
 }
 
-function hasAll(filter: Uint8Array, grams: Int32Array): boolean {
+function hasAll(bytes: Uint8Array, start: number, size: number, grams: Int32Array): boolean {
   for (let index = 0; index < grams.length; index++) {
-    const bit = bitOf(grams[index]!, filter.length);
-    if ((filter[bit >> 3]! & (1 << (bit & 7))) === 0) return false;
+    const bit = bitOf(grams[index]!, size);
+    if ((bytes[start + (bit >> 3)]! & (1 << (bit & 7))) === 0) return false;
   }
   return true;
 }

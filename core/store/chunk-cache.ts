@@ -9,7 +9,8 @@ export interface Sized {
 
 interface Entry<T> {
   readonly found: Promise<T | undefined>;
-  readonly fetching: AbortController;
+  /** Until it is there: the collector stops the thread for each signal that is kept. */
+  fetching: AbortController | undefined;
   /** Who waits for it; once it is there nobody does. */
   waiting: number;
   value?: T;
@@ -113,7 +114,7 @@ export class ChunkCache<T extends Sized> {
       const leave = () => {
         if (--entry.waiting === 0 && entry.value === undefined) {
           if (this.#entries.get(key) === entry) this.forget(key);
-          entry.fetching.abort(signal.reason);
+          entry.fetching?.abort(signal.reason);
         }
         reject(signal.reason);
       };
@@ -134,6 +135,7 @@ export class ChunkCache<T extends Sized> {
 
   #hold(key: string, entry: Entry<T>, value: T): void {
     entry.value = value;
+    entry.fetching = undefined;
     this.#count(key, entry, value.size);
     for (const [oldest, { value: held }] of this.#entries) {
       if (this.#bytes <= this.#bytesMax) return;

@@ -6,7 +6,7 @@ import { type ChunkName, chunkKey, parseChunkKey } from "../chunk/keys.ts";
 import { Away, Corrupt, Unavailable } from "../model/errors.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { CallOptions, ObjectStore } from "../ports/object-store.ts";
-import type { Filters } from "../skip/block-filters.ts";
+import type { AnyFilters, Filters } from "../skip/block-filters.ts";
 import { isSkipFile, SkipFile } from "../skip/skip-file.ts";
 import { ChunkCache } from "./chunk-cache.ts";
 import { EarlyFilters } from "./early-filters.ts";
@@ -92,7 +92,7 @@ export class SkipFiles {
   }
 
   /** Those of a chunk's file in memory, or those that it came with while it waits for one. */
-  heldFilters(place: ChunkPlace): Filters | undefined {
+  heldFilters(place: ChunkPlace): AnyFilters | undefined {
     return this.held(place)?.filters ?? this.earlyFilters(place);
   }
 

@@ -2,7 +2,7 @@
 import type { LabelSet } from "../stages/label-set.ts";
 import type { RowRuns } from "./cut-rows.ts";
 import type { LeafRun } from "./leaf.ts";
-import type { KindNumbers, KindSamples } from "./row-kinds.ts";
+import type { KindNumbers, KindSamples, KindsOfRows } from "./row-kinds.ts";
 import { addByKind } from "./rows-by-kind.ts";
 import type { UnwrappedColumn } from "./unwrapped-values.ts";
 
@@ -31,10 +31,11 @@ export function addKinds(
   leaf: LeafRun,
   runs: RowRuns,
   rows: CountedRows,
-  kinds: KindNumbers,
+  ofRows: KindsOfRows,
 ): void {
   const isShared = rows.bytes === undefined && rows.own === undefined;
-  if (leaf.addsUp && isShared && addByKind(leaf, runs, rows, kinds)) return;
+  if (leaf.addsUp && isShared && addByKind(leaf, runs, rows, ofRows)) return;
+  const kinds = ofRows.numbers;
   const places = new Map<LabelSet, number>();
   const groupOf = new Int32Array(rows.sets.length).fill(-1);
   rows.sets.forEach((set, kind) => {

@@ -45,21 +45,22 @@ export interface MsWindow {
 }
 
 export function rowsIn({ times, startMs }: Outline, { afterMs, lastMs }: MsWindow): RowRange {
+  const all = { first: 0, end: times.length };
   return {
-    first: firstAfter(times, afterMs - startMs, 0),
-    end: firstAfter(times, lastMs - startMs, times.length),
+    first: firstAfter(times, afterMs - startMs, 0, all),
+    end: firstAfter(times, lastMs - startMs, times.length, all),
   };
 }
 
 /** Undefined when some row cannot be told. */
 export function cutRows(outline: Outline, rows: RowRange, edges: MsEdges): RowRuns | undefined {
-  const { startMs } = outline;
-  const times = outline.times.subarray(0, rows.end);
+  const { startMs, times } = outline;
+  const all = { first: 0, end: rows.end };
   const [panes, starts]: [number[], number[]] = [[], [rows.first]];
   let row = rows.first;
   let pane = -1;
   let size = 0;
-  while (row < times.length) {
+  while (row < rows.end) {
     const ms = startMs + times[row]!;
     const first = row;
     pane =
@@ -67,9 +68,9 @@ export function cutRows(outline: Outline, rows: RowRange, edges: MsEdges): RowRu
         ? pane + 1
         : firstAtLeast(edges.ms, ms);
     if (pane === edges.ms.length) {
-      row = times.length;
+      row = rows.end;
     } else {
-      row = firstAfter(times, edges.ms[pane]! - startMs, Math.min(row + size, times.length - 1));
+      row = firstAfter(times, edges.ms[pane]! - startMs, Math.min(row + size, rows.end - 1), all);
       size = row - first;
       const isUnsure = !edges.areWhole && times[row - 1]! + startMs === edges.ms[pane];
       if (isUnsure) return undefined;
@@ -91,17 +92,25 @@ function firstAtLeast(edges: Float64Array, ms: number): number {
   return low;
 }
 
-/** The first row that is after `ms`. Panes have about as many rows as the one before, so steps get longer from a guess on. */
-export function firstAfter(times: Uint32Array, ms: number, guess: number): number {
+/**
+ * The first of some rows that is after `ms`, or their end. Panes have about as many rows as the one before, so steps get longer
+ * from a guess on. No view stands for the rows: a query would make thousands, and the collector stops the thread for each.
+ */
+export function firstAfter(
+  times: Uint32Array,
+  ms: number,
+  guess: number,
+  { first, end }: RowRange,
+): number {
   let low = guess;
   let high = guess;
-  for (let reach = 8; high < times.length && times[high]! <= ms; reach *= 2) {
+  for (let reach = 8; high < end && times[high]! <= ms; reach *= 2) {
     low = high + 1;
-    high = Math.min(high + reach, times.length);
+    high = Math.min(high + reach, end);
   }
-  for (let reach = 8; low > 0 && times[low - 1]! > ms; reach *= 2) {
+  for (let reach = 8; low > first && times[low - 1]! > ms; reach *= 2) {
     high = low - 1;
-    low = Math.max(low - reach, 0);
+    low = Math.max(low - reach, first);
   }
   while (low < high) {
     const middle = (low + high) >> 1;

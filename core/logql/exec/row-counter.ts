@@ -78,8 +78,8 @@ export class RowCounter {
     this.#reads.forEach(({ isBytes, leaves }, read) => {
       const rows = { ...samples[read]!, bytes: isBytes ? outline.bytes : undefined, own };
       for (const leaf of leaves) {
-        if (kinds!.numbers === undefined) addAlike(this.#leaves[leaf]!, runs[leaf]!, rows);
-        else addKinds(this.#leaves[leaf]!, runs[leaf]!, rows, kinds!.numbers);
+        if (kinds!.ofRows === undefined) addAlike(this.#leaves[leaf]!, runs[leaf]!, rows);
+        else addKinds(this.#leaves[leaf]!, runs[leaf]!, rows, kinds!.ofRows);
       }
     });
     return range.end - range.first;

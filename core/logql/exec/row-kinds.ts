@@ -17,9 +17,22 @@ export interface KindSamples {
   readonly values: Float64Array;
 }
 
+/** The rows of kind k, ascending, are `rows` from `firsts[k]` up to `firsts[k + 1]`. */
+export interface RowsByKind {
+  readonly firsts: Uint32Array;
+  readonly rows: Uint32Array;
+}
+
+export interface KindsOfRows {
+  /** Of each row. */
+  readonly numbers: KindNumbers;
+  /** Made when first needed. Not in a weak map: each in a chain of those costs the collector another round. */
+  byKind?: RowsByKind;
+}
+
 export interface RowKinds {
-  /** Of each row; all are of the only kind when left out. */
-  readonly numbers?: KindNumbers;
+  /** All rows are of the only kind when left out. */
+  readonly ofRows?: KindsOfRows;
   /** A line for each kind, with its structured metadata. */
   readonly lines: Block;
   /** Whether lines of a kind have a word, by its place among those that were given. */
@@ -62,8 +75,8 @@ export function kindsOf({ times }: Outline, given: KindColumns): RowKinds | unde
   );
   if (same !== undefined) return same.kinds;
   const found = partRows(times.length, given);
-  if (found?.numbers === undefined || found.lines.rows > KEPT_KINDS_MAX) return found;
-  const kinds = { ...found, numbers: new Uint16Array(found.numbers) };
+  if (found?.ofRows === undefined || found.lines.rows > KEPT_KINDS_MAX) return found;
+  const kinds = { ...found, ofRows: { numbers: new Uint16Array(found.ofRows.numbers) } };
   lately.set(times, [{ by, kinds }, ...known].slice(0, LATELY_MAX));
   return kinds;
 }
@@ -91,7 +104,7 @@ function partRows(rows: number, given: KindColumns): RowKinds | undefined {
     const line = odd.text.subarray(odd.starts[index], odd.ends[index]);
     numbers[row] = kinds.push({ values: kinds[numbers[row]!]!.values, odd: line }) - 1;
   });
-  return { numbers, ...found() };
+  return { ofRows: { numbers }, ...found() };
 }
 
 /** It is kept with the outline, and the kinds need not be. */

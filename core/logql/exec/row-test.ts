@@ -68,8 +68,9 @@ class StagesTest implements RowTest {
 
   wanted(stream: StreamId, outline: Outline): Uint8Array | undefined {
     const kinds = kindsOf(outline, neededColumns(outline, this.need));
-    if (kinds?.numbers === undefined) return undefined;
-    const { lines, numbers } = kinds;
+    if (kinds?.ofRows === undefined) return undefined;
+    const { lines } = kinds;
+    const { numbers } = kinds.ofRows;
     const hasWords = wordTest(this.#filters, outline.words ?? [], kinds);
     const passing = new Uint8Array(lines.rows);
     const { rows, count } = this.#pipeline

@@ -15,7 +15,9 @@ function sumsOf(kinds: Uint16Array, starts: number[]): Record<string, number> | 
     sums[`${set} ${pane}`] = (sums[`${set} ${pane}`] ?? 0) + sum;
   };
   const runs = { starts, panes: starts.slice(1).map((_, run) => 2 * run) };
-  return addByKind({ addSum } as LeafRun, runs, { sets, values }, kinds) ? sums : undefined;
+  return addByKind({ addSum } as LeafRun, runs, { sets, values }, { numbers: kinds })
+    ? sums
+    : undefined;
 }
 
 test("addByKind() adds what a look at each row adds, of the rows between the first edge and the last", () => {

@@ -4,39 +4,31 @@
  */
 import { firstAfter, type RowRuns } from "./cut-rows.ts";
 import type { LeafRun } from "./leaf.ts";
-import type { KindNumbers, KindSamples } from "./row-kinds.ts";
-
-/** The rows of kind k, ascending, are `rows` from `firsts[k]` up to `firsts[k + 1]`. */
-interface RowsByKind {
-  readonly firsts: Uint32Array;
-  readonly rows: Uint32Array;
-}
+import type { KindNumbers, KindSamples, KindsOfRows, RowsByKind } from "./row-kinds.ts";
 
 /** A search takes about as long as a look at so many rows. */
 const ROWS_A_SEARCH = 8;
-
-const known = new WeakMap<KindNumbers, RowsByKind>();
 
 /** For aggregations that add up what all rows of a kind share. False where a look at each row is quicker: nothing is added then. */
 export function addByKind(
   leaf: LeafRun,
   { panes, starts }: RowRuns,
   { sets, values }: KindSamples,
-  kinds: KindNumbers,
+  kinds: KindsOfRows,
 ): boolean {
   let searches = 0;
   for (let kind = 0; kind < sets.length; kind++) if (sets[kind] !== undefined) searches++;
   if (ROWS_A_SEARCH * searches * panes.length > starts.at(-1)! - starts[0]!) return false;
-  if (!known.has(kinds)) known.set(kinds, rowsByKind(kinds, sets.length));
-  const byKind = known.get(kinds)!;
+  kinds.byKind ??= rowsByKind(kinds.numbers, sets.length);
+  const { firsts, rows } = kinds.byKind;
   for (let kind = 0; kind < sets.length; kind++) {
     const set = sets[kind];
     if (set === undefined) continue;
-    const rows = byKind.rows.subarray(byKind.firsts[kind], byKind.firsts[kind + 1]);
-    let at = firstAfter(rows, starts[0]! - 1, 0);
-    for (let run = 0; run < panes.length && at < rows.length; run++) {
+    const own = { first: firsts[kind]!, end: firsts[kind + 1]! };
+    let at = firstAfter(rows, starts[0]! - 1, own.first, own);
+    for (let run = 0; run < panes.length && at < own.end; run++) {
       if (rows[at]! >= starts[run + 1]!) continue;
-      const end = firstAfter(rows, starts[run + 1]! - 1, at);
+      const end = firstAfter(rows, starts[run + 1]! - 1, at, own);
       leaf.addSum(set, panes[run]!, (end - at) * values[kind]!);
       at = end;
     }
