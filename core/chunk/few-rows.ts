@@ -7,7 +7,7 @@ import { ByteWriter } from "../bytes/writer.ts";
 import type { Block } from "../model/block.ts";
 import { HeadBlock } from "./head.ts";
 import type { WrittenFormat } from "./layout.ts";
-import { NO_PAIRS, splitRows } from "./rows.ts";
+import { EMPTY_TAIL, splitRows } from "./rows.ts";
 import { SymbolTable } from "./symbols.ts";
 
 /** More rows or bytes than these are worth columns. */
@@ -56,7 +56,7 @@ export class FewRows {
     out.varint64From(lanesOf(times), row);
     out.uvarint(lineSize);
     out.slice(text, starts[row]!, ends[row]!);
-    if (kind.format >= 4) out.u16(NO_PAIRS);
+    if (kind.format >= 4) out.u16(EMPTY_TAIL);
     const minTime = rows > 1 ? before.minTime : maxTime;
     return new FewRows({ rows, size, minTime, maxTime }, out.take(), kind);
   }

@@ -67,7 +67,7 @@ export const HEAD_SIZE = 12;
 /** Four bytes that each say that the number goes on. */
 export const GOING = 0x80808080 | 0;
 /** Behind a line: a size of one and a count of none. */
-export const NO_PAIRS = 0x0100;
+export const EMPTY_TAIL = 0x0100;
 
 /**
  * Reads rows with nine bytes of time, as in all of this century, and at most two of length, up to the first that has
@@ -110,7 +110,7 @@ function usualRows(
     ends[row++] = at;
     cursor.at = at;
     if (!hasTail) continue;
-    if (!isSized || at + 2 > size || view.getUint16(at) !== NO_PAIRS) break;
+    if (!isSized || at + 2 > size || view.getUint16(at) !== EMPTY_TAIL) break;
     at += 2;
   }
   return row;

@@ -3,7 +3,7 @@
  * columns, and no stage has to look at it.
  */
 import { copyBytes, viewOf } from "../bytes/copy.ts";
-import { GOING, HEAD_SIZE, NO_PAIRS, type RowTail } from "./rows.ts";
+import { EMPTY_TAIL, GOING, HEAD_SIZE, type RowTail } from "./rows.ts";
 
 /** The bytes of a block, and the most rows that they hold. */
 export interface RowBytes {
@@ -55,7 +55,7 @@ function passRows(view: DataView, from: number, hit: number, tail: RowTail): num
   while (at <= hit) {
     start = at;
     at = passLine(view, at, size);
-    if (isSized && at <= size - 2 && view.getUint16(at) === NO_PAIRS) at += 2;
+    if (isSized && at <= size - 2 && view.getUint16(at) === EMPTY_TAIL) at += 2;
     else if (hasTail) at = passPairs(view, isSized ? passNumber(view, at) : at);
   }
   rowStart = start;
