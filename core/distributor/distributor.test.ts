@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ProtoWriter } from "../bytes/proto.ts";
-import { fromUtf8 } from "../bytes/text.ts";
+import { fromUtf8, utf8 } from "../bytes/text.ts";
 import { snappyEncodeBlock } from "../compress/snappy.ts";
 import { portableCodecs } from "../compress/table.ts";
 import { DEFAULT_LIMITS } from "../model/limits.ts";
@@ -53,7 +53,7 @@ function distributing({
   };
   const letters = () =>
     given.map(({ rows: { text, starts } }) => fromUtf8(text, starts[0]!, starts[0]! + 1)).join("");
-  return { push, letters };
+  return { push, letters, distributor };
 }
 
 test("the memory of a push is the next one's once it is answered, if nobody looks at its rows any more", async () => {
@@ -66,6 +66,21 @@ test("the memory of a push is the next one's once it is answered, if nobody look
   assert.notEqual(await lettersAfter(true), "ab");
   // Replicas may still be on their way.
   assert.equal(await lettersAfter(false), "ab");
+});
+
+test("a body of JSON is released once it is answered, if nobody looks at its rows any more", {
+  skip: !("transfer" in ArrayBuffer.prototype),
+}, async () => {
+  const leftAfter = async (returnsRows: boolean) => {
+    const clock = new SimClock();
+    const values = [[`${clock.now()}`, "a".repeat(LINE_SIZE)]];
+    const bytes = utf8(JSON.stringify({ streams: [{ stream: { pod: "a" }, values }] }));
+    const body = { bytes, contentType: "application/json", contentEncoding: "" };
+    await distributing({ returnsRows, clock }).distributor.push(SINGLE_TENANT, body);
+    return bytes.length;
+  };
+  assert.equal(await leftAfter(true), 0);
+  assert.ok((await leftAfter(false)) > LINE_SIZE);
 });
 
 test("large pushes are handed on as they came, none waits for another's answer, and small ones pass", async () => {
