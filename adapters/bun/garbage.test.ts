@@ -19,9 +19,13 @@ test("watchLimit() keeps garbage from taking a process over its limit", () => {
   assert.ok(Number(stdout) > 200 && Number(stdout) < 340, `took ${stdout} MB`);
 });
 
-test("noteOldGarbage() has a small process give back what it held for long", () => {
-  const program = join(import.meta.dirname, "testing/old-garbage.ts");
-  const env = { ...process.env, ...SERVER_ENGINE };
-  const { stdout } = spawnSync(process.execPath, [program], { encoding: "utf8", env });
-  assert.ok(Number(stdout) >= 80, `shrank by ${stdout} MB`);
-});
+for (const portions of [1, 10])
+  test(`noteOldGarbage() has a small process give back what it held for long, told in ${portions} portions`, () => {
+    const program = join(import.meta.dirname, "testing/old-garbage.ts");
+    const env = { ...process.env, ...SERVER_ENGINE };
+    const { stdout } = spawnSync(process.execPath, [program, `${portions}`], {
+      encoding: "utf8",
+      env,
+    });
+    assert.ok(Number(stdout) >= 80, `shrank by ${stdout} MB`);
+  });

@@ -90,7 +90,9 @@ export function noteOldGarbage(bytes: number): void {
   clearTimeout(oldTimer);
   oldTimer = setTimeout(() => {
     const now = process.memoryUsage.rss();
-    if (now < SMALL_BYTES && oldBytes >= OLD_PART * now) collectGarbage(true);
+    // A flush lets go in portions, of which none may be enough by itself.
+    if (now < SMALL_BYTES && oldBytes < OLD_PART * now) return;
+    if (now < SMALL_BYTES) collectGarbage(true);
     oldBytes = 0;
   }, AGAIN_MS).unref();
 }
