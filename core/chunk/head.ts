@@ -8,7 +8,7 @@
  */
 
 import { copyBytes, viewOf } from "../bytes/copy.ts";
-import { lanesOf } from "../bytes/lanes.ts";
+import { compareTimes, lanesOf } from "../bytes/lanes.ts";
 import { returnBuffer, takeBuffer } from "../bytes/spare.ts";
 import { uvarintSize, writeUvarint, writeVarint64 } from "../bytes/varint.ts";
 import type { Block } from "../model/block.ts";
@@ -117,8 +117,7 @@ export class HeadBlock {
         : this.#symbols.internRow(rows.metadata, row);
 
     // What is later than all cannot be a repetition.
-    const before = 2 * this.#latest;
-    const order = here === 0 ? 1 : (high | 0) - (lanes[before + 1]! | 0) || low - lanes[before]!;
+    const order = here === 0 ? 1 : compareTimes(lanes, here, lanes, this.#latest);
     if (order <= 0 && this.#isDuplicate(here, order, pairs)) {
       this.#textSize = textSize;
       return "duplicate";
@@ -163,11 +162,7 @@ export class HeadBlock {
     if (order >= 0) this.#latest = row;
     else {
       this.#ascending = false;
-      const first = 2 * this.#earliest;
-      const lanes = this.#lanes;
-      const later =
-        (lanes[2 * row + 1]! | 0) - (lanes[first + 1]! | 0) || lanes[2 * row]! - lanes[first]!;
-      if (later < 0) this.#earliest = row;
+      if (compareTimes(this.#lanes, row, this.#lanes, this.#earliest) < 0) this.#earliest = row;
     }
     this.#rows = row + 1;
     this.#size += lineSize + (PAIR_SIZE * pairs.length) / 2;
