@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Random } from "../sim/random.ts";
-import { copyBytes, firstOf, viewOf } from "./copy.ts";
+import { copyBytes, shortened, viewOf } from "./copy.ts";
 
 /** As doubles these make NaNs with payloads, infinities, both zeros and what is next to zero. */
 const BYTES = [0, 0, 0, 0, 0, 1, 0x80, 0x7f, 0xff, 0xff, 0xf0, 0xf4, 0xf8, 0x61];
@@ -19,10 +19,10 @@ test("copyBytes() keeps every bit and touches nothing else, also once it is comp
   }
 });
 
-test("firstOf() gives the first numbers, and copies a few only", () => {
+test("shortened() gives the first numbers, and copies a few only", () => {
   const all = Uint32Array.from({ length: 2000 }, (_, at) => 3 * at);
   for (const count of [0, 1, 256, 257, 2000]) {
-    const first = firstOf(all, count);
+    const first = shortened(all, count);
     assert.deepEqual([...first], [...all].slice(0, count));
     assert.equal(first.buffer === all.buffer, count > 256);
   }

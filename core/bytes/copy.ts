@@ -61,7 +61,7 @@ const COPIED_MAX = 256;
  * The first numbers of an array that is of no use otherwise. The first view of an array gives it a buffer, and the collector
  * stops the thread for each of those.
  */
-export function firstOf<T extends Uint32Array | Float64Array>(all: T, count: number): T {
+export function shortened<T extends Uint32Array | Float64Array>(all: T, count: number): T {
   if (count === all.length) return all;
   return (count <= COPIED_MAX ? all.slice(0, count) : all.subarray(0, count)) as T;
 }

@@ -10,7 +10,7 @@
  * fromMs …     c0  c1  c2      c3  c4
  * ```
  */
-import { firstOf } from "../bytes/copy.ts";
+import { shortened } from "../bytes/copy.ts";
 import { sameLabels } from "../labels/labels.ts";
 import type { StreamId } from "../model/block.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
@@ -109,7 +109,7 @@ export class IndexColumns {
       const row = next++;
       if (this.#firstInside(row, window) >= 0) rows[count++] = row;
     }
-    return firstOf(rows, count);
+    return shortened(rows, count);
   }
 
   /** The chunks of a row that overlap the window, in the order of their start. */

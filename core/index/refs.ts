@@ -1,5 +1,5 @@
 /** Sets of series as ascending lists of references: what postings are, and what matchers make of them. */
-import { firstOf } from "../bytes/copy.ts";
+import { shortened } from "../bytes/copy.ts";
 
 export type Refs = Uint32Array;
 
@@ -15,7 +15,7 @@ export function intersect(a: Refs, b: Refs): Refs {
   eachKnown(short, long, (reference, known) => {
     if (known) both[count++] = reference;
   });
-  return firstOf(both, count);
+  return shortened(both, count);
 }
 
 /** The references of `from` that are not in `without`. */
@@ -26,7 +26,7 @@ export function subtract(from: Refs, without: Refs): Refs {
   eachKnown(from, without, (reference, known) => {
     if (!known) rest[count++] = reference;
   });
-  return firstOf(rest, count);
+  return shortened(rest, count);
 }
 
 export function unite(lists: readonly Refs[]): Refs {
@@ -42,7 +42,7 @@ export function unite(lists: readonly Refs[]): Refs {
   for (let index = 0; index < all.length; index++) {
     if (index === 0 || all[index] !== all[index - 1]) all[count++] = all[index]!;
   }
-  return firstOf(all, count);
+  return shortened(all, count);
 }
 
 /** Index of the first reference that is at least `wanted`, looking from `low` on. */

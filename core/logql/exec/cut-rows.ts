@@ -55,7 +55,7 @@ export function rowsIn({ times, startMs }: Outline, { afterMs, lastMs }: MsWindo
 /** Undefined when some row cannot be told. */
 export function cutRows(outline: Outline, rows: RowRange, edges: MsEdges): RowRuns | undefined {
   const { startMs, times } = outline;
-  const all = { first: 0, end: rows.end };
+  const searched = { first: 0, end: rows.end };
   const [panes, starts]: [number[], number[]] = [[], [rows.first]];
   let row = rows.first;
   let pane = -1;
@@ -70,7 +70,12 @@ export function cutRows(outline: Outline, rows: RowRange, edges: MsEdges): RowRu
     if (pane === edges.ms.length) {
       row = rows.end;
     } else {
-      row = firstAfter(times, edges.ms[pane]! - startMs, Math.min(row + size, rows.end - 1), all);
+      row = firstAfter(
+        times,
+        edges.ms[pane]! - startMs,
+        Math.min(row + size, rows.end - 1),
+        searched,
+      );
       size = row - first;
       const isUnsure = !edges.areWhole && times[row - 1]! + startMs === edges.ms[pane];
       if (isUnsure) return undefined;

@@ -2,7 +2,7 @@
  * From blocks to the samples of a range aggregation: each row that the stages leave gives a value, and
  * of its labels what the grouping asks for (spec query-evaluation §3.5, logql §12 to §14).
  */
-import { firstOf } from "../../bytes/copy.ts";
+import { shortened } from "../../bytes/copy.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Grouping, RangeAggregation, RangeOp, VectorAggregation } from "../syntax/ast.ts";
@@ -191,7 +191,7 @@ export class StreamExtractor {
       labels.push(this.#state.sets.of(row.labels));
     }
     const count = labels.length;
-    return { count, rows: firstOf(rows, count), labels, values: firstOf(values, count) };
+    return { count, rows: shortened(rows, count), labels, values: shortened(values, count) };
   }
 }
 

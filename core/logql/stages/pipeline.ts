@@ -2,6 +2,7 @@
  * Runs the stages of a log query over blocks. Line filters look at a whole block at once; what they
  * leave goes row by row through the rest. Nothing here waits for anything.
  */
+import { shortened } from "../../bytes/copy.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { BeyondStage, LogExpr, Stage } from "../syntax/ast.ts";
@@ -103,7 +104,7 @@ class StreamPipeline {
       changed.push(row.changed ? row.line : undefined);
       isChanged ||= row.changed;
     }
-    const kept = rows.subarray(0, labels.length);
+    const kept = shortened(rows, labels.length);
     if (backward) {
       kept.reverse();
       labels.reverse();
