@@ -7,8 +7,9 @@ import { ByteWriter } from "../bytes/writer.ts";
 import type { Block } from "../model/block.ts";
 import { HeadBlock } from "./head.ts";
 import type { WrittenFormat } from "./layout.ts";
-import { EMPTY_TAIL, splitRows } from "./rows.ts";
+import { splitRows } from "./rows.ts";
 import { SymbolTable } from "./symbols.ts";
+import { EMPTY_TAIL } from "./usual-row.ts";
 
 /** More rows or bytes than these are worth columns. */
 const ROWS_MAX = 4;

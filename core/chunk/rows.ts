@@ -9,6 +9,7 @@ import type { Block, MetadataColumn } from "../model/block.ts";
 import { Corrupt } from "../model/errors.ts";
 import { LINE_SIZE_END, ROW_SIZE_MIN } from "./layout.ts";
 import { sortedByTime } from "./sort.ts";
+import { EMPTY_TAIL, HEAD_SIZE, isUsual, lineSize, lineStart } from "./usual-row.ts";
 
 /** What follows the line: nothing, a count of pairs (heads), or a size and a count (blocks of format 4). */
 export type RowTail = "none" | "pairs" | "sized-pairs";
@@ -62,17 +63,7 @@ interface Columns {
   readonly ends: Uint32Array;
 }
 
-/** Nine bytes of time, two of length, and one that is read with them. */
-export const HEAD_SIZE = 12;
-/** Four bytes that each say that the number goes on. */
-export const GOING = 0x80808080 | 0;
-/** Behind a line: a size of one and a count of none. */
-export const EMPTY_TAIL = 0x0100;
-
-/**
- * Reads rows with nine bytes of time, as in all of this century, and at most two of length, up to the first that has
- * metadata. Gives the row after the last; the cursor is behind that one's line.
- */
+/** Reads usual rows, up to the first that has metadata. Gives the row after the last; the cursor is behind that one's line. */
 function usualRows(
   view: DataView,
   cursor: ByteCursor,
@@ -89,16 +80,9 @@ function usualRows(
     const first = view.getInt32(at, true);
     const second = view.getInt32(at + 4, true);
     const third = view.getInt32(at + 8, true);
-    if (
-      (first & second & GOING) !== GOING ||
-      (third & 0x80) !== 0 ||
-      (third & 0x808000) === 0x808000
-    )
-      break;
-    // All ones where the length has a second byte: lines on both sides of 128 bytes would make a branch slow.
-    const wide = (third << 16) >> 31;
-    const start = at + 10 - wide;
-    at = start + (((third >> 8) & 0x7f) | ((third >> 9) & 0x3f80 & wide));
+    if (!isUsual(first, second, third)) break;
+    const start = lineStart(at, third);
+    at = start + lineSize(third);
     if (at > size) break;
     const middle = sevens(second);
     const low = sevens(first) | (middle << 28);

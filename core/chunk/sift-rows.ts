@@ -3,7 +3,8 @@
  * columns, and no stage has to look at it.
  */
 import { copyBytes, viewOf } from "../bytes/copy.ts";
-import { EMPTY_TAIL, GOING, HEAD_SIZE, type RowTail } from "./rows.ts";
+import type { RowTail } from "./rows.ts";
+import { EMPTY_TAIL, HEAD_SIZE, isUsual, lineSize, lineStart } from "./usual-row.ts";
 
 /** The bytes of a block, and the most rows that they hold. */
 export interface RowBytes {
@@ -63,12 +64,10 @@ function passRows(view: DataView, from: number, hit: number, tail: RowTail): num
 }
 
 function passLine(view: DataView, at: number, size: number): number {
-  // Fast path: nine bytes of time, as in all of this century, and at most two of length.
-  if (at + HEAD_SIZE <= size && (view.getInt32(at) & view.getInt32(at + 4) & GOING) === GOING) {
+  if (at + HEAD_SIZE <= size) {
     const third = view.getInt32(at + 8, true);
-    const wide = (third << 16) >> 31;
-    if ((third & 0x80) === 0 && (third & 0x808000) !== 0x808000)
-      return at + 10 - wide + (((third >> 8) & 0x7f) | ((third >> 9) & 0x3f80 & wide));
+    if (isUsual(view.getInt32(at, true), view.getInt32(at + 4, true), third))
+      return lineStart(at, third) + lineSize(third);
   }
   const start = passNumber(view, passNumber(view, at));
   return Math.min(CUT, start + number) | 0;
