@@ -124,7 +124,8 @@ export class ChunkBuilder {
 
   /** Bytes of memory held. */
   get memoryBytes(): number {
-    return this.#head.memoryBytes + this.#packedSize + 2 * this.#symbols.size;
+    const filters = this.#blocks.reduce((sum, { filter }) => sum + (filter?.length ?? 0), 0);
+    return this.#head.memoryBytes + this.#packedSize + filters + 2 * this.#symbols.size;
   }
 
   /** First and last time, both inclusive. Only of a chunk with rows. */
