@@ -3,6 +3,8 @@
  * as there is in use. Node and Deno are left to themselves.
  */
 
+import { releaseUnwanted } from "../../core/bytes/spare.ts";
+
 /** The first run finds what is young, or sees some of it still in use; then there is another. */
 const AGAIN_MS = 100;
 
@@ -90,11 +92,21 @@ export function noteOldGarbage(bytes: number): void {
   clearTimeout(oldTimer);
   oldTimer = setTimeout(() => {
     const now = process.memoryUsage.rss();
-    // A flush lets go in portions, of which none may be enough by itself.
-    if (now < SMALL_BYTES && oldBytes < OLD_PART * now) return;
-    if (now < SMALL_BYTES) collectGarbage(true);
+    if (now < SMALL_BYTES) {
+      // A flush lets go in portions, of which none may be enough by itself.
+      if (oldBytes < OLD_PART * now) return;
+      collectGarbage(true);
+    }
     oldBytes = 0;
   }, AGAIN_MS).unref();
+}
+
+const SPARE_LOOK_MS = 30_000;
+
+/** Spare buffers are no garbage to the engine: they are given back when pushes have ceased, until the signal is aborted. */
+export function watchSpares(signal: AbortSignal): void {
+  const timer = setInterval(releaseUnwanted, SPARE_LOOK_MS).unref();
+  signal.addEventListener("abort", () => clearInterval(timer), { once: true });
 }
 
 /** Of its limit: a process that has more collects at once, when it has grown by the second part since it did so last. */

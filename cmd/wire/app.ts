@@ -1,6 +1,6 @@
 /** The one composition root of a server: settings and this machine's adapters in, a running process out. */
 
-import { watchGarbage, watchLimit } from "../../adapters/bun/garbage.ts";
+import { watchGarbage, watchLimit, watchSpares } from "../../adapters/bun/garbage.ts";
 import { type Role, rolesOf } from "../../core/config/targets.ts";
 import { Querier } from "../../core/querier/service.ts";
 import { serveCompactor } from "../../core/roles/compactor-service.ts";
@@ -176,6 +176,7 @@ export async function startApp(settings: AppSettings): Promise<App> {
     ],
     open: (signal) => {
       watchGarbage(signal);
+      watchSpares(signal);
       watchLimit(signal, memoryLimit());
       const { rings, peers, routes } = cluster.it;
       const way = { ingester: memory?.ingester, rings, peers, meter: metrics };

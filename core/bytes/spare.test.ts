@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { BufferLoan, returnBuffer, takeBuffer } from "./spare.ts";
+import { BufferLoan, releaseUnwanted, returnBuffer, takeBuffer } from "./spare.ts";
 
 const SIZE = 300_000;
 /** After so many no loan is remembered. */
@@ -90,4 +90,18 @@ test("what a loan gave back waits for the next one, and goes when none comes", (
   };
   assert.equal(keptAfter(100), 60);
   assert.ok(keptAfter(MANY_RETURNS) * SIZE <= 6 << 20);
+});
+
+test("releaseUnwanted() leaves spare buffers while some are taken, and those in use for good", () => {
+  const [used, returned] = [takeBuffer(SIZE), takeBuffer(SIZE)];
+  const { buffer } = returned;
+  returnBuffer(returned);
+  releaseUnwanted();
+  const again = takeBuffer(SIZE);
+  assert.equal(again.buffer, buffer);
+  returnBuffer(again);
+  releaseUnwanted();
+  releaseUnwanted();
+  assert.notEqual(takeBuffer(SIZE).buffer, buffer);
+  assert.ok(used.length >= SIZE);
 });

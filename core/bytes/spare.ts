@@ -23,10 +23,12 @@ const spare: ArrayBuffer[] = [];
 const users = new WeakMap<ArrayBufferLike, number>();
 
 let returnsSinceLoan = LENT_RETURNS;
+let wasTaken = false;
 
 /** At least `size` bytes, with whatever they held before: only what is written may be shown to anybody. */
 export function takeBuffer(size: number): Uint8Array {
   if (size < SIZE_MIN || size > SIZE_MAX) return new Uint8Array(size);
+  wasTaken = true;
   const buffer = takeSpare(size) ?? new ArrayBuffer(roundedUp(size));
   users.set(buffer, 1);
   return new Uint8Array(buffer);
@@ -42,6 +44,12 @@ export function returnBuffer(bytes: Uint8Array): void {
     returnsSinceLoan++;
     leave(buffer);
   } else if (!spare.includes(buffer)) release(bytes);
+}
+
+/** To be called now and then: spare buffers go when none was asked for since the call before. */
+export function releaseUnwanted(): void {
+  if (!wasTaken) for (const buffer of spare.splice(0)) release(new Uint8Array(buffer));
+  wasTaken = false;
 }
 
 /**
