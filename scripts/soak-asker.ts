@@ -1,6 +1,6 @@
 /**
- * Asks a soaked server, as a thread of soak-load.ts. The thread that pushes compresses a megabyte at a time, and an answer
- * that waited for that would count against the server.
+ * Asks a soaked server, as a thread of soak-load.ts. An answer that waited for the thread that pushes would count against the
+ * server.
  */
 import { parentPort, workerData } from "node:worker_threads";
 
@@ -23,16 +23,19 @@ const QUERIES: Readonly<Record<string, string>> = {
   newest: '{app="gateway"}',
 };
 
-const { url } = workerData as { url: string };
+const { url, idleUrl } = workerData as { url: string; idleUrl: string };
 await Promise.all([
-  ask("/ready", () => "/ready", READY_PAUSE_MS),
-  ...Object.entries(QUERIES).map(([name, query]) => ask(name, () => pathOf(query), QUERY_PAUSE_MS)),
+  ask("/ready", () => `${url}/ready`, READY_PAUSE_MS),
+  ask("idle server", () => idleUrl, READY_PAUSE_MS),
+  ...Object.entries(QUERIES).map(([name, query]) =>
+    ask(name, () => url + pathOf(query), QUERY_PAUSE_MS),
+  ),
 ]);
 
-async function ask(name: string, path: () => string, pauseMs: number): Promise<never> {
+async function ask(name: string, urlOf: () => string, pauseMs: number): Promise<never> {
   for (;;) {
     const [atMs, began] = [Date.now(), performance.now()];
-    const response = await fetch(`${url}${path()}`);
+    const response = await fetch(urlOf());
     await response.arrayBuffer();
     const tookMs = performance.now() - began;
     parentPort!.postMessage({ name, atMs, tookMs, status: response.status } satisfies Asked);

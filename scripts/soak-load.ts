@@ -4,6 +4,8 @@
  *
  *   bun scripts/soak-load.ts --seconds 1800
  *
+ * A server that does nothing is asked as often as `/ready`: what that takes is the machine's doing.
+ *
  * The load is the benchmark's with the times of now. What is stored takes about a third of what
  * is sent, below the folder for temporary files. Exit code 1 when resident memory after the first fifth of the time,
  * five minutes at most, grows by over 5 %, or when a push or query fails.
@@ -14,13 +16,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { Worker } from "node:worker_threads";
-import { ProtoWriter } from "../core/bytes/proto.ts";
-import { snappyEncodeBlock } from "../core/compress/snappy.ts";
-import { labelsOf, printLabels } from "../core/labels/labels.ts";
-import { corpus } from "./bench/corpus.ts";
-import { LOAD } from "./bench/load.ts";
 import type { Asked } from "./soak-asker.ts";
-import { judgeGrowth, mean, quantile, spread, startSoaked } from "./soaked-server.ts";
+import { bodyAt, makeBodies } from "./soak-bodies.ts";
+import { judgeGrowth, mean, quantile, spread, startIdle, startSoaked } from "./soaked-server.ts";
 
 const { values } = parseArgs({ options: { seconds: { type: "string", default: "1800" } } });
 const seconds = Number(values.seconds);
@@ -34,17 +32,7 @@ const BODY_LINES = 5000;
 /** So many that no block has a line twice, which would compress as real ones do not. */
 const BODIES = 100;
 
-const VARINT_SIZE = 5;
-/** Seconds and nanoseconds, fields 1 and 2, to be written over. */
-const NO_TIME = Uint8Array.of(0x08, ...[255, 255, 255, 255, 15], 0x10, ...[255, 255, 255, 255, 15]);
-
-/** A push as protobuf, and where the times of its entries lie. */
-interface Body {
-  readonly bytes: Uint8Array;
-  readonly times: readonly number[];
-}
-
-const bodies = makeBodies();
+const bodies = makeBodies(BODIES, BODY_LINES);
 const folder = mkdtempSync(join(tmpdir(), "lokits-soak-"));
 // Counting the heap would hold up `/ready`.
 process.env["SOAK_NO_HEAP"] = "1";
@@ -56,6 +44,7 @@ const server = await startSoaked(folder, [
   "-ingester.per-stream-rate-limit-burst=10GB",
 ]);
 const { url, child, samples } = server;
+const idle = await startIdle();
 const stop = new AbortController();
 const failures = new Map<string, number>();
 const ready: number[] = [];
@@ -67,7 +56,8 @@ let [began, sent] = [performance.now(), 0];
 
 const work = Array.from({ length: CONNECTIONS }, push);
 await Bun.sleep(1000 * TOP_SECONDS);
-const asker = new Worker(new URL("./soak-asker.ts", import.meta.url), { workerData: { url } });
+const workerData = { url, idleUrl: idle.url };
+const asker = new Worker(new URL("./soak-asker.ts", import.meta.url), { workerData });
 asker.on("message", note).on("error", ({ message }) => fail(message));
 const top = pushed.bytes / TOP_SECONDS;
 rate = top / 2;
@@ -88,79 +78,33 @@ stop.abort();
 await Promise.all([...work, asker.terminate()]);
 const growth = judgeGrowth(samples, WARM_SECONDS);
 for (const [name, times] of Object.entries(waits)) console.log(`${name}: ${spread(times)}`);
-console.log(
-  `/ready: ${ready.filter((ms) => ms > READY_MS).length} of ${ready.length} over ${READY_MS} ms`,
-);
+for (const name of ["/ready", "idle server"]) {
+  const times = waits[name] ?? [];
+  const late = times.filter((ms) => ms > READY_MS).length;
+  console.log(`${name}: ${late} of ${times.length} over ${READY_MS} ms`);
+}
 const needle = waits.needle ?? [];
 const ratio = quantile(needle, 0.99) / quantile(needle, 0.5);
 console.log(`needle: p99 is ${ratio.toFixed(1)} times the median`);
 for (const [text, count] of failures) console.log(`${count} times ${text}`);
+idle.child.kill();
 child.kill();
 await new Promise((done) => child.once("exit", done));
 rmSync(folder, { recursive: true, force: true });
 process.exit(growth > GROWTH_MAX || failures.size > 0 ? 1 : 0);
 
-/** Pieces of the corpus, for one push after the other. */
-function makeBodies(): Body[] {
-  const all: Body[] = [];
-  let streams = new Map<string, ProtoWriter>();
-  let count = 0;
-  for (const { labels, line } of corpus({ ...LOAD, lines: BODIES * BODY_LINES })) {
-    const text = printLabels(labelsOf(labels));
-    const stream = streams.get(text) ?? new ProtoWriter().string(1, text);
-    streams.set(text, stream);
-    stream.message(2, new ProtoWriter().bytes(1, NO_TIME).string(2, line));
-    if (++count % BODY_LINES > 0) continue;
-    const body = new ProtoWriter();
-    for (const each of streams.values()) body.message(1, each);
-    const bytes = body.take();
-    all.push({ bytes, times: placesOf(bytes) });
-    streams = new Map();
-  }
-  return all;
-}
-
-function placesOf(bytes: Uint8Array): number[] {
-  const places: number[] = [];
-  const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-  for (let at = text.indexOf(NO_TIME); at >= 0; at = text.indexOf(NO_TIME, at + NO_TIME.length)) {
-    places.push(at);
-  }
-  return places;
-}
-
-/** The same lines at times of now, no two alike. */
-function bodyOf({ bytes, times }: Body): Uint8Array {
-  const now = Date.now();
-  let nanos = (now % 1000) * 1_000_000;
-  for (const at of times) {
-    writeVarint(bytes, at + 1, Math.floor(now / 1000));
-    writeVarint(bytes, at + 1 + VARINT_SIZE + 1, Math.min(nanos++, 999_999_999));
-  }
-  return bytes;
-}
-
-/** In five bytes, whatever it is. */
-function writeVarint(bytes: Uint8Array, at: number, value: number): void {
-  for (let index = 0; index < VARINT_SIZE; index++) {
-    bytes[at + index] = (value % 128) | (index + 1 < VARINT_SIZE ? 0x80 : 0);
-    value = Math.floor(value / 128);
-  }
-}
-
 async function push(): Promise<void> {
   while (!stop.signal.aborted) {
     const next = bodies[pushed.bodies++ % bodies.length]!;
-    sent += next.bytes.length;
+    sent += next.size;
     await Bun.sleep(Math.max(0, began + (1000 * sent) / rate - performance.now()));
-    const body = bodyOf(next);
     const response = await fetch(`${url}/loki/api/v1/push`, {
       method: "POST",
       headers: { "Content-Type": "application/x-protobuf" },
-      body: new Uint8Array(snappyEncodeBlock(body)),
+      body: bodyAt(next, Date.now()),
     });
     if (response.status !== 204) fail(`push: ${response.status} ${await response.text()}`);
-    pushed.bytes += body.length;
+    pushed.bytes += next.size;
   }
 }
 

@@ -59,6 +59,23 @@ export async function startSoaked(
   return { url, child, samples, begin };
 }
 
+const IDLE_SERVER = `
+const { url } = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: () => new Response("ready") });
+process.on("disconnect", () => process.exit());
+process.send(url.href);`;
+
+/** A yardstick for waits: a process that answers every request at once. It ends with this one. */
+export async function startIdle(): Promise<Pick<SoakedServer, "url" | "child">> {
+  const child = spawn(process.execPath, ["-e", IDLE_SERVER], {
+    stdio: ["ignore", "ignore", "inherit", "ipc"],
+  });
+  const url = await new Promise<string>((started, failed) => {
+    child.once("message", started);
+    child.once("exit", (code) => failed(new Error(`the idle server left with ${code}`)));
+  });
+  return { url, child };
+}
+
 /** Undefined of a process that has just ended. */
 function residentMb({ pid }: ChildProcess): number | undefined {
   const kib = /VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1];

@@ -1,0 +1,28 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { fromUtf8 } from "../core/bytes/text.ts";
+import { snappyDecodeBlock, snappyEncodeBlock } from "../core/compress/snappy.ts";
+import { decodeProto } from "../core/distributor/decode-proto.ts";
+import { corpus } from "./bench/corpus.ts";
+import { LOAD } from "./bench/load.ts";
+import { bodyAt, makeBodies } from "./soak-bodies.ts";
+
+const LINES = 2000;
+
+test("a body has the corpus' lines at any time, and about the size that a sender's would have", () => {
+  const body = makeBodies(1, LINES)[0]!;
+  const wanted = [...corpus({ ...LOAD, lines: LINES })].map(({ line }) => line).sort();
+  for (const nowMs of [1_700_000_000_000, 1_800_000_123_999]) {
+    const bytes = snappyDecodeBlock(bodyAt(body, nowMs), body.size);
+    const blocks = decodeProto(bytes).map(({ rows }) => rows);
+    const lines = blocks.flatMap(({ text, starts, ends }) =>
+      Array.from(starts, (start, row) => fromUtf8(text, start, ends[row]!)),
+    );
+    assert.deepEqual(lines.sort(), wanted);
+    assert.deepEqual(
+      blocks.flatMap(({ times }) => [...times]),
+      wanted.map((_, row) => BigInt(nowMs) * 1_000_000n + BigInt(row)),
+    );
+    assert.ok(body.packed.length < 1.3 * snappyEncodeBlock(bytes).length);
+  }
+});

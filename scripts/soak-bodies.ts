@@ -1,0 +1,110 @@
+/**
+ * The pushes of soak-load.ts. They are compressed once, and only their times are written anew: the sender shares its cores with
+ * the server that it measures.
+ */
+import { ByteCursor } from "../core/bytes/cursor.ts";
+import { ProtoWriter } from "../core/bytes/proto.ts";
+import { ByteWriter } from "../core/bytes/writer.ts";
+import { snappyEncodeBlock } from "../core/compress/snappy.ts";
+import { labelsOf, printLabels } from "../core/labels/labels.ts";
+import { corpus } from "./bench/corpus.ts";
+import { LOAD } from "./bench/load.ts";
+
+const VARINT_SIZE = 5;
+/** Seconds and nanoseconds, fields 1 and 2, to be written over. */
+const NO_TIME = Uint8Array.of(0x08, ...[255, 255, 255, 255, 15], 0x10, ...[255, 255, 255, 255, 15]);
+
+export interface Body {
+  /** Protobuf in a block of snappy. */
+  readonly packed: Uint8Array<ArrayBuffer>;
+  /** Bytes of the protobuf. */
+  readonly size: number;
+  /** Where in `packed` the times of its entries lie. */
+  readonly times: readonly number[];
+}
+
+/** Pieces of the benchmark's corpus, for one push after the other. */
+export function makeBodies(count: number, lines: number): Body[] {
+  const all: Body[] = [];
+  let streams = new Map<string, ProtoWriter>();
+  let taken = 0;
+  for (const { labels, line } of corpus({ ...LOAD, lines: count * lines })) {
+    const text = printLabels(labelsOf(labels));
+    const stream = streams.get(text) ?? new ProtoWriter().string(1, text);
+    streams.set(text, stream);
+    stream.message(2, new ProtoWriter().bytes(1, NO_TIME).string(2, line));
+    if (++taken % lines > 0) continue;
+    const body = new ProtoWriter();
+    for (const each of streams.values()) body.message(1, each);
+    all.push(withOpenTimes(body.take()));
+    streams = new Map();
+  }
+  return all;
+}
+
+/** The same lines at this time, no two alike. The bytes are void after the next call for this body. */
+export function bodyAt({ packed, times }: Body, nowMs: number): Uint8Array<ArrayBuffer> {
+  const seconds = Math.floor(nowMs / 1000);
+  let nanos = (nowMs % 1000) * 1_000_000;
+  for (const at of times) {
+    writeVarint(packed, at + 1, seconds);
+    writeVarint(packed, at + 1 + VARINT_SIZE + 1, nanos++);
+  }
+  return packed;
+}
+
+/** In five bytes, whatever it is. */
+function writeVarint(bytes: Uint8Array, at: number, value: number): void {
+  for (let index = 0; index < VARINT_SIZE; index++) {
+    bytes[at + index] = (value % 128) | (index + 1 < VARINT_SIZE ? 0x80 : 0);
+    value = Math.floor(value / 128);
+  }
+}
+
+/** The most bytes that an element of snappy has here: each needs one byte for its tag. */
+const ELEMENT_MAX = 60;
+const COPY_OF_TWO_BYTES = 2;
+
+/** Compressed so that each time stands there as it is, and nothing is copied from one. */
+function withOpenTimes(bytes: Uint8Array): Body {
+  const offsets = offsetsOf(snappyEncodeBlock(bytes));
+  const isTime = new Uint8Array(bytes.length);
+  const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  const firsts = new Set<number>();
+  for (let at = text.indexOf(NO_TIME); at >= 0; at = text.indexOf(NO_TIME, at + NO_TIME.length)) {
+    firsts.add(at);
+    isTime.fill(1, at, at + NO_TIME.length);
+  }
+  const offsetAt = (at: number) => (isTime[at] || isTime[at - offsets[at]!] ? 0 : offsets[at]!);
+  const out = new ByteWriter(bytes.length);
+  const times: number[] = [];
+  out.uvarint(bytes.length);
+  for (let at = 0, end = 1; at < bytes.length; at = end++) {
+    const offset = offsetAt(at);
+    const last = Math.min(bytes.length, at + ELEMENT_MAX);
+    while (end < last && offsetAt(end) === offset && !firsts.has(end)) end++;
+    out.u8(((end - at - 1) << 2) | (offset === 0 ? 0 : COPY_OF_TWO_BYTES));
+    if (firsts.has(at)) times.push(out.size);
+    out.raw(offset === 0 ? bytes.subarray(at, end) : Uint8Array.of(offset, offset >> 8));
+  }
+  return { packed: new Uint8Array(out.view()), size: bytes.length, times };
+}
+
+/** For each byte of a block that `snappyEncodeBlock` made, from how far back it is copied; 0 in a literal. */
+function offsetsOf(packed: Uint8Array): Uint16Array {
+  const cursor = new ByteCursor(packed);
+  const offsets = new Uint16Array(cursor.uvarint());
+  const little = (size: number) =>
+    cursor.take(size).reduceRight((sum, byte) => 256 * sum + byte, 0);
+  for (let at = 0; at < offsets.length; ) {
+    const tag = cursor.u8();
+    const [kind, rest] = [tag & 3, tag >> 2];
+    if (kind === 0) {
+      const size = 1 + (rest < ELEMENT_MAX ? rest : little(rest - ELEMENT_MAX + 1));
+      cursor.skip(size);
+      at += size;
+    } else if (kind === COPY_OF_TWO_BYTES) offsets.fill(little(2), at, (at += rest + 1));
+    else offsets.fill(256 * (rest >> 3) + little(1), at, (at += (rest & 7) + 4));
+  }
+  return offsets;
+}
