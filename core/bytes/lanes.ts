@@ -8,17 +8,10 @@ export function lanesOf(times: BigInt64Array): Uint32Array {
   return new Uint32Array(times.buffer, times.byteOffset, 2 * times.length);
 }
 
-/**
- * -1, 0 or 1 as time `a` of one column is before, at or after time `b` of another. A difference would leave 32 bits now and
- * then, and the engine would throw away the code of all callers.
- */
+/** Negative, zero or positive as time `a` of one column is before, at or after time `b` of another. */
 export function compareTimes(left: Uint32Array, a: number, right: Uint32Array, b: number): number {
-  const highA = left[2 * a + 1]! | 0;
-  const highB = right[2 * b + 1]! | 0;
-  if (highA !== highB) return highA < highB ? -1 : 1;
-  const lowA = left[2 * a]! >>> 0;
-  const lowB = right[2 * b]! >>> 0;
-  return lowA < lowB ? -1 : lowA > lowB ? 1 : 0;
+  const high = (left[2 * a + 1]! | 0) - (right[2 * b + 1]! | 0);
+  return high !== 0 ? high : left[2 * a]! - right[2 * b]!;
 }
 
 /** The first of `rows` rows that is not before `time`; `rows` when all are. The column is ascending. */
@@ -111,9 +104,7 @@ function mergeRuns(
   while (left < middle && right < end) {
     const a = source[left]!;
     const b = source[right]!;
-    const order =
-      (lanes[2 * a + 1]! | 0) - (lanes[2 * b + 1]! | 0) || lanes[2 * a]! - lanes[2 * b]!;
-    if (order <= 0) {
+    if (compareTimes(lanes, a, lanes, b) <= 0) {
       target[at++] = a;
       left++;
     } else {
