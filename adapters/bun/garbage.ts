@@ -53,7 +53,7 @@ export function watchGarbage(
   }
   let least = process.memoryUsage.rss();
   let restMs = 0;
-  const timer = setInterval(() => {
+  every(LOOK_MS, signal, () => {
     const now = process.memoryUsage.rss();
     least = Math.min(least, now);
     restMs -= LOOK_MS;
@@ -62,8 +62,7 @@ export function watchGarbage(
     if (tookMs > pauseMs) restMs = tookMs * Math.min(REST_MAX, REST_MIN * (tookMs / pauseMs) ** 5);
     // What is there after it counts as in use.
     least = process.memoryUsage.rss();
-  }, LOOK_MS).unref();
-  signal.addEventListener("abort", () => clearInterval(timer), { once: true });
+  });
 }
 
 /** Garbage that waits for an eager engine is much only beside what so small a process has. */
@@ -72,12 +71,11 @@ const [SMALL_GROWN_BYTES, SMALL_LOOK_MS] = [4 << 20, 1000];
 
 function watchWhileSmall(signal: AbortSignal): void {
   let before = process.memoryUsage.rss();
-  const timer = setInterval(() => {
+  every(SMALL_LOOK_MS, signal, () => {
     const now = process.memoryUsage.rss();
     if (now < SMALL_BYTES && Math.abs(now - before) >= SMALL_GROWN_BYTES) Bun.gc(false);
     before = now;
-  }, SMALL_LOOK_MS).unref();
-  signal.addEventListener("abort", () => clearInterval(timer), { once: true });
+  });
 }
 
 /** Of a small process: so much garbage that has lived for long is worth a pause, which is short there. */
@@ -105,8 +103,7 @@ const SPARE_LOOK_MS = 30_000;
 
 /** Spare buffers are no garbage to the engine: they are given back when pushes have ceased, until the signal is aborted. */
 export function watchSpares(signal: AbortSignal): void {
-  const timer = setInterval(releaseUnwanted, SPARE_LOOK_MS).unref();
-  signal.addEventListener("abort", () => clearInterval(timer), { once: true });
+  every(SPARE_LOOK_MS, signal, releaseUnwanted);
 }
 
 /** Of its limit: a process that has more collects at once, when it has grown by the second part since it did so last. */
@@ -133,6 +130,12 @@ export function watchLimit(signal: AbortSignal, limit: number): void {
     setTimeout(look, waitMs).unref();
   };
   look();
+}
+
+/** Until the signal is aborted. It keeps no process from ending. */
+function every(ms: number, signal: AbortSignal, look: () => void): void {
+  const timer = setInterval(look, ms).unref();
+  signal.addEventListener("abort", () => clearInterval(timer), { once: true });
 }
 
 function collectBeside(): number {
