@@ -1,0 +1,30 @@
+/** Takes files out of the log's folder. What cannot be removed is told to the journal and left for the next time. */
+import type { Journal } from "../ports/journal.ts";
+import type { LogDisk } from "../ports/log-disk.ts";
+import { parseCheckpoint, segmentsIn } from "./layout.ts";
+
+/** The segments up to `through`, and the checkpoints before it. */
+export async function removeThrough(
+  disk: LogDisk,
+  through: number,
+  journal: Journal,
+): Promise<void> {
+  const names = await disk.list("");
+  // In order, so that a crash midway leaves segments without a gap.
+  for (const { name, index } of segmentsIn(names)) {
+    if (index <= through) await removeOrTell(disk, name, journal);
+  }
+  for (const name of names) {
+    const checkpoint = parseCheckpoint(name);
+    if (checkpoint !== undefined && checkpoint.index < through)
+      await removeOrTell(disk, name, journal);
+  }
+}
+
+export async function removeOrTell(disk: LogDisk, name: string, journal: Journal): Promise<void> {
+  try {
+    await disk.remove(name);
+  } catch (error) {
+    journal.log("warn", "wal file cannot be removed", { name, err: String(error) });
+  }
+}
