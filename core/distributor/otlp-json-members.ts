@@ -1,0 +1,139 @@
+/** The members of OpenTelemetry's JSON of logs, in each form that proto3 lets them have. `what` is for the error. */
+import { fromBase64 } from "../bytes/text.ts";
+import type { JsonScanner } from "./json-scan.ts";
+import { setTime } from "./rows-builder.ts";
+
+export class JsonMembers {
+  readonly #json: JsonScanner;
+
+  constructor(json: JsonScanner) {
+    this.#json = json;
+  }
+
+  /**
+   * An object whose `head` must be read before its `list`, in whichever order they stand: a list that
+   * comes first is skipped and returned to.
+   */
+  headThenList({ head, readHead, noHead, list, item }: HeadThenList): void {
+    const json = this.#json;
+    let hasHead = false;
+    const waiting: number[] = [];
+    this.object(`what has a ${head}`, (key) => {
+      if (key === head) {
+        hasHead = true;
+        readHead();
+      } else if (key !== list) return false;
+      else if (hasHead) this.list(list, item);
+      else {
+        waiting.push(json.at);
+        json.pass();
+      }
+      return true;
+    });
+    if (!hasHead) noHead();
+    const end = json.at;
+    for (const at of waiting) {
+      json.at = at;
+      this.list(list, item);
+    }
+    json.at = end;
+  }
+
+  /** Goes over the members of an object; those that `read` does not know are skipped. `null` stands for none. */
+  object(what: string, read: (key: string) => boolean): void {
+    const json = this.#json;
+    if (json.null()) return;
+    json.enter("{", what);
+    for (let index = 0; json.more("}", index); index++) {
+      const name = json.key();
+      const key = name.includes("_") ? camelCase(name) : name;
+      if (!json.null() && !read(key)) json.skip();
+    }
+  }
+
+  list(what: string, item: () => void): void {
+    const json = this.#json;
+    if (json.null()) return;
+    json.enter("[", what);
+    for (let index = 0; json.more("]", index); index++) item();
+  }
+
+  text(what: string): string {
+    this.#json.string(what);
+    return this.#json.text();
+  }
+
+  id(what: string): string {
+    const id = this.text(what).toLowerCase();
+    if (!/^[0-9a-f]*$/.test(id) || id.length % 2 !== 0)
+      throw this.#notThis(`${what} in hexadecimal`);
+    return /^0*$/.test(id) ? "" : id;
+  }
+
+  bytes(): Uint8Array {
+    const text = this.text("bytes in base64").replaceAll("-", "+").replaceAll("_", "/");
+    const bytes = fromBase64(text);
+    if (bytes === undefined) throw this.#notThis("bytes in base64");
+    return bytes;
+  }
+
+  /** Nanoseconds as a text or as a number. */
+  time(into: Uint32Array): void {
+    const text = this.#json.scalar("nanoseconds");
+    if (!/^\d{1,20}$/.test(text)) throw this.#notThis("decimal nanoseconds");
+    setTime(into, 0, Number(text.slice(0, -9)), Number(text.slice(-9)));
+  }
+
+  integer(): bigint {
+    const text = this.#json.scalar("a whole number");
+    if (!/^-?\d{1,20}$/.test(text)) throw this.#notThis("a whole number");
+    return BigInt.asIntN(64, BigInt(text));
+  }
+
+  number(what: string): number {
+    const text = this.#json.scalar(what);
+    const special = SPECIAL.get(text);
+    if (special !== undefined) return special;
+    const value = Number(text);
+    if (text === "" || Number.isNaN(value)) throw this.#notThis(what);
+    return value;
+  }
+
+  /** A number, or the name of one: `SEVERITY_NUMBER_INFO2` is 10. */
+  severity(): number {
+    const text = this.#json.scalar("a severity's number");
+    const named = SEVERITY.exec(text);
+    if (named === null && !(/^\d{1,10}$/.test(text) && Number(text) <= INT32_MAX))
+      throw this.#notThis("a severity's number");
+    if (named === null) return Number(text);
+    if (named[1] === "UNSPECIFIED") return 0;
+    return 4 * SEVERITIES.indexOf(named[1]!) + Number(named[2] || 1);
+  }
+
+  /** For a value that was read and is not what it must be. */
+  #notThis(wanted: string): Error {
+    this.#json.at = this.#json.start;
+    return this.#json.unexpected(wanted);
+  }
+}
+
+interface HeadThenList {
+  readonly head: string;
+  readonly readHead: () => void;
+  readonly noHead: () => void;
+  readonly list: string;
+  readonly item: () => void;
+}
+
+const SPECIAL: ReadonlyMap<string, number> = new Map([
+  ["NaN", Number.NaN],
+  ["Infinity", Number.POSITIVE_INFINITY],
+  ["-Infinity", Number.NEGATIVE_INFINITY],
+]);
+const INT32_MAX = 0x7fffffff;
+const SEVERITIES = ["TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL"];
+const SEVERITY = /^SEVERITY_NUMBER_(UNSPECIFIED|TRACE|DEBUG|INFO|WARN|ERROR|FATAL)([234]?)$/;
+
+function camelCase(name: string): string {
+  return name.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase());
+}
