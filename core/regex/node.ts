@@ -124,3 +124,19 @@ function sameOwn(a: Node, b: Node): boolean {
 function sameNumbers(a: readonly number[], b: readonly number[]): boolean {
   return a.length === b.length && a.every((value, index) => value === b[index]);
 }
+
+/** Whether nested counted repetitions together stay within so many copies. */
+export function repeatsAtMost(node: Node, copies: number): boolean {
+  let left = copies;
+  if (node.kind === "repeat") {
+    const most = node.max < 0 ? node.min : node.max;
+    if (node.max === 0) return true;
+    if (most > left) return false;
+    if (most > 0) left = Math.floor(left / most);
+  }
+  return partsOf(node).every((part) => repeatsAtMost(part, left));
+}
+
+export function isDeeperThan(node: Node, levels: number): boolean {
+  return levels === 0 || partsOf(node).some((part) => isDeeperThan(part, levels - 1));
+}

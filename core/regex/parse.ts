@@ -1,44 +1,12 @@
-/**
- * Reads a pattern of RE2's syntax with Perl's flags, as Go's regexp/syntax does: a stack of nodes on
- * which `(` and `|` wait as markers. The order of the steps decides how alternatives are merged, and
- * Loki's rewriting looks at the outcome, so the order is Go's.
- */
-import { collapse, mergeAll, tidyClass } from "./factor.ts";
-import { EMPTY, isOneChar, type Node, partsOf } from "./node.ts";
+/** Reads a pattern of RE2's syntax with Perl's flags, as Go's regexp/syntax does, onto a stack of nodes (parse-stack.ts). */
+import { isDeeperThan, type Node, partsOf, repeatsAtMost } from "./node.ts";
 import { readClass, readEscape, readGroup, runeText } from "./parse-class.ts";
 import { regexError } from "./parse-error.ts";
+import { type Flags, NodeStack, type Open, withFlags } from "./parse-stack.ts";
 import { casesOf } from "./unicode.ts";
 
 const NESTING_MAX = 1000;
 const REPEAT_MAX = 1000;
-
-interface Flags {
-  /** i: any case. */
-  readonly fold: boolean;
-  /** m: ^ and $ also at lines. */
-  readonly multiline: boolean;
-  /** s: the dot is any character. */
-  readonly dotAll: boolean;
-  /** U: x* prefers less, x*? prefers more. */
-  readonly ungreedy: boolean;
-}
-
-/** A marker remembers what holds again when its group closes. */
-interface Open {
-  readonly kind: "(";
-  readonly flags: Flags;
-  /** 0 when the group does not capture. */
-  readonly capture: number;
-  readonly name: string | undefined;
-}
-
-/** Alternatives of one character each, merged when the list is complete. */
-interface Chars {
-  readonly kind: "chars";
-  readonly list: Node[];
-}
-
-type Item = Node | Chars | Open | { readonly kind: "|" };
 
 /** Throws BadRequest in Go's words when the pattern is none. */
 export function parseRegex(pattern: string): Node {
@@ -60,7 +28,7 @@ export function groupNamesOf(node: Node): string[] {
 
 class Parser {
   readonly #pattern: string;
-  readonly #stack: Item[] = [];
+  readonly #stack = new NodeStack();
   #flags: Flags = { fold: false, multiline: false, dotAll: false, ungreedy: false };
   #captures = 0;
   #nesting = 0;
@@ -77,8 +45,8 @@ class Parser {
       this.#repeatAt = undefined;
       at = this.#step(at, repeatBefore);
     }
-    const node = this.#alternate();
-    if (this.#stack.length > 0) throw regexError("missing closing )", this.#pattern);
+    const node = this.#stack.alternate();
+    if (!this.#stack.isEmpty) throw regexError("missing closing )", this.#pattern);
     return node;
   }
 
@@ -92,20 +60,20 @@ class Parser {
         this.#close();
         return at + 1;
       case "|":
-        this.#bar();
+        this.#stack.bar();
         return at + 1;
       case "^":
-        this.#push({ kind: this.#flags.multiline ? "beginLine" : "beginText" });
+        this.#stack.push({ kind: this.#flags.multiline ? "beginLine" : "beginText" });
         return at + 1;
       case "$":
-        this.#push({ kind: this.#flags.multiline ? "endLine" : "endText" });
+        this.#stack.push({ kind: this.#flags.multiline ? "endLine" : "endText" });
         return at + 1;
       case ".":
-        this.#push({ kind: this.#flags.dotAll ? "any" : "anyNotNewline" });
+        this.#stack.push({ kind: this.#flags.dotAll ? "any" : "anyNotNewline" });
         return at + 1;
       case "[": {
         const { value, end } = readClass(this.#pattern, at, this.#flags.fold);
-        this.#pushClass(value);
+        this.#stack.pushClass(value);
         return end;
       }
       case "*":
@@ -124,75 +92,7 @@ class Parser {
 
   #literal(rune: number): void {
     const { fold } = this.#flags;
-    this.#push({ kind: "literal", fold, runes: [fold ? casesOf(rune)[0]! : rune] });
-  }
-
-  /** A class of one rune, or of one letter in both its cases, is a literal. */
-  #pushClass(ranges: number[]): void {
-    const runes = ranges.length <= 4 ? smallSet(ranges) : undefined;
-    const cases = runes?.length === 2 ? casesOf(runes[0]!) : undefined;
-    if (runes?.length === 1) this.#push({ kind: "literal", fold: false, runes });
-    else if (runes !== undefined && cases?.join() === runes.join()) {
-      this.#push({ kind: "literal", fold: true, runes: [runes[0]!] });
-    } else this.#push({ kind: "class", ranges });
-  }
-
-  #push(node: Node): void {
-    this.#joinLiterals();
-    this.#stack.push(node);
-  }
-
-  /** Two literals on top become one. Not sooner: a repetition takes the last rune only. */
-  #joinLiterals(): void {
-    const [below, top] = this.#stack.slice(-2);
-    if (below?.kind !== "literal" || top?.kind !== "literal" || below.fold !== top.fold) return;
-    for (const rune of top.runes) below.runes.push(rune);
-    this.#stack.pop();
-  }
-
-  /** What is above the last marker, as one node on top of it. */
-  #concat(): void {
-    this.#joinLiterals();
-    const subs: Node[] = [];
-    for (let top = this.#stack.at(-1); isNode(top); top = this.#stack.at(-1)) {
-      subs.push(top);
-      this.#stack.pop();
-    }
-    this.#stack.push(subs.length === 0 ? EMPTY : collapse("concat", subs.reverse()));
-  }
-
-  #bar(): void {
-    this.#concat();
-    if (!this.#swapBar()) this.#stack.push({ kind: "|" });
-  }
-
-  /**
-   * The concatenation on top goes below the bar, where alternatives gather. Two single characters that
-   * meet there are one class. False when there is no bar.
-   */
-  #swapBar(): boolean {
-    const stack = this.#stack;
-    const [below, bar, top] = [stack.at(-3), stack.at(-2), stack.at(-1)!];
-    if (bar?.kind !== "|") return false;
-    if (isChars(below) && isNode(top) && isOneChar(top)) {
-      const list = below.kind === "chars" ? below.list : [below];
-      list.push(top);
-      stack.splice(-3, 3, { kind: "chars", list }, bar);
-    } else stack.splice(-2, 2, top, bar);
-    return true;
-  }
-
-  /** Ends a group's alternatives: takes them off the stack as one node. */
-  #alternate(): Node {
-    this.#concat();
-    if (this.#swapBar()) this.#stack.pop();
-    const subs: Node[] = [];
-    for (let top = this.#stack.at(-1); top?.kind === "chars" || isNode(top); ) {
-      subs.push(tidy(top));
-      this.#stack.pop();
-      top = this.#stack.at(-1);
-    }
-    return collapse("alternate", subs.reverse());
+    this.#stack.push({ kind: "literal", fold, runes: [fold ? casesOf(rune)[0]! : rune] });
   }
 
   #open(at: number): number {
@@ -200,7 +100,7 @@ class Parser {
       throw regexError("expression nests too deeply", this.#pattern);
     }
     if (this.#pattern[at + 1] === "?") return this.#openPerl(at);
-    this.#stack.push(this.#marker(++this.#captures));
+    this.#stack.put(this.#marker(++this.#captures));
     return at + 1;
   }
 
@@ -209,19 +109,13 @@ class Parser {
   }
 
   #close(): void {
-    const node = this.#alternate();
-    const open = this.#stack.pop();
-    if (open?.kind !== "(") throw regexError("unexpected )", this.#pattern);
+    const node = this.#stack.alternate();
+    const open = this.#stack.takeOpen();
+    if (open === undefined) throw regexError("unexpected )", this.#pattern);
     this.#nesting -= 1;
     this.#flags = open.flags;
-    if (open.capture === 0) this.#pushAgain(node);
-    else this.#push({ kind: "capture", index: open.capture, name: open.name, sub: node });
-  }
-
-  /** A group that does not capture leaves its node; a class in it may now prove to be a literal. */
-  #pushAgain(node: Node): void {
-    if (node.kind === "class") this.#pushClass(node.ranges);
-    else this.#push(node);
+    if (open.capture === 0) this.#stack.pushAgain(node);
+    else this.#stack.push({ kind: "capture", index: open.capture, name: open.name, sub: node });
   }
 
   /** `(?P<name>`, `(?<name>`, `(?i)`, `(?i-s:` */
@@ -235,7 +129,7 @@ class Parser {
       if (!/^\w+$/.test(name)) {
         throw regexError("invalid named capture", pattern.slice(at, close + 1));
       }
-      this.#stack.push(this.#marker(++this.#captures, name));
+      this.#stack.put(this.#marker(++this.#captures, name));
       return close + 1;
     }
     return this.#openFlags(at);
@@ -253,7 +147,7 @@ class Parser {
     }
     const [all, on = "", off = "", end] = match;
     const flags = withFlags(this.#flags, on, off);
-    if (end === ":") this.#stack.push(this.#marker(0));
+    if (end === ":") this.#stack.put(this.#marker(0));
     else this.#nesting -= 1;
     this.#flags = flags;
     return at + all.length;
@@ -262,7 +156,7 @@ class Parser {
   #repeat(at: number, end: number, char: string, repeatBefore: number | undefined): number {
     const { sub, greedy, end: after } = this.#repeated(at, end, repeatBefore);
     const kind = char === "*" ? "star" : char === "+" ? "plus" : "quest";
-    this.#stack.push({ kind, greedy, sub });
+    this.#stack.put({ kind, greedy, sub });
     return after;
   }
 
@@ -283,7 +177,7 @@ class Parser {
     if ((min >= 2 || max >= 2) && !repeatsAtMost(node, REPEAT_MAX)) {
       throw regexError("invalid repeat count", this.#pattern.slice(at, end));
     }
-    this.#stack.push(node);
+    this.#stack.put(node);
     return end;
   }
 
@@ -295,11 +189,10 @@ class Parser {
       const fragment = this.#pattern.slice(repeatBefore, after);
       throw regexError("invalid nested repetition operator", fragment);
     }
-    const top = this.#stack.at(-1);
-    if (!isNode(top)) {
+    const top = this.#stack.takeNode();
+    if (top === undefined) {
       throw regexError("missing argument to repetition operator", this.#pattern.slice(at, after));
     }
-    this.#stack.pop();
     this.#repeatAt = at;
     return { sub: top, greedy: isReluctant === this.#flags.ungreedy, end: after };
   }
@@ -308,7 +201,7 @@ class Parser {
     const pattern = this.#pattern;
     const assertion = ASSERTIONS[pattern[at + 1] ?? ""];
     if (assertion !== undefined) {
-      this.#push({ kind: assertion });
+      this.#stack.push({ kind: assertion });
       return at + 2;
     }
     if (pattern[at + 1] === "Q") {
@@ -319,7 +212,7 @@ class Parser {
     }
     const group = readGroup(pattern, at, this.#flags.fold);
     if (group !== undefined) {
-      this.#pushClass(group.value);
+      this.#stack.pushClass(group.value);
       return group.end;
     }
     const { value, end } = readEscape(pattern, at);
@@ -328,59 +221,11 @@ class Parser {
   }
 }
 
-const ASSERTIONS: Readonly<
-  Record<string, "beginText" | "endText" | "wordBoundary" | "noWordBoundary">
-> = {
+type Assertion = "beginText" | "endText" | "wordBoundary" | "noWordBoundary";
+
+const ASSERTIONS: Readonly<Record<string, Assertion>> = {
   A: "beginText",
   z: "endText",
   b: "wordBoundary",
   B: "noWordBoundary",
 };
-
-function withFlags(flags: Flags, on: string, off: string): Flags {
-  const value = (letter: string, before: boolean) =>
-    (before || on.includes(letter)) && !off.includes(letter);
-  return {
-    fold: value("i", flags.fold),
-    multiline: value("m", flags.multiline),
-    dotAll: value("s", flags.dotAll),
-    ungreedy: value("U", flags.ungreedy),
-  };
-}
-
-function isNode(item: Item | undefined): item is Node {
-  return item !== undefined && item.kind !== "(" && item.kind !== "|" && item.kind !== "chars";
-}
-
-function isChars(item: Item | undefined): item is Node | Chars {
-  if (item === undefined) return false;
-  return item.kind === "chars" || (isNode(item) && isOneChar(item));
-}
-
-function tidy(item: Node | Chars): Node {
-  if (item.kind === "chars") return mergeAll(item.list);
-  return item.kind === "class" ? tidyClass(item.ranges) : item;
-}
-
-/** The one or two runes of a small class, ascending. */
-function smallSet(ranges: readonly number[]): number[] | undefined {
-  const [a, b, c, d] = ranges;
-  if (ranges.length === 2 && b! - a! <= 1) return a === b ? [a!] : [a!, b!];
-  return ranges.length === 4 && a === b && c === d ? [a!, c!] : undefined;
-}
-
-/** Whether nested counted repetitions together stay within so many copies. */
-function repeatsAtMost(node: Node, copies: number): boolean {
-  let left = copies;
-  if (node.kind === "repeat") {
-    const most = node.max < 0 ? node.min : node.max;
-    if (node.max === 0) return true;
-    if (most > left) return false;
-    if (most > 0) left = Math.floor(left / most);
-  }
-  return partsOf(node).every((part) => repeatsAtMost(part, left));
-}
-
-function isDeeperThan(node: Node, levels: number): boolean {
-  return levels === 0 || partsOf(node).some((part) => isDeeperThan(part, levels - 1));
-}

@@ -3,28 +3,13 @@
  * is none the same message.
  */
 import { quote } from "../quote.ts";
-import { unquoteString } from "../unquote.ts";
-import { escapeByte, joinBytes } from "./byte-text.ts";
 import { ItemReader } from "./item-reader.ts";
-import type { Item, ItemKind } from "./lex.ts";
-import {
-  type ArgNode,
-  type BranchNode,
-  type ChainNode,
-  type CommandNode,
-  type Node,
-  type PipeNode,
-  printNode,
-  type TemplateNode,
-  type VariableNode,
-} from "./nodes.ts";
-import { readNumber } from "./read-number.ts";
+import type { Item } from "./lex.ts";
+import type { BranchNode, Node, PipeNode, TemplateNode } from "./nodes.ts";
+import { PipelineParser } from "./parse-pipeline.ts";
 
 /** The trees of a template and of those it defines, by name. */
 export type Trees = ReadonlyMap<string, readonly Node[]>;
-
-/** Parentheses and blocks within each other. Go goes on until memory ends. */
-const NESTING_MAX = 200;
 
 /** `name` is what messages call the template. Throws TemplateError. */
 export function parseTemplate(
@@ -44,16 +29,14 @@ interface Terminator {
 class Parser {
   readonly #name: string;
   readonly #items: ItemReader;
-  readonly #hasFunction: (name: string) => boolean;
+  readonly #pipelines: PipelineParser;
   readonly #trees = new Map<string, readonly Node[]>();
   #rangeDepth = 0;
-  #nesting = 0;
-  #variables: string[] = ["$"];
 
   constructor(name: string, text: string, hasFunction: (name: string) => boolean) {
     this.#name = name;
     this.#items = new ItemReader(name, text);
-    this.#hasFunction = hasFunction;
+    this.#pipelines = new PipelineParser(this.#items, hasFunction);
   }
 
   parse(): Trees {
@@ -89,14 +72,14 @@ class Parser {
 
   /** A template sees no variables but its own, and no loop around it. */
   #enterTemplate() {
-    const outer = { variables: this.#variables, rangeDepth: this.#rangeDepth };
-    this.#variables = ["$"];
+    const outer = { variables: this.#pipelines.variables, rangeDepth: this.#rangeDepth };
+    this.#pipelines.variables = ["$"];
     this.#rangeDepth = 0;
     return outer;
   }
 
   #leaveTemplate(outer: { variables: string[]; rangeDepth: number }): void {
-    this.#variables = outer.variables;
+    this.#pipelines.variables = outer.variables;
     this.#rangeDepth = outer.rangeDepth;
   }
 
@@ -110,12 +93,12 @@ class Parser {
   }
 
   #list(): { list: Node[]; end: Terminator } {
-    if (++this.#nesting > NESTING_MAX) throw this.#items.error("template nests too deeply");
+    this.#pipelines.enter();
     const list: Node[] = [];
     while (this.#items.peekNonSpace().kind !== "eof") {
       const node = this.#textOrAction();
       if (isTerminator(node)) {
-        this.#nesting -= 1;
+        this.#pipelines.leave();
         return { list, end: node };
       }
       list.push(node);
@@ -155,7 +138,7 @@ class Parser {
       default: {
         this.#items.at = start;
         const { pos } = this.#items.peekNonSpace();
-        return { kind: "action", pos, pipe: this.#pipeline("command", "rightDelim") };
+        return { kind: "action", pos, pipe: this.#pipelines.pipeline("command", "rightDelim") };
       }
     }
   }
@@ -175,13 +158,13 @@ class Parser {
   }
 
   #branch(kind: "if" | "range" | "with"): BranchNode {
-    const visible = this.#variables.length;
-    const pipe = this.#pipeline(kind, "rightDelim");
+    const visible = this.#pipelines.variables.length;
+    const pipe = this.#pipelines.pipeline(kind, "rightDelim");
     if (kind === "range") this.#rangeDepth += 1;
     const { list, end } = this.#list();
     if (kind === "range") this.#rangeDepth -= 1;
     const elseList = end.kind === "else" ? this.#elseList(kind) : undefined;
-    this.#variables.length = visible;
+    this.#pipelines.variables.length = visible;
     return { kind, pos: pipe.pos, pipe, list, elseList };
   }
 
@@ -189,9 +172,9 @@ class Parser {
   #elseList(kind: BranchNode["kind"]): readonly Node[] {
     if (kind === "if" && this.#items.peek().kind === "if") {
       this.#items.take();
-      if (++this.#nesting > NESTING_MAX) throw this.#items.error("template nests too deeply");
+      this.#pipelines.enter();
       const node = this.#branch("if");
-      this.#nesting -= 1;
+      this.#pipelines.leave();
       return [node];
     }
     const { list, end } = this.#list();
@@ -207,7 +190,7 @@ class Parser {
     let pipe: PipeNode | undefined;
     if (this.#items.takeNonSpace().kind !== "rightDelim") {
       this.#items.at = start;
-      pipe = this.#pipeline(context, "rightDelim");
+      pipe = this.#pipelines.pipeline(context, "rightDelim");
     }
     return { kind: "template", pos: item.pos, name, pipe };
   }
@@ -217,7 +200,7 @@ class Parser {
     const context = "block clause";
     const item = this.#items.takeNonSpace();
     const name = this.#templateName(item, context);
-    const pipe = this.#pipeline(context, "rightDelim");
+    const pipe = this.#pipelines.pipeline(context, "rightDelim");
     const outer = this.#enterTemplate();
     const { list, end } = this.#list();
     this.#leaveTemplate(outer);
@@ -229,158 +212,9 @@ class Parser {
   #templateName(item: Item, context: string): string {
     if (item.kind !== "string" && item.kind !== "rawString")
       throw this.#items.unexpected(item, context);
-    return this.#unquote(item.text);
-  }
-
-  #pipeline(context: string, end: ItemKind): PipeNode {
-    if (++this.#nesting > NESTING_MAX) throw this.#items.error("template nests too deeply");
-    const { pos } = this.#items.peekNonSpace();
-    const { variables, isAssign } = this.#declarations(context);
-    const commands: CommandNode[] = [];
-    for (;;) {
-      const start = this.#items.at;
-      const item = this.#items.takeNonSpace();
-      if (item.kind === end) break;
-      if (!OPERANDS.has(item.kind)) throw this.#items.unexpected(item, context);
-      this.#items.at = start;
-      commands.push(this.#command());
-    }
-    this.#checkCommands(commands, context);
-    this.#nesting -= 1;
-    return { kind: "pipe", pos, isAssign, variables, commands };
-  }
-
-  /** `$x :=`, `$x =`, and in a range `$i, $x :=`. */
-  #declarations(context: string): { variables: VariableNode[]; isAssign: boolean } {
-    const variables: VariableNode[] = [];
-    for (;;) {
-      const variable = this.#items.peekNonSpace();
-      if (variable.kind !== "variable") return { variables, isAssign: false };
-      const start = this.#items.at;
-      this.#items.take();
-      const sign = this.#items.peekNonSpace();
-      const isComma = sign.kind === "char" && sign.text === ",";
-      if (sign.kind !== "assign" && sign.kind !== "declare" && !isComma) {
-        this.#items.at = start;
-        return { variables, isAssign: false };
-      }
-      this.#items.takeNonSpace();
-      variables.push({ kind: "variable", pos: variable.pos, names: [variable.text] });
-      this.#variables.push(variable.text);
-      if (!isComma) return { variables, isAssign: sign.kind === "assign" };
-      if (context !== "range" || variables.length >= 2) {
-        throw this.#items.error(`too many declarations in ${context}`);
-      }
-      if (!["variable", "rightDelim", "rightParen"].includes(this.#items.peekNonSpace().kind)) {
-        throw this.#items.error("range can only initialize variables");
-      }
-    }
-  }
-
-  #checkCommands(commands: readonly CommandNode[], context: string): void {
-    if (commands.length === 0) throw this.#items.error(`missing value for ${context}`);
-    // Only the first command may be a value: the others get one as their last argument.
-    const index = commands.findIndex(({ args }, at) => at > 0 && VALUES.has(args[0]!.kind));
-    if (index > 0) throw this.#items.error(`non executable command in pipeline stage ${index + 1}`);
-  }
-
-  #command(): CommandNode {
-    const { pos } = this.#items.peekNonSpace();
-    const args: ArgNode[] = [];
-    for (;;) {
-      this.#items.peekNonSpace();
-      const operand = this.#operand();
-      if (operand !== undefined) args.push(operand);
-      const before = this.#items.at;
-      const item = this.#items.take();
-      if (item.kind === "space") continue;
-      if (item.kind === "rightDelim" || item.kind === "rightParen") this.#items.at = before;
-      else if (item.kind !== "pipe") throw this.#items.unexpected(item, "operand");
-      break;
-    }
-    if (args.length === 0) throw this.#items.error("empty command");
-    return { kind: "command", pos, args };
-  }
-
-  /** A term and the fields behind it. */
-  #operand(): ArgNode | undefined {
-    const term = this.#term();
-    if (term === undefined || this.#items.peek().kind !== "field") return term;
-    const { pos } = this.#items.peek();
-    const names: string[] = [];
-    while (this.#items.peek().kind === "field") names.push(this.#items.take().text.slice(1));
-    switch (term.kind) {
-      case "field":
-      case "variable":
-        return { kind: term.kind, pos, names: [...term.names, ...names] };
-      case "bool":
-      case "string":
-      case "number":
-      case "nil":
-      case "dot":
-        throw this.#items.error(`unexpected . after term ${quote(printNode(term))}`);
-      default:
-        return { kind: "chain", pos, base: term, names } satisfies ChainNode;
-    }
-  }
-
-  #term(): ArgNode | undefined {
-    const start = this.#items.at;
-    const item = this.#items.takeNonSpace();
-    const { pos, text } = item;
-    switch (item.kind) {
-      case "identifier":
-        if (!this.#hasFunction(text))
-          throw this.#items.error(`function ${quote(text)} not defined`);
-        return { kind: "identifier", pos, name: text };
-      case "dot":
-      case "nil":
-        return { kind: item.kind, pos };
-      case "variable":
-        if (!this.#variables.includes(text)) {
-          throw this.#items.error(`undefined variable ${quote(text)}`);
-        }
-        return { kind: "variable", pos, names: [text] };
-      case "field":
-        return { kind: "field", pos, names: [text.slice(1)] };
-      case "bool":
-        return { kind: "bool", pos, value: text === "true" };
-      case "charConstant":
-      case "number":
-        return readNumber(item, this.#items);
-      case "leftParen":
-        return this.#pipeline("parenthesized pipeline", "rightParen");
-      case "string":
-      case "rawString":
-        return { kind: "string", pos, quoted: text, text: this.#unquote(text) };
-      default:
-        this.#items.at = start;
-        return undefined;
-    }
-  }
-
-  #unquote(literal: string): string {
-    const text = unquoteString(literal, escapeByte);
-    if (text === undefined) throw this.#items.error("invalid syntax");
-    return joinBytes(text);
+    return this.#pipelines.unquote(item.text);
   }
 }
-
-const OPERANDS: ReadonlySet<ItemKind> = new Set([
-  "bool",
-  "charConstant",
-  "dot",
-  "field",
-  "identifier",
-  "number",
-  "nil",
-  "rawString",
-  "string",
-  "variable",
-  "leftParen",
-]);
-
-const VALUES: ReadonlySet<ArgNode["kind"]> = new Set(["bool", "dot", "nil", "number", "string"]);
 
 function isTerminator(node: Node | Terminator): node is Terminator {
   return node.kind === "end" || node.kind === "else";

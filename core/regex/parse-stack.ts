@@ -1,0 +1,169 @@
+/**
+ * The nodes of a pattern that is being read, among which `(` and `|` wait as markers. The order of the steps decides how
+ * alternatives are merged, and Loki's rewriting looks at the outcome, so the order is Go's.
+ */
+import { collapse, mergeAll, tidyClass } from "./factor.ts";
+import { EMPTY, isOneChar, type Node } from "./node.ts";
+import { casesOf } from "./unicode.ts";
+
+export interface Flags {
+  /** i: any case. */
+  readonly fold: boolean;
+  /** m: ^ and $ also at lines. */
+  readonly multiline: boolean;
+  /** s: the dot is any character. */
+  readonly dotAll: boolean;
+  /** U: x* prefers less, x*? prefers more. */
+  readonly ungreedy: boolean;
+}
+
+/** With the letters of `(?on-off)`. */
+export function withFlags(flags: Flags, on: string, off: string): Flags {
+  const value = (letter: string, before: boolean) =>
+    (before || on.includes(letter)) && !off.includes(letter);
+  return {
+    fold: value("i", flags.fold),
+    multiline: value("m", flags.multiline),
+    dotAll: value("s", flags.dotAll),
+    ungreedy: value("U", flags.ungreedy),
+  };
+}
+
+/** A marker remembers what holds again when its group closes. */
+export interface Open {
+  readonly kind: "(";
+  readonly flags: Flags;
+  /** 0 when the group does not capture. */
+  readonly capture: number;
+  readonly name: string | undefined;
+}
+
+/** Alternatives of one character each, merged when the list is complete. */
+interface Chars {
+  readonly kind: "chars";
+  readonly list: Node[];
+}
+
+type Item = Node | Chars | Open | { readonly kind: "|" };
+
+export class NodeStack {
+  readonly #items: Item[] = [];
+
+  get isEmpty(): boolean {
+    return this.#items.length === 0;
+  }
+
+  /** As it is: literals below it stay apart. */
+  put(item: Node | Open): void {
+    this.#items.push(item);
+  }
+
+  /** Undefined when a marker is on top, or nothing. */
+  takeNode(): Node | undefined {
+    const top = this.#items.at(-1);
+    if (!isNode(top)) return undefined;
+    this.#items.pop();
+    return top;
+  }
+
+  /** After `alternate`; undefined when no group is open. */
+  takeOpen(): Open | undefined {
+    const top = this.#items.pop();
+    return top?.kind === "(" ? top : undefined;
+  }
+
+  /** A class of one rune, or of one letter in both its cases, is a literal. */
+  pushClass(ranges: number[]): void {
+    const runes = ranges.length <= 4 ? smallSet(ranges) : undefined;
+    const cases = runes?.length === 2 ? casesOf(runes[0]!) : undefined;
+    if (runes?.length === 1) this.push({ kind: "literal", fold: false, runes });
+    else if (runes !== undefined && cases?.join() === runes.join()) {
+      this.push({ kind: "literal", fold: true, runes: [runes[0]!] });
+    } else this.push({ kind: "class", ranges });
+  }
+
+  push(node: Node): void {
+    this.#joinLiterals();
+    this.#items.push(node);
+  }
+
+  /** Two literals on top become one. Not sooner: a repetition takes the last rune only. */
+  #joinLiterals(): void {
+    const [below, top] = this.#items.slice(-2);
+    if (below?.kind !== "literal" || top?.kind !== "literal" || below.fold !== top.fold) return;
+    for (const rune of top.runes) below.runes.push(rune);
+    this.#items.pop();
+  }
+
+  /** What is above the last marker, as one node on top of it. */
+  #concat(): void {
+    this.#joinLiterals();
+    const subs: Node[] = [];
+    for (let top = this.#items.at(-1); isNode(top); top = this.#items.at(-1)) {
+      subs.push(top);
+      this.#items.pop();
+    }
+    this.#items.push(subs.length === 0 ? EMPTY : collapse("concat", subs.reverse()));
+  }
+
+  bar(): void {
+    this.#concat();
+    if (!this.#swapBar()) this.#items.push({ kind: "|" });
+  }
+
+  /**
+   * The concatenation on top goes below the bar, where alternatives gather. Two single characters that
+   * meet there are one class. False when there is no bar.
+   */
+  #swapBar(): boolean {
+    const stack = this.#items;
+    const [below, bar, top] = [stack.at(-3), stack.at(-2), stack.at(-1)!];
+    if (bar?.kind !== "|") return false;
+    if (isChars(below) && isNode(top) && isOneChar(top)) {
+      const list = below.kind === "chars" ? below.list : [below];
+      list.push(top);
+      stack.splice(-3, 3, { kind: "chars", list }, bar);
+    } else stack.splice(-2, 2, top, bar);
+    return true;
+  }
+
+  /** Ends a group's alternatives: takes them off the stack as one node. */
+  alternate(): Node {
+    this.#concat();
+    if (this.#swapBar()) this.#items.pop();
+    const subs: Node[] = [];
+    for (let top = this.#items.at(-1); top?.kind === "chars" || isNode(top); ) {
+      subs.push(tidy(top));
+      this.#items.pop();
+      top = this.#items.at(-1);
+    }
+    return collapse("alternate", subs.reverse());
+  }
+
+  /** A group that does not capture leaves its node; a class in it may now prove to be a literal. */
+  pushAgain(node: Node): void {
+    if (node.kind === "class") this.pushClass(node.ranges);
+    else this.push(node);
+  }
+}
+
+function isNode(item: Item | undefined): item is Node {
+  return item !== undefined && item.kind !== "(" && item.kind !== "|" && item.kind !== "chars";
+}
+
+function isChars(item: Item | undefined): item is Node | Chars {
+  if (item === undefined) return false;
+  return item.kind === "chars" || (isNode(item) && isOneChar(item));
+}
+
+function tidy(item: Node | Chars): Node {
+  if (item.kind === "chars") return mergeAll(item.list);
+  return item.kind === "class" ? tidyClass(item.ranges) : item;
+}
+
+/** The one or two runes of a small class, ascending. */
+function smallSet(ranges: readonly number[]): number[] | undefined {
+  const [a, b, c, d] = ranges;
+  if (ranges.length === 2 && b! - a! <= 1) return a === b ? [a!] : [a!, b!];
+  return ranges.length === 4 && a === b && c === d ? [a!, c!] : undefined;
+}
