@@ -6,18 +6,12 @@
  */
 import { chunkKey } from "../chunk/keys.ts";
 import { inFlight } from "../concurrency/in-flight.ts";
-import { IndexReader } from "../index/reader.ts";
-import { compactedFileName, indexKey, tablesFor } from "../index/table.ts";
-import { IndexWriter } from "../index/writer.ts";
-import type { ChunkRef } from "../model/chunk-ref.ts";
 import { Corrupt } from "../model/errors.ts";
 import type { Labels } from "../model/labels.ts";
-import { chunkFormatOf, DAY_MS, indexVersionOf, periodAt, type Schema } from "../model/schema.ts";
+import { chunkFormatOf, periodAt } from "../model/schema.ts";
 import { literalTenant } from "../model/tenant.ts";
 import { msOf } from "../model/time.ts";
-import { ENCODINGS, type Encoding } from "../ports/codecs.ts";
-import type { ObjectStore } from "../ports/object-store.ts";
-import type { ChunkStore } from "../store/chunks.ts";
+import type { Encoding } from "../ports/codecs.ts";
 import { namesOf } from "./chunk-name.ts";
 import type { Finding } from "./finding.ts";
 import {
@@ -29,19 +23,13 @@ import {
   seriesOf,
   TableHomes,
 } from "./index-walk.ts";
+import { type MigrateTarget, type Written, writeIndex } from "./migrate-target.ts";
 import { openChunk } from "./open-chunk.ts";
 import { reencode } from "./reencode.ts";
 import { type ChunkId, RefTable } from "./ref-table.ts";
 
 const WIDTH = 8;
 const BYTES_MAX = 64 << 20;
-
-export interface MigrateTarget {
-  readonly objects: ObjectStore;
-  readonly chunks: ChunkStore;
-  readonly indexPrefix: string;
-  readonly schema: Schema;
-}
 
 export interface MigrateOptions extends IndexFolder {
   readonly target: MigrateTarget;
@@ -91,12 +79,6 @@ export async function migrateBucket(options: MigrateOptions): Promise<MigrateRep
 
 interface Source extends ChunkId {
   readonly labels: Labels;
-}
-
-interface Written {
-  readonly labels: Labels;
-  readonly fingerprint: bigint;
-  readonly ref: ChunkRef;
 }
 
 class Migration {
@@ -181,7 +163,7 @@ class Migration {
       this.#counts = before;
       return false;
     }
-    this.#add({ linesNamed: await this.#writeIndex(name, written) });
+    this.#add({ linesNamed: await writeIndex(name, written, this.#options) });
     this.#done.add(`${table}/${tenant}`);
     const { onTable, onState } = this.#options;
     await onState?.({ done: [...this.#done], counts: this.#counts });
@@ -233,65 +215,6 @@ class Migration {
       if (bytes !== undefined) return bytes;
     }
     return undefined;
-  }
-
-  /** A file of the tenant for every table that the chunks touch. Gives the lines that these name, each once. */
-  async #writeIndex(tenant: string, written: readonly Written[]): Promise<number> {
-    const { target, codecs } = this.#options;
-    const writers = new Map<string, { writer: IndexWriter; day: number }>();
-    for (const { labels, fingerprint, ref } of written) {
-      for (const { name, number, period } of tablesFor(target.schema, ref.fromMs, ref.throughMs)) {
-        let table = writers.get(name);
-        if (table === undefined) {
-          table = { writer: new IndexWriter({ version: indexVersionOf(period) }), day: number };
-          writers.set(name, table);
-        }
-        table.writer.add(labels, fingerprint, [ref]);
-      }
-    }
-    let lines = 0;
-    for (const [table, { writer, day }] of writers) {
-      const bytes = writer.finish();
-      const key = await this.#putIndex(table, tenant, bytes);
-      const place = { key, size: 0, table, tenant, day, days: 1 as const, file: key };
-      const reader = await readIndex(place, { ...target, store: target.objects, codecs });
-      for (const { chunks } of reader === undefined ? [] : seriesOf(reader, place)) {
-        for (const { fromMs, entries } of chunks)
-          if (Math.floor(fromMs / DAY_MS) === day) lines += entries;
-      }
-    }
-    return lines;
-  }
-
-  /**
-   * The key of the file, which has its time from its content: a run that comes again finds what an
-   * earlier one wrote. Another file of that name stays, and this one has the name of the next second.
-   */
-  async #putIndex(table: string, tenant: string, bytes: Uint8Array): Promise<string> {
-    const { target, codecs } = this.#options;
-    const reader = IndexReader.open(bytes);
-    for (let seconds = Math.floor(reader.throughMs / 1000); ; seconds++) {
-      const key = indexKey(target.indexPrefix, table, compactedFileName(seconds, reader), tenant);
-      const stored = await target.objects.get(key);
-      if (stored === undefined) {
-        await target.objects.put(key, await codecs.compress(ENCODINGS.gzip, bytes));
-        return key;
-      }
-      if (await this.#isOf(stored, bytes)) return key;
-    }
-  }
-
-  async #isOf(stored: Uint8Array, bytes: Uint8Array): Promise<boolean> {
-    try {
-      const { codecs } = this.#options;
-      const limit = { sizeMax: bytes.length };
-      const content = await codecs.decompress(ENCODINGS.gzip, stored, limit);
-      return content.length === bytes.length && content.every((byte, at) => byte === bytes[at]);
-    } catch (error) {
-      // Damaged, or larger than the limit.
-      if (error instanceof Corrupt) return false;
-      throw error;
-    }
   }
 
   #add(more: Partial<MigrateCounts>): void {
