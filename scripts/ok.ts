@@ -10,6 +10,7 @@ import { join, resolve } from "node:path";
 const root = resolve(import.meta.dirname, "..");
 const bin = (name: string) => join(root, "node_modules/.bin", name);
 const OUTSIDE_CORE = ["./cmd", "./adapters", "./scripts", "./fixtures"];
+const DENO_SHARDS = 8;
 const totals = { passed: 0, failed: 0, skipped: 0 };
 let broken = false;
 
@@ -29,14 +30,9 @@ await inLanes([
   () => testsOnBun("the program, 1 of 2,", ["--shard=1/2", ...OUTSIDE_CORE]),
   () => testsOnBun("the program, 2 of 2,", ["--shard=2/2", ...OUTSIDE_CORE]),
   testsOnNode,
-  () =>
-    tests(
-      "tests of core on Deno",
-      bin("deno"),
-      ["test", "-A", "--no-check", "--no-lock", ...core],
-      countDeno,
-    ),
   () => testsOnBun("core", ["./core"]),
+  // Last and in short runs, so that all lanes end together: Deno loads each file by itself anyway.
+  ...Array.from({ length: DENO_SHARDS }, (_, shard) => () => testsOnDeno(shard)),
 ]);
 rmSync(bundles, { recursive: true });
 
@@ -73,11 +69,20 @@ function testsOnBun(what: string, args: readonly string[]): Promise<void> {
 }
 
 async function testsOnNode(): Promise<void> {
-  // One process for all files: one a file spends as long on starting and compiling as on the tests.
-  const flags = ["--test", "--test-isolation=none", "--test-reporter=spec"];
+  const runner = ["--test-reporter=spec", "scripts/node-tests.ts"];
   // The simulator of R2 speaks with Node alone.
-  const node = [...flags, ...core, "adapters/r2/object-store.test.ts"];
+  const node = [...runner, ...core, "adapters/r2/object-store.test.ts"];
   await tests("tests of core on Node", bin("node"), node, countNode);
+}
+
+function testsOnDeno(shard: number): Promise<void> {
+  const files = core.filter((_, at) => at % DENO_SHARDS === shard);
+  return tests(
+    `tests of core, ${shard + 1} of ${DENO_SHARDS}, on Deno`,
+    bin("deno"),
+    ["test", "-A", "--no-check", "--no-lock", ...files],
+    countDeno,
+  );
 }
 
 async function tests(
