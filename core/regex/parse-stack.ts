@@ -99,10 +99,7 @@ export class NodeStack {
   #concat(): void {
     this.#joinLiterals();
     const subs: Node[] = [];
-    for (let top = this.#items.at(-1); isNode(top); top = this.#items.at(-1)) {
-      subs.push(top);
-      this.#items.pop();
-    }
+    for (let top = this.takeNode(); top !== undefined; top = this.takeNode()) subs.push(top);
     this.#items.push(subs.length === 0 ? EMPTY : collapse("concat", subs.reverse()));
   }
 

@@ -186,8 +186,8 @@ export class SegmentWriter {
   /** Leaves a segment that could not be written or synced; the next batch begins another. */
   async #abandon(cause: unknown): Promise<Unavailable> {
     const segment = this.#segment;
+    const name = segmentName(this.index);
     this.#segment = undefined;
-    const name = segmentName(segment?.index ?? this.#next);
     const error =
       cause instanceof Unavailable
         ? cause
