@@ -4,7 +4,7 @@
  *   node --test-reporter=spec scripts/node-tests.ts FILE …
  *
  * `node --test` follows every promise, to know the test that a stray error is of. Simulated time makes very many, and following
- * them doubles the time of all tests. Here a stray error fails the run without the name of its test, and tests cannot be nested
+ * them takes two fifths of its time. Here a stray error fails the run without the name of its test, and tests cannot be nested
  * in `describe`; `node --test FILE` tells the name.
  */
 import { createHook } from "node:async_hooks";
