@@ -2,26 +2,48 @@
  * lokits as a worker of Cloudflare, or of anything that calls `fetch` and `scheduled`: cmd/edge/README.md tells how to
  * deploy it.
  */
+import { workerClock } from "../adapters/web/clock.ts";
 import { bindingsOf, textOf } from "./edge/bindings.ts";
+import { asRequest, type Context, InFlight } from "./edge/in-flight.ts";
 import { type Edge, openEdge } from "./edge/service.ts";
-
-/** What keeps a request's work alive after its answer. */
-interface Context {
-  waitUntil?(work: Promise<unknown>): void;
-}
 
 /** The trigger at which the bucket is compacted; at every other one pushes are stored. */
 const COMPACT_CRON = "17 * * * *";
 
-/** One for all requests of this isolate; one that could not be opened is tried again. */
-let opened: Promise<Edge> | undefined;
+interface Opened {
+  readonly edge: Promise<Edge>;
+  readonly inFlight: InFlight;
+}
 
-function edgeOf(given: unknown): Promise<Edge> {
-  opened ??= openEdge(bindingsOf(given)).catch((error) => {
-    opened = undefined;
-    throw error;
-  });
+/** One for all requests of this isolate. */
+let opened: Opened | undefined;
+
+/** One that could not be opened is tried again; one whose work may have been dropped is replaced, with all that it had in memory. */
+function open(given: unknown): Opened {
+  if (opened === undefined || opened.inFlight.mayBeDropped) {
+    const inFlight = new InFlight(workerClock);
+    const edge = inFlight.keep(openEdge(bindingsOf(given), inFlight));
+    opened = { edge, inFlight };
+    edge.catch(() => {
+      if (opened?.edge === edge) opened = undefined;
+    });
+  }
   return opened;
+}
+
+/** Does the work of a request, which stays until that is done, also when its client has left. */
+function withEdge<T>(
+  given: unknown,
+  context: Context | undefined,
+  use: (edge: Edge) => Promise<T>,
+): Promise<T> {
+  return asRequest(context, () => {
+    const { edge, inFlight } = open(given);
+    const done = edge.then(use);
+    const settled = () => inFlight.settled();
+    context?.waitUntil?.(done.then(settled, settled));
+    return done;
+  });
 }
 
 /** Cloudflare takes Content-Encoding as a wish, and would pack once more what is packed. */
@@ -34,10 +56,7 @@ function asItIs(answer: Response): Response {
 export default {
   async fetch(request: Request, given?: unknown, context?: Context): Promise<Response> {
     try {
-      const edge = await edgeOf(given);
-      const answer = edge.fetch(request);
-      context?.waitUntil?.(answer.finally(() => edge.settled()));
-      return asItIs(await answer);
+      return asItIs(await withEdge(given, context, (edge) => edge.fetch(request)));
     } catch (error) {
       const why = error instanceof Error ? error.message : String(error);
       console.error(error);
@@ -45,9 +64,13 @@ export default {
     }
   },
 
-  async scheduled(event: { readonly cron?: string }, given?: unknown): Promise<void> {
-    const edge = await edgeOf(given);
+  async scheduled(
+    event: { readonly cron?: string },
+    given?: unknown,
+    context?: Context,
+  ): Promise<void> {
     const cron = textOf(bindingsOf(given), "LOKITS_COMPACT_CRON") ?? COMPACT_CRON;
-    await edge.round({ compacts: event.cron === undefined || event.cron === cron });
+    const compacts = event.cron === undefined || event.cron === cron;
+    await withEdge(given, context, (edge) => edge.round({ compacts }));
   },
 };

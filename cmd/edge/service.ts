@@ -29,7 +29,8 @@ import { type Bindings, readerOf } from "./bindings.ts";
 import { codecs } from "./codecs.ts";
 import { loadEdgeConfig } from "./config.ts";
 import { openGate } from "./entrance.ts";
-import { InFlightStore } from "./in-flight.ts";
+import type { InFlight } from "./in-flight.ts";
+import { KeptStore } from "./kept-store.ts";
 import {
   CACHE_BYTES,
   EdgeLimits,
@@ -46,11 +47,9 @@ export interface Edge {
   fetch(request: Request): Promise<Response>;
   /** Makes chunks of what was pushed; with `compacts` the bucket's index and retention are seen to as well. */
   round(options: { readonly compacts: boolean }): Promise<void>;
-  /** Resolves when nothing is on its way from or to the store. */
-  settled(): Promise<void>;
 }
 
-export async function openEdge(bindings: Bindings): Promise<Edge> {
+export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<Edge> {
   const { loaded, schema } = await loadEdgeConfig(bindings);
   const { config } = loaded;
   const tenantLimits = new TenantLimits(loaded, readerOf(bindings));
@@ -63,7 +62,7 @@ export async function openEdge(bindings: Bindings): Promise<Edge> {
     format: config.text("server.log_format") as "logfmt",
     write: (line) => console.log(line),
   });
-  const store = new InFlightStore(await openStore(bindings, journal));
+  const store = new KeptStore(await openStore(bindings, journal), inFlight);
   const settings = {
     ...httpSettings(loaded),
     pushBytesMax: PUSH_BYTES,
@@ -127,7 +126,6 @@ export async function openEdge(bindings: Bindings): Promise<Edge> {
     // A platform's own request has headers that cannot be set, as sign-in does with the tenant's.
     fetch: async (request) => await app.fetch(new Request(request)),
     round: (options) => rounds.run(options),
-    settled: () => store.settled(),
   };
 }
 
