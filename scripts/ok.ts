@@ -10,7 +10,6 @@ import { join, resolve } from "node:path";
 const root = resolve(import.meta.dirname, "..");
 const bin = (name: string) => join(root, "node_modules/.bin", name);
 const OUTSIDE_CORE = ["./cmd", "./adapters", "./scripts", "./fixtures"];
-const DENO_SHARDS = 8;
 const totals = { passed: 0, failed: 0, skipped: 0 };
 let broken = false;
 
@@ -26,13 +25,13 @@ const core = coreTests();
 const bundles = mkdtempSync(join(tmpdir(), "lokits-bundles-"));
 step("bundles", bin("bun"), ["scripts/bundles.ts", bundles]);
 process.env["LOKITS_BINARY"] ??= join(bundles, "lokits.js");
+// The longest first, so that all lanes end together.
 await inLanes([
   () => testsOnBun("the program, 1 of 2,", ["--shard=1/2", ...OUTSIDE_CORE]),
   () => testsOnBun("the program, 2 of 2,", ["--shard=2/2", ...OUTSIDE_CORE]),
+  testsOnDeno,
   testsOnNode,
   () => testsOnBun("core", ["./core"]),
-  // Last and in short runs, so that all lanes end together: Deno loads each file by itself anyway.
-  ...Array.from({ length: DENO_SHARDS }, (_, shard) => () => testsOnDeno(shard)),
 ]);
 rmSync(bundles, { recursive: true });
 
@@ -75,14 +74,9 @@ async function testsOnNode(): Promise<void> {
   await tests("tests of core on Node", bin("node"), node, countNode);
 }
 
-function testsOnDeno(shard: number): Promise<void> {
-  const files = core.filter((_, at) => at % DENO_SHARDS === shard);
-  return tests(
-    `tests of core, ${shard + 1} of ${DENO_SHARDS}, on Deno`,
-    bin("deno"),
-    ["test", "-A", "--no-check", "--no-lock", ...files],
-    countDeno,
-  );
+function testsOnDeno(): Promise<void> {
+  const runner = ["test", "-A", "--no-check", "--no-lock", "scripts/deno-tests.ts"];
+  return tests("tests of core on Deno", bin("deno"), [...runner, "--", ...core], countDeno);
 }
 
 async function tests(
