@@ -1,7 +1,8 @@
 /** `lokits compact verify`: what is missing, truncated, damaged or orphaned in a bucket. */
 import { type ArgsDef, defineCommand } from "citty";
 import type { Finding } from "../../core/repair/finding.ts";
-import { type VerifyReport, type VerifyState, verifyBucket } from "../../core/repair/verify.ts";
+import { type VerifyReport, verifyBucket } from "../../core/repair/verify.ts";
+import type { VerifyState } from "../../core/repair/verify-progress.ts";
 import type { Bucket } from "../../core/store/bucket.ts";
 import { type Flags, UsageError } from "../common/flags.ts";
 import { Progress } from "../common/progress.ts";

@@ -9,7 +9,6 @@ import type { LogDisk } from "../ports/log-disk.ts";
 import { writeCheckpoint } from "../wal/checkpoint.ts";
 import type { CheckpointSeries } from "../wal/checkpoint-record.ts";
 import type { WalWriter } from "../wal/writer.ts";
-import { STRETCH_MS } from "./flush.ts";
 import type { Ingester } from "./ingester.ts";
 import type { Instance } from "./instance.ts";
 import type { Stream } from "./stream.ts";
@@ -28,7 +27,7 @@ export async function checkpoint(
 }
 
 async function* seriesOf(ingester: Ingester): AsyncGenerator<CheckpointSeries> {
-  const pacer = new Pacer(ingester.parts.clock, undefined, STRETCH_MS);
+  const pacer = new Pacer(ingester.parts.clock);
   for (const instance of ingester.instances()) {
     for (const stream of instance.streams()) {
       // Waits only where compression runs beside us; what comes meanwhile is in the record too.

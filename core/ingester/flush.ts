@@ -8,22 +8,14 @@
  * chunks back, and queries show their lines once.
  */
 
-import { crc32c } from "../bytes/crc32c.ts";
-import { release } from "../bytes/release.ts";
-import { encodeObject } from "../chunk/object.ts";
 import { inFlight } from "../concurrency/in-flight.ts";
 import { Pacer } from "../logql/exec/pacer.ts";
-import type { ChunkRef } from "../model/chunk-ref.ts";
-import { msCeilOf, msOf } from "../model/time.ts";
 import type { ChunkSink } from "../store/sink.ts";
-import { kbOf } from "../store/weigh.ts";
 import { type DueStream, dueStreams, flushReason, largestChunk, portionsOf } from "./due.ts";
 import type { Ingester } from "./ingester.ts";
 import { gaugeFlushQueue, meterFlushed } from "./meters.ts";
-import type { MemChunk } from "./stream.ts";
+import { type ChunkOfStream, putChunk } from "./put-chunk.ts";
 
-/** Work without a turn for others, milliseconds. */
-export const STRETCH_MS = 4;
 /** Packed bytes of the chunks that are being stored at once: each is there twice meanwhile. */
 const FLUSHING_BYTES = 8 << 20;
 const TURN_BYTES = 256 << 10;
@@ -43,12 +35,7 @@ export interface FlushProgress {
   readonly due: number;
 }
 
-/** A chunk whose object is stored. */
-interface FlushedChunk extends DueStream {
-  readonly chunk: MemChunk;
-}
-
-interface IndexedChunk extends FlushedChunk {
+interface IndexedChunk extends ChunkOfStream {
   readonly indexedMs: number;
 }
 
@@ -57,12 +44,12 @@ export class Flusher {
   readonly #sink: ChunkSink;
   readonly #indexed: () => Promise<void>;
   /** Stored, and not yet named by an index file. */
-  #unindexed: FlushedChunk[] = [];
+  #unindexed: ChunkOfStream[] = [];
   #unindexedBytes = 0;
   /** Named by one, and in memory for as long as `chunk_retain_period` says; first stored first. */
   #retained: IndexedChunk[] = [];
   #indexedAtMs: number;
-  #sweeping: Promise<void> = Promise.resolve();
+  #sweeping: Promise<unknown> = Promise.resolve();
   #progress = { stored: 0, due: 0 };
   /** A flush by hand that waits for its turn. */
   #flush: Promise<void> | undefined;
@@ -105,17 +92,14 @@ export class Flusher {
   /** Uploads the index of what is stored, whether it is due or not; says whether there was any. */
   uploadIndex(): Promise<boolean> {
     const upload = this.#sweeping.then(() => this.#uploadIndex());
-    this.#sweeping = upload.then(
-      () => {},
-      () => {},
-    );
+    this.#sweeping = upload.catch(() => {});
     return upload;
   }
 
   async #sweep({ force = false, keepStreams = false, signal }: FlushOptions): Promise<void> {
     const { clock, journal, settings } = this.#ingester.parts;
     const { flushPortion: size, indexUploadBytes: bytes } = settings;
-    const pacer = new Pacer(clock, undefined, STRETCH_MS);
+    const pacer = new Pacer(clock);
     this.#ingester.sweeping();
     const empty = keepStreams ? () => {} : (stream: DueStream) => this.#remove(stream);
     const due = await dueStreams(this.#ingester, { force, pacer, empty });
@@ -157,13 +141,8 @@ export class Flusher {
       gaugeFlushQueue(meter, this.#progress.due - this.#progress.stored);
       await pacer.step();
     };
-    const width = settings.concurrentFlushes;
-    await inFlight(streams, flush, {
-      width,
-      bytesMax: FLUSHING_BYTES,
-      sizeOf: largestChunk,
-      signal,
-    });
+    const bounds = { width: settings.concurrentFlushes, bytesMax: FLUSHING_BYTES };
+    await inFlight(streams, flush, { ...bounds, sizeOf: largestChunk, signal });
     return failures;
   }
 
@@ -184,7 +163,11 @@ export class Flusher {
     for (const { chunk, reason } of chunks) {
       // From here on new entries open a new chunk, also when the store refuses this one.
       chunk.closed = true;
-      const { ref, bytes, encodeMs } = await this.#flushChunk({ instance, stream, chunk });
+      const { ref, bytes, encodeMs } = await putChunk(
+        { instance, stream, chunk },
+        this.#sink,
+        clock,
+      );
       chunk.storedAs = ref;
       chunk.flushedMs = clock.nowMs();
       stream.held = undefined;
@@ -193,35 +176,6 @@ export class Flusher {
       const { builder, flushedMs: nowMs } = chunk;
       meterFlushed(meter, { tenant, reason: reason!, builder, bytes, encodeMs, nowMs });
     }
-  }
-
-  async #flushChunk({
-    instance: { tenant },
-    stream: { fingerprint, labels },
-    chunk: { builder },
-  }: FlushedChunk): Promise<{ ref: ChunkRef; bytes: number; encodeMs: number }> {
-    const { clock } = this.#ingester.parts;
-    const startMs = clock.ticksMs();
-    const pacer = new Pacer(clock, undefined, STRETCH_MS);
-    const inner = await builder.close(() => pacer.step());
-    await pacer.step();
-    const { minTime, maxTime } = builder.bounds();
-    const [fromMs, throughMs] = [msOf(minTime), msCeilOf(maxTime)];
-    const object = encodeObject({ tenant, fingerprint, fromMs, throughMs, labels, chunk: inner });
-    release(inner);
-    const ref: ChunkRef = {
-      fromMs,
-      throughMs,
-      checksum: crc32c(object),
-      kb: kbOf(builder.uncompressedSize),
-      entries: builder.rows,
-    };
-    const encodeMs = clock.ticksMs() - startMs;
-    const filters = builder.blocks.map(({ filter }) => filter);
-    await this.#sink.put({ tenant, labels, fingerprint, ref, object, filters });
-    const bytes = object.length;
-    release(object);
-    return { ref, bytes, encodeMs };
   }
 
   /**

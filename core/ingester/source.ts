@@ -10,7 +10,6 @@ import type { LogSource, Select, StreamSpans, StreamVolume } from "../ports/log-
 import { isSelective } from "../skip/consult.ts";
 import { wantedBy } from "../skip/text-filter.ts";
 import { weigh } from "../store/weigh.ts";
-import { STRETCH_MS } from "./flush.ts";
 import { heldInside, type Inner, indexedSize, innerOf } from "./held.ts";
 import type { HeldSkipFiles } from "./held-skip-files.ts";
 import { spansOf } from "./held-spans.ts";
@@ -32,7 +31,7 @@ export class IngesterSource implements LogSource {
   async streams(select: Select): Promise<StreamSpans[]> {
     const found: StreamSpans[] = [];
     const { clock, codecs } = this.#ingester.parts;
-    const pacer = new Pacer(clock, select.signal, STRETCH_MS);
+    const pacer = new Pacer(clock, select.signal);
     const consulting = { select, clock, codecs };
     // Who reads every line anyway has no use for skip files, and none are made for them.
     const skips = select.isCounting || isSelective(select) ? this.#skips : undefined;

@@ -5,23 +5,16 @@
  */
 import type { MemoryShare } from "../concurrency/memory-pool.ts";
 import { printMatchers } from "../labels/matcher.ts";
-import type { Gather, QueryContext } from "../logql/exec/context.ts";
-import { runPlan } from "../logql/exec/engine.ts";
-import type { Scanner } from "../logql/exec/scanner.ts";
 import type { QueryParams } from "../logql/plan/params.ts";
-import type { LogExpr } from "../logql/syntax/ast.ts";
 import { parseQuery } from "../logql/syntax/parse.ts";
 import { BadRequest } from "../model/errors.ts";
 import type { QueryResult } from "../model/result.ts";
-import { newScanStats, type ScanStats } from "../model/stats.ts";
+import { newScanStats } from "../model/stats.ts";
 import type { Tenant } from "../model/tenant.ts";
 import { NS_PER_MS } from "../model/time.ts";
-import type { ByteSearch } from "../ports/byte-search.ts";
-import type { Clock } from "../ports/clock.ts";
 import type {
   ContextRequest,
   Explanation,
-  LineEntry,
   LinesAnswer,
   LinesRequest,
   PreparedQuery,
@@ -34,40 +27,29 @@ import type {
 import { answerOf } from "./answer.ts";
 import { ContextRun } from "./context-of-line.ts";
 import { checkAround } from "./context-of-matches.ts";
-import { parseCursor } from "./cursor.ts";
-import { checkBytesRead, readingsOf } from "./estimate.ts";
 import { explainQuery } from "./explain.ts";
 import { checkEnabled, checkQuery, kindOf } from "./frontend-limits.ts";
-import { groupLines } from "./group-by-stream.ts";
 import { IndexAnswers } from "./index-answers.ts";
-import { checkCursor } from "./line-query.ts";
-import { type Asked, askedOf, nothingOf, windowOf } from "./prepare-query.ts";
-import { checkMatchers, checkText, planWithin } from "./querier-limits.ts";
-import type { QueryMemory } from "./query-memory.ts";
-import { readLines } from "./read-lines.ts";
-import { type Scope, type ScopeParts, scopeOf } from "./scope.ts";
-import { gatherOver } from "./split-metric-query.ts";
+import { type Asked, askedOf, windowOf } from "./prepare-query.ts";
+import { checkMatchers, checkText } from "./querier-limits.ts";
+import { QueryRuns, type RunParts } from "./query-runs.ts";
+import { type Scope, scopeOf } from "./scope.ts";
 import { type Follow, tail } from "./tail.ts";
-import { TimeLimit } from "./time-limit.ts";
 
-export interface QuerierParts extends ScopeParts {
+export interface QuerierParts extends RunParts {
   /** Follows lines as they come in; without it there is no tail. */
   readonly follow?: Follow;
-  readonly search: ByteSearch;
-  readonly clock: Clock;
-  /** Lines that no source gives in spans: who reads them block by block, and for numbers in parts. */
-  readonly reader?: { readonly scanner: Scanner; readonly gather: Gather };
-  /** What all queries may hold together; without it each has its own limit alone. */
-  readonly memory?: QueryMemory;
 }
 
 export class Querier implements QueryService {
   readonly #parts: QuerierParts;
   readonly #index: IndexAnswers;
+  readonly #runs: QueryRuns;
 
   constructor(parts: QuerierParts) {
     this.#parts = parts;
     this.#index = new IndexAnswers(parts);
+    this.#runs = new QueryRuns(parts);
   }
 
   prepare(tenants: readonly Tenant[], request: QueryRequest): PreparedQuery {
@@ -80,16 +62,18 @@ export class Querier implements QueryService {
         kind,
         run: async (signal) => {
           checkText(expr, request.query, asked.scope.limits);
-          return await this.#run(asked, signal, { ...request, whole });
+          return await this.#runs.run(asked, signal, { ...request, whole });
         },
       };
     }
-    const lines = this.#lines({ ...asked, expr }, request);
+    const lines = this.#runs.lines({ ...asked, expr }, request);
     return {
       kind,
       run: async (signal) => {
         checkText(expr, request.query, asked.scope.limits);
-        return await this.#remembering(signal, (memory) => this.#page(lines, signal, memory));
+        return await this.#runs.remembering(signal, (memory) =>
+          this.#runs.page(lines, signal, memory),
+        );
       },
     };
   }
@@ -100,7 +84,7 @@ export class Querier implements QueryService {
     checkText(expr, request.query, asked.scope.limits);
     if (expr.kind !== "log") throw new BadRequest("only log queries have lines");
     const memory = this.#parts.memory?.share();
-    const answer = this.#lines({ ...asked, expr }, request)(signal, memory);
+    const answer = this.#runs.lines({ ...asked, expr }, request)(signal, memory);
     return memory === undefined ? answer : { ...answer, batches: closing(answer.batches, memory) };
   }
 
@@ -112,9 +96,9 @@ export class Querier implements QueryService {
     const { expr, params, scope } = this.#asked(tenants, request);
     checkText(expr, request.query, scope.limits);
     const { source, tenant } = scope;
-    return await this.#remembering(signal, async (memory) => {
-      const limit = this.#timeLimit(scope, signal);
-      const context = this.#contextOf(scope, limit, { stats: newScanStats(), memory });
+    return await this.#runs.remembering(signal, async (memory) => {
+      const limit = this.#runs.timeLimit(scope, signal);
+      const context = this.#runs.contextOf(scope, limit, { stats: newScanStats(), memory });
       return await limit.run(() =>
         explainQuery({ expr, params, context, analyze, source, tenant, signal: limit.signal }),
       );
@@ -134,10 +118,10 @@ export class Querier implements QueryService {
     checkQuery(expr, { limit: 0 }, scope.limits);
     checkEnabled(scope.limits);
     checkText(expr, text, scope.limits);
-    return await this.#remembering(signal, async (memory) => {
-      const limit = this.#timeLimit(scope, signal);
+    return await this.#runs.remembering(signal, async (memory) => {
+      const limit = this.#runs.timeLimit(scope, signal);
       return await answerOf(this.#parts.clock, async (stats) => {
-        const context = this.#contextOf(scope, limit, { stats, memory });
+        const context = this.#runs.contextOf(scope, limit, { stats, memory });
         const run = new ContextRun(request, scope.limits, context);
         return { kind: "streams", streams: await limit.run(() => run.streams()) };
       });
@@ -184,7 +168,7 @@ export class Querier implements QueryService {
         instant: false,
         limits: scope.limits,
       };
-      return (await this.#run({ expr, params, scope, outside: false }, signal)).result;
+      return (await this.#runs.run({ expr, params, scope, outside: false }, signal)).result;
     };
     return tail({ tenant, expr, request, follow, history, search, clock, signal });
   }
@@ -209,87 +193,6 @@ export class Querier implements QueryService {
   #scopeOf(tenants: readonly Tenant[], shards?: readonly string[]): Scope {
     return scopeOf(tenants, this.#parts, shards);
   }
-
-  #timeLimit({ limits }: Scope, signal: AbortSignal): TimeLimit {
-    return new TimeLimit(limits.queryTimeoutMs, this.#parts.clock, signal);
-  }
-
-  /** Runs what may have to start over, since others hold the memory that it needs. */
-  #remembering<T>(signal: AbortSignal, work: (memory?: MemoryShare) => Promise<T>): Promise<T> {
-    const { memory } = this.#parts;
-    return memory === undefined ? work() : memory.run(work, signal);
-  }
-
-  #contextOf(
-    scope: Scope,
-    { signal }: TimeLimit,
-    { stats, memory }: { stats: ScanStats; memory: MemoryShare | undefined },
-  ): QueryContext {
-    const { search, clock, workers, partBytes, reader } = this.#parts;
-    const { scanner, tenant, sources, limits } = scope;
-    const held = { search, clock, stats, signal, ...(memory && { memory }) };
-    if (reader !== undefined) return { ...reader, ...held };
-    const context = { scanner, ...held };
-    if (workers === undefined) return context;
-    const memoryBytesMax = limits.maxQueryMemoryBytes;
-    const places = this.#parts.memory?.places;
-    const bytes = partBytes === undefined ? {} : { partBytes };
-    return {
-      ...context,
-      gather: gatherOver({ tenant, sources, workers, memoryBytesMax, places, ...bytes }),
-    };
-  }
-
-  async #run(
-    asked: Asked,
-    signal: AbortSignal,
-    { partialSeries = false, whole = asked }: RunManner = {},
-  ): Promise<QueryAnswer> {
-    const { clock } = this.#parts;
-    if (asked.outside) return await answerOf(clock, async () => nothingOf(asked));
-    const { expr, params, scope } = asked;
-    return await this.#remembering(signal, async (memory) => {
-      const limit = this.#timeLimit(scope, signal);
-      return await answerOf(clock, (stats) =>
-        limit.run(async () => {
-          const plan = planWithin(expr, params, clock.now());
-          const parts = { ...scope, signal: limit.signal };
-          const weighed =
-            whole === asked ? plan : planWithin(whole.expr, whole.params, clock.now());
-          await checkBytesRead(readingsOf(weighed), params.limits, parts);
-          const context = { ...this.#contextOf(scope, limit, { stats, memory }), partialSeries };
-          return await runPlan(plan, params.limits, context);
-        }),
-      );
-    });
-  }
-
-  #lines({ expr, params, scope }: Asked<LogExpr>, request: LinesRequest): RunLines {
-    if (request.cursor !== undefined) checkCursor(expr, request.interval);
-    if (request.around !== undefined) checkAround(request.around, expr);
-    const { cursor = "" } = request;
-    const after = cursor === "" ? {} : { after: parseCursor(cursor, request) };
-    return (signal, memory) => {
-      const limit = this.#timeLimit(scope, signal);
-      const context = this.#contextOf(scope, limit, { stats: newScanStats(), memory });
-      return readLines({ expr, params, scope, request, context, limit, ...after });
-    };
-  }
-
-  async #page(lines: RunLines, signal: AbortSignal, memory?: MemoryShare): Promise<QueryAnswer> {
-    const { batches, scan, cursor } = lines(signal, memory);
-    const answer = await answerOf(
-      this.#parts.clock,
-      async () => {
-        const found: LineEntry[] = [];
-        for await (const batch of batches) found.push(...batch);
-        return { kind: "streams", streams: groupLines(found) };
-      },
-      scan,
-    );
-    const next = cursor();
-    return { ...answer, ...(next === undefined ? {} : { cursor: next }) };
-  }
 }
 
 async function* closing<T>(batches: AsyncIterable<T>, memory: MemoryShare): AsyncGenerator<T> {
@@ -299,10 +202,3 @@ async function* closing<T>(batches: AsyncIterable<T>, memory: MemoryShare): Asyn
     memory.close();
   }
 }
-
-interface RunManner {
-  readonly partialSeries?: boolean;
-  readonly whole?: Asked | undefined;
-}
-
-type RunLines = (signal: AbortSignal, memory?: MemoryShare) => LinesAnswer;

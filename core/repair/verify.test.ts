@@ -20,7 +20,8 @@ import type { ObjectStore } from "../ports/object-store.ts";
 import { SimClock } from "../sim/clock.ts";
 import { readChunkName } from "./chunk-name.ts";
 import type { Finding } from "./finding.ts";
-import { type VerifyOptions, type VerifyState, verifyBucket } from "./verify.ts";
+import { type VerifyOptions, verifyBucket } from "./verify.ts";
+import type { VerifyState } from "./verify-progress.ts";
 
 const HOUR_MS = 3_600_000;
 

@@ -15,13 +15,12 @@ import { type Journal, SILENT } from "../ports/journal.ts";
 import { type Meter, UNMETERED } from "../ports/meter.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
 import type { IndexCache } from "./index-cache.ts";
+import { KeptIndexes } from "./kept-indexes.ts";
 import type { Listing } from "./listing.ts";
 import { Listings, type Look } from "./listings.ts";
-import { OpenIndex } from "./open-index.ts";
+import type { OpenIndex } from "./open-index.ts";
 import { fetchStoredIndex } from "./stored-index.ts";
 
-/** Files kept open: their decompressed bytes, and the columns of those that were decoded. */
-const READERS_BYTES = 256 << 20;
 /** Files and listings that one question waits for at once. */
 const FETCHES_AT_ONCE = 8;
 /** So long after a query, what is uploaded stays open. */
@@ -33,7 +32,7 @@ export interface IndexPlace {
   readonly common: boolean;
 }
 
-/** How index files are kept; each as in the constants above when left out. */
+/** How index files are kept; each has a default. */
 export interface IndexKeeping {
   readonly listingMs?: number;
   readonly readersBytes?: number;
@@ -59,17 +58,14 @@ export interface OpenedIndex {
 export class IndexFiles {
   readonly #options: IndexFilesOptions;
   readonly #listings: Listings;
-  /** By key, least recently used first. */
-  readonly #open = new Map<string, OpenIndex>();
-  /** What each of them held when it was asked for last, as it is counted in `#openBytes`. */
-  readonly #counted = new Map<string, number>();
+  readonly #kept: KeptIndexes;
   readonly #opening = new Map<string, Promise<OpenIndex | undefined>>();
-  #openBytes = 0;
   #askedMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: IndexFilesOptions) {
     this.#options = options;
     this.#listings = new Listings(options);
+    this.#kept = new KeptIndexes(options.readersBytes, options.meter);
   }
 
   /** Table names, newest first. */
@@ -135,11 +131,8 @@ export class IndexFiles {
 
   /** Undefined when the file is gone: a compactor has replaced it, the next listing will say by what. */
   async open({ key, common }: IndexPlace): Promise<OpenIndex | undefined> {
-    const known = this.#open.get(key);
+    const known = this.#kept.use(key);
     if (known !== undefined) {
-      this.#open.delete(key);
-      this.#open.set(key, known);
-      this.#count(key, known);
       this.#options.cache?.use(this.#placeOf(key));
       return known;
     }
@@ -180,7 +173,7 @@ export class IndexFiles {
     count("success");
     // The next query would fetch it, and wait for that.
     if (clock.ticksMs() - this.#askedMs < ASKED_MS)
-      this.#keep({ key, common: !name.includes("/") }, bytes);
+      this.#kept.keep(key, !name.includes("/"), bytes);
     this.#listings.add(key);
     await cache?.put(this.#placeOf(key), bytes);
   }
@@ -188,9 +181,7 @@ export class IndexFiles {
   /** Forgets listings and readers, so that the next look asks the store. */
   forget(): void {
     this.#listings.forget();
-    this.#open.clear();
-    this.#counted.clear();
-    this.#openBytes = 0;
+    this.#kept.clear();
   }
 
   /** Where the cache has a file: its key without prefix and compression. */
@@ -210,19 +201,7 @@ export class IndexFiles {
   async #read({ key, common }: IndexPlace): Promise<OpenIndex | undefined> {
     const cached = await this.#options.cache?.get(this.#placeOf(key));
     const bytes = cached ?? (await this.#fetch(key));
-    return bytes && this.#keep({ key, common }, bytes);
-  }
-
-  #keep({ key, common }: IndexPlace, bytes: Uint8Array): OpenIndex {
-    const file: OpenIndex = new OpenIndex(IndexReader.open(bytes), {
-      common,
-      isSized: !isBoltKey(key),
-      bytesMax: this.#bytesMax,
-      grown: () => this.#count(key, file),
-    });
-    this.#open.set(key, file);
-    this.#count(key, file);
-    return file;
+    return bytes && this.#kept.keep(key, common, bytes);
   }
 
   async #fetch(key: string): Promise<Uint8Array | undefined> {
@@ -250,31 +229,6 @@ export class IndexFiles {
       await cache.put(place, bytes);
     }
     return bytes;
-  }
-
-  get #bytesMax(): number {
-    return this.#options.readersBytes ?? READERS_BYTES;
-  }
-
-  /** Counts a file anew, which grows as it is asked, unless it is let go of already. */
-  #count(key: string, file: OpenIndex): void {
-    if (this.#open.get(key) !== file) return;
-    const { bytes } = file;
-    this.#openBytes += bytes - (this.#counted.get(key) ?? 0);
-    this.#counted.set(key, bytes);
-    this.#bound(key);
-  }
-
-  /** Lets go of the files that were used longest ago, but not of this one. */
-  #bound(key: string): void {
-    for (const oldest of this.#open.keys()) {
-      if (this.#openBytes <= this.#bytesMax) break;
-      if (oldest === key) continue;
-      this.#open.delete(oldest);
-      this.#openBytes -= this.#counted.get(oldest) ?? 0;
-      this.#counted.delete(oldest);
-    }
-    this.#options.meter?.gauge("lokits_index_open_bytes", this.#openBytes);
   }
 
   /** What the cache keeps is our own index, whatever the bucket has. */
