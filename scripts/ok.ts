@@ -10,6 +10,8 @@ import { join, resolve } from "node:path";
 const root = resolve(import.meta.dirname, "..");
 const bin = (name: string) => join(root, "node_modules/.bin", name);
 const OUTSIDE_CORE = ["./cmd", "./adapters", "./scripts", "./fixtures"];
+/** Costly seeded tests have the same seeds everywhere: Bun tries all their cases, Node and Deno a quarter. `TEST_ROUNDS=1` has all try all. */
+const FEWER_ROUNDS = { TEST_ROUNDS: "0.25" };
 const totals = { passed: 0, failed: 0, skipped: 0 };
 let broken = false;
 
@@ -48,6 +50,7 @@ function step(title: string, command: string, args: string[]): void {
   }
 }
 
+type Run = { command: string; args: string[]; env?: Record<string, string> };
 type Counts = { passed: number; failed: number; skipped: number };
 
 /** A runner is one thread, and those of the program wait much of their time: three keep two cores busy. */
@@ -59,35 +62,31 @@ async function inLanes(runs: (() => Promise<void>)[]): Promise<void> {
 }
 
 function testsOnBun(what: string, args: readonly string[]): Promise<void> {
-  return tests(
-    `tests of ${what} on Bun`,
-    bin("bun"),
-    ["test", "--timeout", "120000", ...args],
-    countBun,
-  );
+  const run = { command: bin("bun"), args: ["test", "--timeout", "120000", ...args] };
+  return tests(`tests of ${what} on Bun`, run, countBun);
 }
 
 async function testsOnNode(): Promise<void> {
   const runner = ["--test-reporter=spec", "scripts/node-tests.ts"];
   // The simulator of R2 speaks with Node alone.
-  const node = [...runner, ...core, "adapters/r2/object-store.test.ts"];
-  await tests("tests of core on Node", bin("node"), node, countNode);
+  const args = [...runner, ...core, "adapters/r2/object-store.test.ts"];
+  await tests(
+    "tests of core on Node",
+    { command: bin("node"), args, env: FEWER_ROUNDS },
+    countNode,
+  );
 }
 
 function testsOnDeno(): Promise<void> {
   const runner = ["test", "-A", "--no-check", "--no-lock", "scripts/deno-tests.ts"];
-  return tests("tests of core on Deno", bin("deno"), [...runner, "--", ...core], countDeno);
+  const run = { command: bin("deno"), args: [...runner, "--", ...core], env: FEWER_ROUNDS };
+  return tests("tests of core on Deno", run, countDeno);
 }
 
-async function tests(
-  title: string,
-  command: string,
-  args: string[],
-  count: (output: string) => Counts,
-): Promise<void> {
+async function tests(title: string, run: Run, count: (output: string) => Counts): Promise<void> {
   console.log(`\n== ${title}`);
   const started = Date.now();
-  const { status, output } = await outputOf(command, args);
+  const { status, output } = await outputOf(run);
   const counts = count(output);
   // A runner that fails without counting a failure (a file that does not load) is a failure.
   if (status !== 0 && counts.failed === 0) counts.failed = 1;
@@ -112,11 +111,12 @@ function withoutPasses(output: string): string {
 }
 
 /** What a runner writes, both streams as they come, and its exit code. */
-async function outputOf(
-  command: string,
-  args: string[],
-): Promise<{ status: number | null; output: string }> {
-  const env = { ...process.env, NO_COLOR: "1" };
+async function outputOf({
+  command,
+  args,
+  env: own,
+}: Run): Promise<{ status: number | null; output: string }> {
+  const env = { ...own, ...process.env, NO_COLOR: "1" };
   const child = spawn(command, args, { cwd: root, env, stdio: ["ignore", "pipe", "pipe"] });
   const pieces: Buffer[] = [];
   child.stdout.on("data", (piece: Buffer) => pieces.push(piece));

@@ -7,6 +7,7 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import fc from "fast-check";
 import { Served, type ServedOptions } from "../../fixtures/http/served.ts";
+import { rounds } from "../../fixtures/rounds.ts";
 import { DEFAULT_INGESTER } from "../ingester/settings.ts";
 
 interface Entry {
@@ -166,6 +167,6 @@ test("an entry is its time, its line and its metadata, whatever happens to it", 
       }
       await check(served, { entries: [...want.values()] }, JSON.stringify(steps));
     }),
-    { seed: 11, numRuns: 60 },
+    { seed: 11, numRuns: rounds(60) },
   );
 });

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { rounds } from "../../fixtures/rounds.ts";
 import { ask, EPOCH, isSameMatrix, MEMORY, querierOf, SECOND } from "../http/testing/kept-lines.ts";
 import { labelsOf } from "../labels/labels.ts";
 import { SINGLE_TENANT } from "../model/tenant.ts";
@@ -67,7 +68,7 @@ test("a stored chunk that memory still has is read there alone", async () => {
 });
 
 test("each line counts once, wherever a run of chunks is cut and whoever else has it", async () => {
-  for (let seed = 1; seed <= 40; seed++) {
+  for (let seed = 1; seed <= rounds(40); seed++) {
     const random = new Random(seed);
     const given = lines(() => random.pick([0, 0, 1, 90_000, 600_000, 1e6 * (seed % 4)]));
     const cut = {
@@ -79,7 +80,7 @@ test("each line counts once, wherever a run of chunks is cut and whoever else ha
     };
     const [whole, parted] = [
       await querierOf(given, MEMORY),
-      await querierOf(seed > 20 ? repeated(given) : given, cut, random.int(1, 5000)),
+      await querierOf(seed > rounds(20) ? repeated(given) : given, cut, random.int(1, 5000)),
     ];
     for (const op of ["sum_over_time", "last_over_time"]) {
       const query = `${op}({app="x"} | logfmt | unwrap n [5s])`;

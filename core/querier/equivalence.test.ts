@@ -7,6 +7,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
+import { rounds } from "../../fixtures/rounds.ts";
 import {
   ask,
   type Cut,
@@ -115,7 +116,7 @@ test("cut in any way, in memory, in a bucket or in both, a log query has the sam
         assert.deepEqual(await ask(querier, query, options), want, query);
       },
     ),
-    { seed: SEED, numRuns: 200 },
+    { seed: SEED, numRuns: rounds(200) },
   ));
 
 test("and a metric query the same samples, read in parts or not", () =>
@@ -131,7 +132,7 @@ test("and a metric query the same samples, read in parts or not", () =>
         assert.ok(isSameMatrix(got, want), query);
       },
     ),
-    { seed: SEED, numRuns: 200 },
+    { seed: SEED, numRuns: rounds(200) },
   ));
 
 test("a log query over a stretch of time is that stretch of a longer one", () =>
@@ -153,7 +154,7 @@ test("a log query over a stretch of time is that stretch of a longer one", () =>
         assert.deepEqual(part, want, query);
       },
     ),
-    { seed: SEED, numRuns: 80 },
+    { seed: SEED, numRuns: rounds(80) },
   ));
 
 test("asked for piece by piece, at any bounds, the lines are those of one query", () =>
@@ -176,7 +177,7 @@ test("asked for piece by piece, at any bounds, the lines are those of one query"
         assert.deepEqual(inOrder(pieces), inOrder(linesOf(await ask(querier, query))), query);
       },
     ),
-    { seed: SEED, numRuns: 60 },
+    { seed: SEED, numRuns: rounds(60) },
   ));
 
 interface Line {

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
+import { rounds } from "../../fixtures/rounds.ts";
 import { ask, EPOCH, isSameMatrix, MEMORY, querierOf } from "../http/testing/kept-lines.ts";
 import { labelsOf } from "../labels/labels.ts";
 import type { TestEntry } from "../logql/exec/testing/memory-scanner.ts";
@@ -97,7 +98,7 @@ for (const [parser, print] of [
           else assert.ok(typeof got === "object" && isSameMatrix(got, want), query);
         },
       ),
-      { seed: SEED, numRuns: 400 },
+      { seed: SEED, numRuns: rounds(400) },
     ));
 }
 

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
+import { rounds } from "../../fixtures/rounds.ts";
 import { ask, EPOCH, MEMORY, querierOf, SECOND } from "../http/testing/kept-lines.ts";
 import { labelsOf } from "../labels/labels.ts";
 import type { TestEntry } from "../logql/exec/testing/memory-scanner.ts";
@@ -97,6 +98,6 @@ test("columns of slots give what the lines give, whatever the pattern", async ()
       assert.deepEqual(await ask(stored, query), await ask(plain, query), query);
     if ((await blocksRead(stored, counted)) === 0) withoutText++;
   });
-  await fc.assert(property, { seed: SEED, numRuns: 300 });
-  assert.ok(withoutText > 60, `${withoutText} went by columns`);
+  await fc.assert(property, { seed: SEED, numRuns: rounds(300) });
+  assert.ok(withoutText > rounds(60), `${withoutText} went by columns`);
 });

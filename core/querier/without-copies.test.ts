@@ -1,6 +1,7 @@
 /** Replicas that have cut their chunks in other places, in one bucket: each entry counts once, and little text is read. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { rounds } from "../../fixtures/rounds.ts";
 import { portableSearch as search } from "../bytes/search.ts";
 import { portableCodecs as codecs } from "../compress/table.ts";
 import {
@@ -107,7 +108,7 @@ test("entries that differ in a nanosecond, a byte or a pair of metadata are not 
 });
 
 test("whatever replicas lack, repeat or have in another order, answers are those of one copy of all", async () => {
-  for (let seed = 1; seed <= 24; seed++) {
+  for (let seed = 1; seed <= rounds(24); seed++) {
     const random = new Random(seed);
     const all = entriesOf(random, 1200);
     const lacking = all.map(() =>

@@ -8,6 +8,7 @@ import { cpuUsage } from "node:process";
 import { test } from "node:test";
 import fc from "fast-check";
 import { RE2JS } from "re2js";
+import { rounds } from "../../fixtures/rounds.ts";
 import { LimitExceeded } from "../model/errors.ts";
 import { Finder, type Sweep } from "./finder.ts";
 import type { RegexMatch } from "./match.ts";
@@ -79,7 +80,7 @@ test("find() gives all matches and groups that re2js gives", () => {
       assert.deepEqual(found, expected(source, each), `${source} in ${JSON.stringify(each)}`);
     }
   });
-  fc.assert(property, { seed: 21, numRuns: 3000 });
+  fc.assert(property, { seed: 21, numRuns: rounds(3000) });
 });
 
 test("find() does not depend on the room of the table, nor on who else uses it", () => {
@@ -99,7 +100,7 @@ test("find() does not depend on the room of the table, nor on who else uses it",
     assert.deepEqual(found[0], [...finds(wide.sweep(left))], source);
     assert.deepEqual(found[1], [...finds(wide.sweep(right))], source);
   });
-  fc.assert(property, { seed: 22, numRuns: 400 });
+  fc.assert(property, { seed: 22, numRuns: rounds(400) });
 });
 
 test("states that do not come to an end are kept in segments", () => {

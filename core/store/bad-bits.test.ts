@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Served, START } from "../../fixtures/http/served.ts";
+import { rounds } from "../../fixtures/rounds.ts";
 import { portableSearch } from "../bytes/search.ts";
 import { portableCodecs } from "../compress/table.ts";
 import { DEFAULT_LIMITS } from "../model/limits.ts";
@@ -18,7 +19,7 @@ import type { MemoryObjectStore } from "../sim/store.ts";
 import { Bucket } from "./bucket.ts";
 
 const SEED = 20261123;
-const FLIPS = 1000;
+const FLIPS = rounds(1000);
 
 /** Three streams with an index file each. */
 async function given(): Promise<MemoryObjectStore> {

@@ -8,6 +8,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { rounds } from "../../fixtures/rounds.ts";
 import { fromUtf8, utf8 } from "../bytes/text.ts";
 import { ByteWriter } from "../bytes/writer.ts";
 import { Unavailable } from "../model/errors.ts";
@@ -122,7 +123,7 @@ async function run(seed: number, kind: "process" | "power"): Promise<void> {
 
 for (const kind of ["process", "power"] as const) {
   test(`what was acknowledged survives crashes of the ${kind}, nothing else appears`, async () => {
-    for (let seed = 1; seed <= 250; seed++) {
+    for (let seed = 1; seed <= rounds(250); seed++) {
       await run(seed, kind).catch((cause: unknown) => {
         throw new Error(`seed ${seed}`, { cause });
       });

@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
+import { rounds } from "../../../fixtures/rounds.ts";
 import { portableSearch } from "../../bytes/search.ts";
 import { printLabels } from "../../labels/labels.ts";
 import type { Block } from "../../model/block.ts";
@@ -188,7 +189,7 @@ test("a block comes to the same as its lines one by one", PATIENT, () => {
       });
       assert.deepEqual(run(expr, blockOf(rows)), wanted);
     }),
-    { seed: SEED, numRuns: 2000 },
+    { seed: SEED, numRuns: rounds(2000) },
   );
 });
 
@@ -209,7 +210,7 @@ test("rows in pieces, from behind or out of place in the text come to the same",
       const last = run(expr, block, range, { limit: 3, backward: true });
       assert.deepEqual(last, all.slice(-3));
     }),
-    { seed: SEED, numRuns: 300 },
+    { seed: SEED, numRuns: rounds(300) },
   );
 });
 
@@ -257,7 +258,7 @@ test("parsers that are told what is wanted find the same in sound lines", PATIEN
       });
       assert.deepEqual(given, wanted);
     }),
-    { seed: SEED, numRuns: 300 },
+    { seed: SEED, numRuns: rounds(300) },
   );
 });
 

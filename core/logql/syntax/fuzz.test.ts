@@ -7,6 +7,7 @@ import assert from "node:assert/strict";
 import process from "node:process";
 import { test } from "node:test";
 import fc, { type Arbitrary } from "fast-check";
+import { rounds } from "../../../fixtures/rounds.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { lex } from "./lexer.ts";
 import { MessageTable } from "./message-table.ts";
@@ -15,7 +16,7 @@ import { parseQuery } from "./parse.ts";
 import { printExpr } from "./print.ts";
 import { exprs } from "./testing/trees.ts";
 
-const RUNS = Number(process.env["LOKITS_FUZZ"] ?? 6_000) / 4;
+const RUNS = Number(process.env["LOKITS_FUZZ"] ?? rounds(6_000)) / 4;
 
 const WORDS =
   `{ } ( ) [ ] [5m] , . = != =~ !~ |= |~ |> !> | == > >= < <= + - * / % ^ by without bool unwrap offset on

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
+import { rounds } from "../../../fixtures/rounds.ts";
 import { parseQuery } from "./parse.ts";
 import { prettyExpr } from "./pretty.ts";
 import { printExpr, printStage } from "./print.ts";
@@ -12,7 +13,7 @@ test("parseQuery() of printExpr() is the same tree", () => {
     fc.property(exprs, (tree) => {
       assert.deepEqual(parseQuery(printExpr(tree)), tree);
     }),
-    { numRuns: 1000, seed: 1 },
+    { numRuns: rounds(1000), seed: 1 },
   );
 });
 
@@ -21,7 +22,7 @@ test("parseQuery() of prettyExpr() is the same tree", () => {
     fc.property(exprs, (tree) => {
       assert.equal(printExpr(parseQuery(prettyExpr(tree))), printExpr(tree));
     }),
-    { numRuns: 300, seed: 2 },
+    { numRuns: rounds(300), seed: 2 },
   );
 });
 
