@@ -2,6 +2,7 @@
  * The same chunk, compressed harder: block by block, so that rows, times and the order of blocks stay, and with them all that
  * is known of the chunk. What is written is held against what was read.
  */
+import { sameBytes } from "../bytes/same.ts";
 import { assert } from "../model/errors.ts";
 import { type Codecs, ENCODINGS } from "../ports/codecs.ts";
 import {
@@ -65,12 +66,6 @@ async function recompress(
   const text = await codecs.decompress(table.encoding, bytes, { sizeMax });
   const packed = await codecs.compress(ENCODINGS.zstd, text, HARD);
   const back = await codecs.decompress(ENCODINGS.zstd, packed, { sizeMax: text.length });
-  assert(isSame(text, back), "what was compressed is not what comes out");
+  assert(sameBytes(text, back), "what was compressed is not what comes out");
   return packed;
-}
-
-function isSame(a: Uint8Array, b: Uint8Array): boolean {
-  if (a.length !== b.length) return false;
-  for (let at = 0; at < a.length; at++) if (a[at] !== b[at]) return false;
-  return true;
 }

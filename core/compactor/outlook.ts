@@ -6,7 +6,7 @@ import { SILENT } from "../ports/journal.ts";
 import { UNMETERED } from "../ports/meter.ts";
 import { Losses, type LossReport } from "./losses.ts";
 import { type PassOptions, runRetention } from "./pass.ts";
-import type { RetentionSettings } from "./retention.ts";
+import type { RetentionSettings } from "./retention-options.ts";
 import { planRules } from "./rules-plan.ts";
 
 export interface Outlook {

@@ -21,12 +21,8 @@ import type { IndexParts } from "./index-set.ts";
 import { Losses } from "./losses.ts";
 import { type PackReport, type PackSettings, packCold } from "./pack.ts";
 import { proveUnknown } from "./prove.ts";
-import {
-  applyRetention,
-  type RetentionOptions,
-  type RetentionReport,
-  type RetentionSettings,
-} from "./retention.ts";
+import { applyRetention, type RetentionReport } from "./retention.ts";
+import type { RetentionOptions, RetentionSettings } from "./retention-options.ts";
 import {
   type CompactAllReport,
   compactAll,

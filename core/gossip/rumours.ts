@@ -3,6 +3,7 @@
  * alive < suspect < dead. A member that hears it is suspected or dead says otherwise with an incarnation of its own
  * making, which only it may raise.
  */
+import { sameBytes } from "../bytes/same.ts";
 import { withBroadcast } from "./broadcasts.ts";
 import { type Accusation, type Alive, encodeMessage } from "./messages.ts";
 import { dialled } from "./peer-address.ts";
@@ -171,8 +172,4 @@ function strangerAmong(nodes: readonly ToldNode[]): string | undefined {
       return `${stranger.name} speaks ${what} version ${stranger.versions[first + 2]}, not within [${least}, ${most}]`;
   }
   return undefined;
-}
-
-function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && a.every((byte, index) => byte === b[index]);
 }

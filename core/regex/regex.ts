@@ -4,6 +4,7 @@
  * where it is and where its groups are, by another (finder.ts), or where that is safe by the runtime's
  * own engine (native.ts).
  */
+import { sameBytes } from "../bytes/same.ts";
 import { Dfa } from "./dfa.ts";
 import { Finder } from "./finder.ts";
 import { literalSetOf } from "./literal-set.ts";
@@ -53,7 +54,8 @@ export class Regex {
     const program = compileProgram(node, text);
     this.#dfa = new Dfa(program, { pattern: text, anchored });
     this.#needle = this.required && new Needle(this.required);
-    const isPrefix = this.#needle !== undefined && sameBytes(this.required!, prefixOf(node));
+    const isPrefix =
+      this.#needle !== undefined && sameBytes(this.required!, ENCODER.encode(prefixOf(node)));
     this.#prefixDfa = isPrefix ? new Dfa(program, { pattern: text, anchored: true }) : undefined;
   }
 
@@ -169,9 +171,4 @@ export function compileRegex(pattern: string, options: { anchored?: boolean } = 
 function withoutAnchors(node: Node): Node {
   if (node.kind !== "concat" || node.subs.at(-1)?.kind !== "endText") return node;
   return { kind: "concat", subs: node.subs.slice(1, -1) };
-}
-
-function sameBytes(bytes: Uint8Array, text: string): boolean {
-  const other = ENCODER.encode(text);
-  return bytes.length === other.length && bytes.every((byte, index) => byte === other[index]);
 }

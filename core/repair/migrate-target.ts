@@ -1,4 +1,5 @@
 /** The bucket that migrate.ts copies into, and the index files that name what was put there. */
+import { sameBytes } from "../bytes/same.ts";
 import { IndexReader } from "../index/reader.ts";
 import { compactedFileName, indexKey, tablesFor } from "../index/table.ts";
 import { IndexWriter } from "../index/writer.ts";
@@ -86,7 +87,7 @@ async function isOf(stored: Uint8Array, bytes: Uint8Array, codecs: Codecs): Prom
   try {
     const limit = { sizeMax: bytes.length };
     const content = await codecs.decompress(ENCODINGS.gzip, stored, limit);
-    return content.length === bytes.length && content.every((byte, at) => byte === bytes[at]);
+    return sameBytes(content, bytes);
   } catch (error) {
     // Damaged, or larger than the limit.
     if (error instanceof Corrupt) return false;

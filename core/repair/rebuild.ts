@@ -8,34 +8,20 @@
  * these has its new one. Killed at any moment, the bucket has an index at least as good as before.
  */
 
-import { inFlight } from "../concurrency/in-flight.ts";
 import { IndexReader } from "../index/reader.ts";
 import { boltCompactedName, compactedFileName, indexKey } from "../index/table.ts";
 import { IndexWriter } from "../index/writer.ts";
-import { sameLabels } from "../labels/labels.ts";
-import type { ChunkRef } from "../model/chunk-ref.ts";
 import { Corrupt } from "../model/errors.ts";
-import type { Labels } from "../model/labels.ts";
 import { indexVersionOf, isBolt } from "../model/schema.ts";
 import type { Clock } from "../ports/clock.ts";
 import { ENCODINGS } from "../ports/codecs.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
 import { packIndex } from "../store/packed-index.ts";
-import { readChunkName } from "./chunk-name.ts";
 import { type IndexObject, readIndex, seriesOf } from "./index-walk.ts";
-import { openChunk, refOf } from "./open-chunk.ts";
-import {
-  type PlanOptions,
-  planRebuild,
-  type RebuildJob,
-  type RebuildPlan,
-} from "./rebuild-plan.ts";
+import { type EntriesOptions, EntryReader, type IndexEntry } from "./rebuild-entries.ts";
+import { planRebuild, type RebuildJob, type RebuildPlan } from "./rebuild-plan.ts";
 
-/** Objects read at a time, and their bytes. */
-const WIDTH = 8;
-const BYTES_MAX = 64 << 20;
-
-export interface RebuildOptions extends PlanOptions {
+export interface RebuildOptions extends EntriesOptions {
   readonly clock: Clock;
   /** Says what would be written and reads nothing. */
   readonly dryRun?: boolean;
@@ -43,7 +29,6 @@ export interface RebuildOptions extends PlanOptions {
   readonly done?: readonly string[] | undefined;
   /** Told of all that is done after each table of a tenant. */
   readonly onDone?: (done: readonly string[]) => Promise<void> | void;
-  readonly onObject?: (bytes: number, total: number) => void;
   readonly onJob?: (job: RebuiltJob) => Promise<void> | void;
 }
 
@@ -77,23 +62,12 @@ export async function rebuildIndex(options: RebuildOptions): Promise<RebuildRepo
   return await new Rebuild(options, await planRebuild(options)).run();
 }
 
-/** What a chunk becomes in an index. */
-interface IndexEntry {
-  readonly labels: Labels;
-  readonly fingerprint: bigint;
-  readonly ref: ChunkRef;
-  /** Format of the chunk. */
-  readonly format: number;
-}
-
 class Rebuild {
   readonly #options: RebuildOptions;
   readonly #plan: RebuildPlan;
   readonly #store: ObjectStore;
   readonly #done: Set<string>;
-  /** Chunks that later tables want too, by row; undefined for those that cannot be read. */
-  #carried = new Map<number, IndexEntry | undefined>();
-  readonly #unreadable = new Set<number>();
+  readonly #entries: EntryReader;
   #written = 0;
   #removed = 0;
 
@@ -102,6 +76,7 @@ class Rebuild {
     this.#plan = plan;
     this.#store = options.store;
     this.#done = new Set(options.done);
+    this.#entries = new EntryReader(options, plan);
   }
 
   async run(): Promise<RebuildReport> {
@@ -125,7 +100,7 @@ class Rebuild {
       damagedFiles: this.#plan.damaged,
       isPrefixGuessed: this.#plan.isPrefixGuessed,
       chunks: chunks.count,
-      leftOut: this.#unreadable.size,
+      leftOut: this.#entries.leftOut,
     };
   }
 
@@ -137,64 +112,10 @@ class Rebuild {
       await this.#options.onJob?.({ table, tenant, ...count, key: undefined });
       return true;
     }
-    const entries: IndexEntry[] = [];
-    const known = new KnownLabels();
-    const carried = new Map<number, IndexEntry | undefined>();
-    const wantedNext = new Set(next?.tenant === tenant ? next.rows : []);
-    const ended = await inFlight(
-      job.rows,
-      async (row) => {
-        const entry = this.#carried.has(row) ? this.#carried.get(row) : await this.#read(row);
-        if (wantedNext.has(row)) carried.set(row, entry);
-        if (entry !== undefined) entries.push({ ...entry, labels: known.same(entry) });
-      },
-      {
-        width: WIDTH,
-        bytesMax: BYTES_MAX,
-        sizeOf: () => BYTES_MAX / WIDTH,
-        signal: this.#options.signal,
-      },
-    );
-    if (!ended) return false;
-    this.#carried = carried;
+    const entries = await this.#entries.of(job, next);
+    if (entries === undefined) return false;
     await this.#write(job, entries);
     return true;
-  }
-
-  /** Undefined when the object is gone, or too damaged to be named in an index. */
-  async #read(row: number): Promise<IndexEntry | undefined> {
-    const { codecs, onFinding, onObject } = this.#options;
-    const { chunks } = this.#plan;
-    const [id, object] = [chunks.idAt(row), chunks.objectAt(row)];
-    const bytes = await this.#store.get(object);
-    if (bytes === undefined) return undefined;
-    onObject?.(bytes.length, chunks.bytes);
-    const key = readChunkName(object)!.key;
-    try {
-      const chunk = await openChunk(bytes, codecs);
-      const { tenant, fingerprint, fromMs, throughMs, labels } = chunk;
-      if (
-        tenant !== id.tenant ||
-        fingerprint !== id.fingerprint ||
-        fromMs !== id.fromMs ||
-        throughMs !== id.throughMs
-      ) {
-        throw new Corrupt(`object is of tenant ${tenant}, stream ${fingerprint.toString(16)}`);
-      }
-      const ref = { ...(await refOf(chunk, codecs)), checksum: id.checksum };
-      if (chunk.checksum !== id.checksum) {
-        // Blocks have checksums of their own: queries give the sound ones and say what is damaged.
-        const what =
-          "some of its bytes are damaged; the index names it for the blocks that are not";
-        await onFinding({ kind: "damaged", key, what });
-      }
-      return { labels, fingerprint, ref, format: chunk.table.format };
-    } catch (error) {
-      if (!(error instanceof Corrupt)) throw error;
-      this.#unreadable.add(row);
-      await onFinding({ kind: "damaged", key, what: `left out: ${error.message}` });
-      return undefined;
-    }
   }
 
   async #write(job: RebuildJob, entries: readonly IndexEntry[]): Promise<void> {
@@ -267,18 +188,6 @@ class Rebuild {
 /** Chunks with structured metadata come with the newer index. */
 function versionOf(entries: readonly IndexEntry[]): 2 | 3 {
   return entries.some(({ format }) => format >= 4) ? 3 : 2;
-}
-
-/** One object for all chunks of a stream: a day may have a hundred chunks of each. */
-class KnownLabels {
-  readonly #known = new Map<bigint, Labels>();
-
-  same({ fingerprint, labels }: IndexEntry): Labels {
-    const known = this.#known.get(fingerprint);
-    if (known !== undefined && sameLabels(known, labels)) return known;
-    this.#known.set(fingerprint, labels);
-    return labels;
-  }
 }
 
 function nameOf({ table, tenant }: { table: string; tenant: string }): string {

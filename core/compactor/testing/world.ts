@@ -27,7 +27,7 @@ import { openIndexFile } from "../../store/stored-index.ts";
 import { decodeMarks, nameText } from "../marks.ts";
 import type { PassOptions } from "../pass.ts";
 import { MARKS, stampOf } from "../places.ts";
-import type { RetentionSettings } from "../retention.ts";
+import type { RetentionSettings } from "../retention-options.ts";
 
 /** 2023-10-28T00:00:00Z, as good a day as any. */
 export const DAY_0 = 19_658 * DAY_MS;
