@@ -16,7 +16,7 @@ function indexOf(text: Uint8Array, needle: Uint8Array, from: number): number {
   let vain = VAIN_MAX * (text.length - from);
   for (let at = text.indexOf(byte, from + pivot); at !== -1 && at <= last; ) {
     const start = at - pivot;
-    const same = sameBytes(text, needle, start);
+    const same = matchedBytes(text, needle, start);
     if (same === size) return start;
     vain -= same;
     if (vain < 0) return findLinear(text, needle, { from: start, end: text.length });
@@ -26,7 +26,7 @@ function indexOf(text: Uint8Array, needle: Uint8Array, from: number): number {
 }
 
 /** Bytes of the needle that stand in the text from an offset on. */
-function sameBytes(text: Uint8Array, needle: Uint8Array, at: number): number {
+function matchedBytes(text: Uint8Array, needle: Uint8Array, at: number): number {
   let index = 0;
   while (index < needle.length && text[at + index] === needle[index]) index++;
   return index;

@@ -109,7 +109,7 @@ function space(at: ItemCursor): void {
     if (rightDelimSize(at) > 0) break;
     at.pos += 1;
   }
-  if (at.text !== "") at.emit("space");
+  at.emit("space");
 }
 
 /** Where the text ends without the white space at its end. */

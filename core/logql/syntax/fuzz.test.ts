@@ -1,10 +1,9 @@
 /**
  * Texts that are mostly no queries: every one is answered, with a tree or with the user's own mistake. Two
  * parsers are compared on the way, Ohm's that makes trees and the LALR tables that make messages: they
- * must take the same token sequences. `LOKITS_FUZZ=200000` tries more of them.
+ * must take the same token sequences. `TEST_ROUNDS=30` tries more of them.
  */
 import assert from "node:assert/strict";
-import process from "node:process";
 import { test } from "node:test";
 import fc, { type Arbitrary } from "fast-check";
 import { rounds } from "../../../fixtures/rounds.ts";
@@ -16,7 +15,7 @@ import { parseQuery } from "./parse.ts";
 import { printExpr } from "./print.ts";
 import { exprs } from "./testing/trees.ts";
 
-const RUNS = Number(process.env["LOKITS_FUZZ"] ?? rounds(6_000)) / 4;
+const RUNS = rounds(1500);
 
 const WORDS =
   `{ } ( ) [ ] [5m] , . = != =~ !~ |= |~ |> !> | == > >= < <= + - * / % ^ by without bool unwrap offset on
