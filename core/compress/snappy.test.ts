@@ -5,8 +5,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { uncompress } from "snappyjs";
+import { sameBytes } from "../bytes/same.ts";
 import { fromHex, toHex, utf8 } from "../bytes/text.ts";
 import { Corrupt } from "../model/errors.ts";
+import { Random } from "../sim/random.ts";
 import { snappyDecodeBlock, snappyEncodeBlock } from "./snappy.ts";
 import { snappyFrame, snappyUnframe } from "./snappy-frame.ts";
 import { snappyKernel } from "./snappy-kernel.ts";
@@ -46,20 +48,36 @@ test("both decoders agree on every damaged bit and every cut", () => {
     ...Array.from({ length: block.length }, (_, size) => block.slice(0, size)),
   ];
   for (const bytes of damaged) {
-    const [fast, plain] = [
-      () => snappyDecodeBlock(bytes, 4096),
-      () => plainWithin(bytes, 4096),
-    ].map((decode) => {
-      try {
-        return decode();
-      } catch (error) {
-        assert.ok(error instanceof Corrupt, String(error));
-        return "corrupt";
-      }
-    });
+    const fast = unlessCorrupt(() => snappyDecodeBlock(bytes, 4096));
+    const plain = unlessCorrupt(() => plainWithin(bytes, 4096));
     assert.deepEqual(fast, plain);
   }
 });
+
+test("both decoders agree on damage far from the ends of a long block", () => {
+  const random = new Random(5);
+  const lines = Array.from({ length: 400 }, (_, at) => `n=${at * at} ${"ab".repeat(at % 47)} ok`);
+  const text = utf8(lines.join("\n"));
+  const block = snappyEncodeBlock(text);
+  let taken = 0;
+  for (let round = 0; round < 2000; round++) {
+    const bytes = block.with(random.int(3, block.length), random.int(0, 256));
+    const fast = unlessCorrupt(() => snappyDecodeBlock(bytes, text.length));
+    const plain = unlessCorrupt(() => plainWithin(bytes, text.length));
+    assert.ok(fast && plain ? sameBytes(fast, plain) : fast === plain, `round ${round}`);
+    if (fast !== undefined) taken++;
+  }
+  assert.ok(taken > 200 && taken < 1800, `${taken} were still blocks`);
+});
+
+function unlessCorrupt(decode: () => Uint8Array): Uint8Array | undefined {
+  try {
+    return decode();
+  } catch (error) {
+    assert.ok(error instanceof Corrupt, String(error));
+    return undefined;
+  }
+}
 
 test("both decoders read copies of every kind", () => {
   const given = (hex: string, want: string) => {
