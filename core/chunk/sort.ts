@@ -52,11 +52,20 @@ export function copyRows(block: Block, rows: Uint32Array): Block {
     ends[row] = at;
   }
   const { times, metadata } = picked;
-  const own = { rows: picked.rows, times, text, starts, ends };
-  return metadata === undefined ? own : { ...own, metadata: withOwnSymbols(metadata) };
+  return withOwnSymbols({
+    rows: picked.rows,
+    times,
+    text,
+    starts,
+    ends,
+    ...(metadata && { metadata }),
+  });
 }
 
-function withOwnSymbols({ symbols, firsts, pairs }: MetadataColumn): MetadataColumn {
+/** Of picked rows: the same without the symbols of the others. */
+export function withOwnSymbols(picked: Block): Block {
+  if (picked.metadata === undefined) return picked;
+  const { symbols, firsts, pairs } = picked.metadata;
   const numbers = new Map<number, number>();
   const own: string[] = [];
   const renumbered = pairs.map((symbol) => {
@@ -68,23 +77,20 @@ function withOwnSymbols({ symbols, firsts, pairs }: MetadataColumn): MetadataCol
     }
     return number;
   });
-  return { symbols: own, firsts, pairs: renumbered };
+  return { ...picked, metadata: { symbols: own, firsts, pairs: renumbered } };
 }
 
 function pickMetadata(
   { symbols, firsts, pairs }: MetadataColumn,
   order: Uint32Array,
 ): MetadataColumn {
-  const picked = {
-    firsts: new Uint32Array(order.length + 1),
-    pairs: new Uint32Array(pairs.length),
-  };
-  let size = 0;
-  for (let row = 0; row < order.length; row++) {
+  const picked = new Uint32Array(order.length + 1);
+  for (let row = 0; row < order.length; row++)
+    picked[row + 1] = picked[row]! + firsts[order[row]! + 1]! - firsts[order[row]!]!;
+  const own = new Uint32Array(2 * picked[order.length]!);
+  for (let row = 0, size = 0; row < order.length; row++) {
     const from = order[row]!;
-    for (let at = 2 * firsts[from]!; at < 2 * firsts[from + 1]!; at++)
-      picked.pairs[size++] = pairs[at]!;
-    picked.firsts[row + 1] = size >> 1;
+    for (let at = 2 * firsts[from]!; at < 2 * firsts[from + 1]!; at++) own[size++] = pairs[at]!;
   }
-  return { symbols, firsts: picked.firsts, pairs: picked.pairs.subarray(0, size) };
+  return { symbols, firsts: picked, pairs: own };
 }

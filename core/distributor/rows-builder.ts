@@ -24,9 +24,11 @@ export class RowsBuilder {
   #streamRow = 0;
 
   // Metadata is rare, so its columns are made for those streams only that have some.
-  readonly #symbols: string[] = [];
+  /** Of the stream that is being filled: whoever takes its rows goes through all its symbols. */
+  #symbols: string[] = [];
   readonly #symbolIndexes = new Map<string, number>();
-  readonly #nameIndexes = new Map<string, number>();
+  /** Names as they came and as they are kept. */
+  readonly #names = new Map<string, string>();
   readonly #pairs: number[] = [];
   /** Row that each pair belongs to. */
   readonly #pairRows: number[] = [];
@@ -61,7 +63,7 @@ export class RowsBuilder {
   pair(name: string, value: string): void {
     if (value === "") return;
     if (this.#pairRows.length === PAIRS_MAX) throw tooMany("pairs of metadata", PAIRS_MAX);
-    this.#pairs.push(this.#name(name), this.#symbol(value));
+    this.#pairs.push(this.#symbol(this.#name(name)), this.#symbol(value));
     this.#pairRows.push(this.#rows);
   }
 
@@ -71,6 +73,7 @@ export class RowsBuilder {
     const metadata = this.#takeMetadata(first, last);
     this.#streamRow = last;
     this.#streamPair = this.#pairRows.length;
+    this.#forgetSymbols();
     const block: Block = {
       rows: last - first,
       times: this.#times.subarray(first, last),
@@ -86,6 +89,13 @@ export class RowsBuilder {
     this.#rows = this.#streamRow;
     this.#pairRows.length = this.#streamPair;
     this.#pairs.length = 2 * this.#streamPair;
+    this.#forgetSymbols();
+  }
+
+  #forgetSymbols(): void {
+    if (this.#symbols.length === 0) return;
+    this.#symbols = [];
+    this.#symbolIndexes.clear();
   }
 
   #next(start: number, end: number): number {
@@ -110,10 +120,9 @@ export class RowsBuilder {
   }
 
   /** Names are written as labels are, as Loki 3 does: no query could name them otherwise. */
-  #name(text: string): number {
-    let known = this.#nameIndexes.get(text);
-    if (known === undefined)
-      this.#nameIndexes.set(text, (known = this.#symbol(metadataName(text))));
+  #name(text: string): string {
+    let known = this.#names.get(text);
+    if (known === undefined) this.#names.set(text, (known = metadataName(text)));
     return known;
   }
 

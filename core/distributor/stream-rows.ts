@@ -3,6 +3,7 @@
  * and 6). Times are compared by their 32-bit lanes; only what is refused gets a BigInt and a text.
  */
 import { utf8, utf8Size } from "../bytes/text.ts";
+import { pickRows, withOwnSymbols } from "../chunk/sort.ts";
 import type { Block, MetadataColumn } from "../model/block.ts";
 import type { Limits } from "../model/limits.ts";
 import { NS_PER_MS } from "../model/time.ts";
@@ -78,30 +79,9 @@ export function metadataBytes({ symbols, firsts, pairs }: MetadataColumn, row: n
   return size;
 }
 
-/** The chosen rows, in their order, over the same text. */
+/** The chosen rows, in their order, over the same text, with no symbols but theirs. */
 export function selectRows(block: Block, rows: readonly number[]): Block {
-  const chosen: Block = {
-    rows: rows.length,
-    times: BigInt64Array.from(rows, (row) => block.times[row]!),
-    text: block.text,
-    starts: Uint32Array.from(rows, (row) => block.starts[row]!),
-    ends: Uint32Array.from(rows, (row) => block.ends[row]!),
-  };
-  return block.metadata === undefined
-    ? chosen
-    : { ...chosen, metadata: selectMetadata(block.metadata, rows) };
-}
-
-function selectMetadata(metadata: MetadataColumn, rows: readonly number[]): MetadataColumn {
-  const firsts = new Uint32Array(rows.length + 1);
-  const pairs: number[] = [];
-  for (const [index, row] of rows.entries()) {
-    pairs.push(
-      ...metadata.pairs.subarray(2 * metadata.firsts[row]!, 2 * metadata.firsts[row + 1]!),
-    );
-    firsts[index + 1] = pairs.length / 2;
-  }
-  return { symbols: metadata.symbols, firsts, pairs: Uint32Array.from(pairs) };
+  return withOwnSymbols(pickRows(block, Uint32Array.from(rows)));
 }
 
 /** What was cut off lines. */

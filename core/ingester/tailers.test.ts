@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { blockOf } from "../../fixtures/chunk/rows.ts";
 import { fingerprint } from "../labels/fingerprint.ts";
 import { labelsOf } from "../labels/labels.ts";
+import type { Block } from "../model/block.ts";
 import { SINGLE_TENANT } from "../model/tenant.ts";
 import { Tailers } from "./tailers.ts";
 
@@ -21,4 +22,18 @@ test("every line is handed out, named as dropped, or counted", () => {
   const taken = rows.reduce((sum, { block }) => sum + block.rows, 0);
   assert.deepEqual([taken, dropped.length, droppedMore], [9, 50_000, 20_000]);
   assert.deepEqual(tailer.take(), { rows: [], dropped: [], droppedMore: 0 });
+});
+
+test("what waits for a slow follower is bounded also where lines are empty", () => {
+  const labels = labelsOf({ app: "a" });
+  const stream = { labels, fingerprint: fingerprint(labels) };
+  const waiting = (rows: Block, pushes: number) => {
+    const tailers = new Tailers();
+    const tailer = tailers.follow(SINGLE_TENANT, []);
+    for (let push = 0; push < pushes; push++) tailers.offer(SINGLE_TENANT, stream, rows, undefined);
+    return tailer.take().rows.length;
+  };
+  const empty = blockOf(Array.from({ length: 100_000 }, (_, at) => [BigInt(at), ""]));
+  assert.equal(waiting(empty, 7), 5);
+  assert.equal(waiting(blockOf([[1n, "", [["dump", "x".repeat(1 << 20)]]]]), 20), 7);
 });

@@ -2,6 +2,7 @@
  * Those who follow streams as lines come in. A follower that is slow loses lines and is told which:
  * nothing here waits for it.
  */
+import { copyRows } from "../chunk/sort.ts";
 import type { CompiledMatcher } from "../labels/matcher.ts";
 import { compileMatcher, matchesAll } from "../labels/matcher.ts";
 import type { Block, StreamBlock, StreamId } from "../model/block.ts";
@@ -9,7 +10,7 @@ import { Drops } from "../model/drops.ts";
 import type { Matcher } from "../model/matcher.ts";
 import type { Tenant } from "../model/tenant.ts";
 
-/** Bytes of lines that wait for one follower. */
+/** Memory of the lines that wait for one follower. */
 const WAITING_BYTES_MAX = 8 << 20;
 /** Drops that are remembered by name until the follower is told; others are counted. */
 const DROPS_MAX = 50_000;
@@ -44,7 +45,8 @@ export class Tailers {
     let copy: Block | undefined;
     for (const tailer of tailers) {
       if (!tailer.wants(stream)) continue;
-      copy ??= copyRows(rows, taken);
+      // Rows keep the order they came in, which tail shows.
+      copy ??= copyRows(rows, taken ?? new Uint32Array(rows.rows).map((_, row) => row));
       tailer.offer({ stream, block: copy });
     }
   }
@@ -76,11 +78,12 @@ class Tailer {
 
   offer(rows: StreamBlock): void {
     const { block } = rows;
-    if (this.#waitingBytes + block.text.length > WAITING_BYTES_MAX) {
+    const bytes = memoryOf(block);
+    if (this.#waitingBytes + bytes > WAITING_BYTES_MAX) {
       for (const time of block.times) this.#dropped.add({ stream: rows.stream, time });
     } else {
       this.#waiting.push(rows);
-      this.#waitingBytes += block.text.length;
+      this.#waitingBytes += bytes;
     }
     this.#wake?.();
   }
@@ -113,40 +116,12 @@ class Tailer {
   }
 }
 
-/** The taken rows in bytes of their own. Rows keep the order they came in, which tail shows. */
-function copyRows(rows: Block, taken: Uint32Array | undefined): Block {
-  const count = taken?.length ?? rows.rows;
-  const pick = (index: number) => taken?.[index] ?? index;
-  const [times, starts, ends] = [
-    new BigInt64Array(count),
-    new Uint32Array(count),
-    new Uint32Array(count),
-  ];
-  const firsts = new Uint32Array(count + 1);
-  const pairs: number[] = [];
-  let size = 0;
-  for (let index = 0; index < count; index++)
-    size += rows.ends[pick(index)]! - rows.starts[pick(index)]!;
-  const text = new Uint8Array(size);
-  let at = 0;
-  for (let index = 0; index < count; index++) {
-    const row = pick(index);
-    const [start, end] = [rows.starts[row]!, rows.ends[row]!];
-    text.set(rows.text.subarray(start, end), at);
-    times[index] = rows.times[row]!;
-    starts[index] = at;
-    at += end - start;
-    ends[index] = at;
-    if (rows.metadata !== undefined) {
-      const { firsts: from, pairs: source } = rows.metadata;
-      for (let pair = 2 * from[row]!; pair < 2 * from[row + 1]!; pair++) pairs.push(source[pair]!);
-      firsts[index + 1] = pairs.length / 2;
-    }
-  }
-  const block: Block = { rows: count, times, text, starts, ends };
-  if (rows.metadata === undefined) return block;
-  return {
-    ...block,
-    metadata: { symbols: rows.metadata.symbols, firsts, pairs: Uint32Array.from(pairs) },
-  };
+/** What a block, a row and a symbol take of memory beside their texts, about. */
+const [BLOCK_BYTES, ROW_BYTES, SYMBOL_BYTES] = [512, 16, 32];
+
+/** Lines may be empty, and their metadata large. */
+function memoryOf({ rows, text, metadata }: Block): number {
+  const symbols = metadata?.symbols.reduce((sum, { length }) => sum + SYMBOL_BYTES + length, 0);
+  const ofMetadata = (symbols ?? 0) + (metadata?.pairs.byteLength ?? 0);
+  return BLOCK_BYTES + ROW_BYTES * rows + text.length + ofMetadata;
 }

@@ -107,9 +107,9 @@ test("levels keep lines apart: of metadata, else of the line, else of the stream
   ]);
   add({ level: "Warning" }, [[0, "plain"]]);
   const metadata = {
-    symbols: ["detected_level", "fatal", "other"],
+    symbols: ["detected_level", "fatal", "other", "detected_level"],
     firsts: Uint32Array.of(0, 1, 2, 2),
-    pairs: Uint32Array.of(0, 1, 0, 2),
+    pairs: Uint32Array.of(3, 1, 0, 2),
   };
   const block = blockOf([
     [0, "info a"],

@@ -10,22 +10,20 @@ const KNOWN: ReadonlySet<string> = new Set(LEVELS);
 
 export class LevelReader {
   #metadata: MetadataColumn | undefined;
-  /** The symbol `detected_level`; -1 when no row has it. */
-  #symbol = -1;
   #ofStream = UNKNOWN;
 
   start({ metadata }: Block, labels: Labels): void {
     this.#metadata = metadata;
-    this.#symbol = metadata?.symbols.indexOf(DETECTED_LEVEL) ?? -1;
     const named = labelValue(labels, DETECTED_LEVEL) || labelValue(labels, "level");
     this.#ofStream = LEVEL_WORDS.get(named.toLowerCase()) ?? UNKNOWN;
   }
 
   of(row: number, ofLine: string | undefined): string {
-    if (this.#symbol >= 0) {
-      const { symbols, firsts, pairs } = this.#metadata!;
+    if (this.#metadata !== undefined) {
+      const { symbols, firsts, pairs } = this.#metadata;
       for (let pair = firsts[row]!; pair < firsts[row + 1]!; pair++) {
-        if (pairs[2 * pair] !== this.#symbol) continue;
+        // By its text: a table has it twice where a client sent it too.
+        if (symbols[pairs[2 * pair]!] !== DETECTED_LEVEL) continue;
         const level = symbols[pairs[2 * pair + 1]!] ?? "";
         return KNOWN.has(level) ? level : UNKNOWN;
       }
