@@ -32,9 +32,6 @@ export interface DetectorOptions {
   readonly pacer: Pacer;
 }
 
-/** Lines that are parsed in one go, without a turn for others. */
-const LINES_AT_ONCE = 64;
-
 type Parser = "json" | "logfmt";
 
 interface ParsedLine {
@@ -62,9 +59,10 @@ export class FieldDetector {
 
   async add(streams: readonly ResultStream[]): Promise<void> {
     for (const { labels, entries } of streams) {
-      for (let at = 0; at < entries.length; at += LINES_AT_ONCE) {
+      for (const entry of entries) {
+        // After each: one line may have ten thousand fields.
         await this.#options.pacer.step();
-        for (const entry of entries.slice(at, at + LINES_AT_ONCE)) this.#entry(labels, entry);
+        this.#entry(labels, entry);
       }
     }
   }

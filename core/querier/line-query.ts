@@ -72,13 +72,14 @@ export class LineRun {
       ...(memory && { memory }),
       ...(signal === undefined ? {} : { signal }),
     };
+    const pacer = new Pacer(clock, signal);
     const scanned = this.#readOrdered({
       pipeline,
       scanner,
       request,
       budget,
       clock,
-      pacer: new Pacer(clock, signal),
+      pacer,
       // One more tells whether there are more.
       wanted: isThinned ? Number.POSITIVE_INFINITY : enoughOf(order) + this.#skipped + 1,
     });
@@ -93,7 +94,11 @@ export class LineRun {
       for (const line of batch) budget.hold(120 + 2 * line.line.length);
       all.push(...batch);
     }
-    const ordered = orderLines(all, rest, { scanned: order.direction, wanted: direction });
+    const ordered = await orderLines(all, rest, {
+      scanned: order.direction,
+      wanted: direction,
+      pacer,
+    });
     for (let at = 0; at < ordered.length && at < limit; at += BATCH_LINES) {
       yield ordered.slice(at, Math.min(limit, at + BATCH_LINES));
     }

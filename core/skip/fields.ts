@@ -99,6 +99,8 @@ class FieldReader {
         this.#odd.push({ row: this.#row, line: text.slice(starts[index], ends[index]) });
         continue;
       }
+      // Before each new one gets a column of all rows.
+      if (this.#names.size >= NAMES_MAX) return false;
       this.#pairs += labels.count;
       for (let slot = 0; slot < labels.count; slot++) this.#take(slot);
     }

@@ -98,3 +98,18 @@ test("a cut outline is refused", () => {
     assert.throws(() => decodeOutline(bytes.subarray(0, size)), Corrupt);
   }
 });
+
+test("of ever new names of metadata the first have columns, and the others are known to be missing", () => {
+  const rows = Array.from({ length: 1000 }, (_, at) => ({
+    time: BigInt(at),
+    line: "",
+    metadata: { [`k${at}`]: "v" },
+  }));
+  const { bytes, missing } = encodeOutline([blockOf(rows)])!;
+  const names = decodeOutline(bytes).metadata.map(({ name }) => name);
+  assert.equal(names.length, 128);
+  assert.deepEqual(
+    [...names, ...missing],
+    rows.map((_, at) => `k${at}`),
+  );
+});

@@ -8,11 +8,13 @@ import { Corrupt } from "../model/errors.ts";
 import type { ValueColumn } from "../model/value-column.ts";
 
 const VALUES_MAX = 255;
+/** As many as a row may have by default. A column has a byte for each row of the chunk, also where one row has its name. */
+const COLUMNS_MAX = 128;
 
 /** A column that is being filled; undefined for a name that is left out. */
 type Filling = { readonly known: Map<string, number>; readonly numbers: Uint8Array } | undefined;
 
-/** The columns of all rows, and the names that are left out: of too many values, or twice in a row. */
+/** The columns of all rows, and the names that are left out: of too many values, twice in a row, or after too many others. */
 export function valueColumns(blocks: readonly Block[]): {
   columns: ValueColumn[];
   missing: string[];
@@ -44,6 +46,10 @@ function collect(
       let filling = names.get(name);
       if (filling === undefined) {
         if (names.has(name)) continue;
+        if (names.size >= COLUMNS_MAX) {
+          names.set(name, undefined);
+          continue;
+        }
         names.set(name, (filling = { known: new Map(), numbers: new Uint8Array(total) }));
       }
       const { known, numbers } = filling;

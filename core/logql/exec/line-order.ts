@@ -8,6 +8,8 @@ import { labelValue } from "../../labels/labels.ts";
 import type { Direction } from "../../ports/query-service.ts";
 import type { LabelSet } from "../stages/label-set.ts";
 import type { BeyondStage } from "../syntax/ast.ts";
+import type { Pacer } from "./pacer.ts";
+import { sortInTurns } from "./sort-in-turns.ts";
 
 export interface LabelledLine {
   readonly time: bigint;
@@ -65,11 +67,11 @@ export class Distinct {
 }
 
 /** Runs the stages over lines that are in the order of `scanned`; gives them in that of the query, or sorted. */
-export function orderLines<T extends LabelledLine>(
+export async function orderLines<T extends LabelledLine>(
   lines: readonly T[],
   stages: readonly BeyondStage[],
-  { scanned, wanted }: { scanned: Direction; wanted: Direction },
-): T[] {
+  { scanned, wanted, pacer }: { scanned: Direction; wanted: Direction; pacer: Pacer },
+): Promise<T[]> {
   let result = scanned === wanted ? [...lines] : lines.toReversed();
   let earliestFirst = wanted === "forward";
   for (const stage of stages) {
@@ -80,7 +82,7 @@ export function orderLines<T extends LabelledLine>(
         break;
       }
       case "sort":
-        result.sort((a, b) => compareLines(a, b, stage.by));
+        result = await sorted(result, stage.by, pacer);
         earliestFirst = true;
         break;
       case "first":
@@ -96,26 +98,33 @@ export function orderLines<T extends LabelledLine>(
 
 type SortKey = Extract<BeyondStage, { kind: "sort" }>["by"][number];
 
-function compareLines(a: LabelledLine, b: LabelledLine, by: readonly SortKey[]): number {
-  for (const { name, descending } of by) {
-    const order = compareValues(
-      labelValue(a.labels.labels, name),
-      labelValue(b.labels.labels, name),
-    );
-    if (order !== 0) return descending ? -order : order;
-  }
-  return 0;
+/** Each value is looked up and read once, not in every comparison. */
+async function sorted<T extends LabelledLine>(
+  lines: readonly T[],
+  by: readonly SortKey[],
+  pacer: Pacer,
+): Promise<T[]> {
+  const columns = by.map(({ name, descending }) => ({
+    values: lines.map(({ labels }) => numberOrText(labelValue(labels.labels, name))),
+    sign: descending ? -1 : 1,
+  }));
+  const compare = (a: number, b: number) => {
+    for (const { values, sign } of columns) {
+      const order = compareValues(values[a]!, values[b]!);
+      if (order !== 0) return sign * order;
+    }
+    return 0;
+  };
+  return (await sortInTurns([...lines.keys()], compare, pacer)).map((index) => lines[index]!);
 }
 
 /** Numbers by value and before other texts; texts by their bytes. */
-function compareValues(a: string, b: string): number {
-  const [x, y] = [numberOf(a), numberOf(b)];
-  if (x !== undefined && y !== undefined) return x - y;
-  if (x !== undefined || y !== undefined) return x !== undefined ? -1 : 1;
-  return compareText(a, b);
+function compareValues(a: number | string, b: number | string): number {
+  if (typeof a === "number") return typeof b === "number" ? a - b : -1;
+  return typeof b === "number" ? 1 : compareText(a, b);
 }
 
-function numberOf(text: string): number | undefined {
+function numberOrText(text: string): number | string {
   const value = text.trim() === "" ? Number.NaN : Number(text);
-  return Number.isFinite(value) ? value : undefined;
+  return Number.isFinite(value) ? value : text;
 }

@@ -49,7 +49,7 @@ export async function runLogs(
       await pacer.step();
       if (!(await run.take(block))) break;
     }
-    return run.finish();
+    return await run.finish(pacer);
   } finally {
     // Lines that waited are made only at the finish.
     request.loan.end();
@@ -108,14 +108,16 @@ class LogRun {
     return true;
   }
 
-  finish(): StreamsResult {
+  async finish(pacer: Pacer): Promise<StreamsResult> {
     this.#accept(this.#sequence.takeAll());
     const { direction, limit } = this.#plan;
     const stages = this.#pipeline.tail.slice(this.#distinct.count);
-    const lines = orderLines(this.#lines, stages, {
+    const ordered = await orderLines(this.#lines, stages, {
       scanned: this.order.direction,
       wanted: direction,
-    }).slice(0, limit);
+      pacer,
+    });
+    const lines = ordered.slice(0, limit);
     const sorted = stages.some(({ kind }) => kind === "sort");
     return { kind: "streams", streams: this.#streamsOf(lines, sorted) };
   }

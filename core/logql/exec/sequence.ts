@@ -71,10 +71,15 @@ export function timeOf({ high, low }: Candidate): bigint {
 const TIME = new BigInt64Array(1);
 const LANES = lanesOf(TIME);
 
+/** When more lines wait, as for `sort`, those of a block are not merged in by themselves: each merge goes through all. */
+const FEW_LINES = 8192;
+
 export class Sequence {
   /** 1 forward, −1 backward. */
   readonly #sign: 1 | -1;
   #waiting: Candidate[] = [];
+  /** Lines of blocks as they came, until they are a quarter of those that wait. No line leaves meanwhile. */
+  #unmerged: Candidate[] = [];
 
   constructor(direction: "forward" | "backward") {
     this.#sign = direction === "forward" ? 1 : -1;
@@ -88,6 +93,20 @@ export class Sequence {
 
   /** Takes lines of one block in the order of the query. Drops what comes after the first `wanted`, and gives its bytes. */
   add(fresh: readonly Candidate[], wanted: number): number {
+    const count = this.#waiting.length;
+    if (count <= FEW_LINES) return this.#merge(fresh, wanted);
+    for (const candidate of fresh) this.#unmerged.push(candidate);
+    return 4 * this.#unmerged.length < count ? 0 : this.#mergeRest(wanted);
+  }
+
+  /** The sort is stable: lines of one stream and time stay as they came. */
+  #mergeRest(wanted: number): number {
+    const fresh = this.#unmerged.sort((a, b) => this.#compare(a, b));
+    this.#unmerged = [];
+    return this.#merge(fresh, wanted);
+  }
+
+  #merge(fresh: readonly Candidate[], wanted: number): number {
     const known = this.#waiting;
     const merged: Candidate[] = [];
     let a = 0;
@@ -101,8 +120,9 @@ export class Sequence {
     return bytesOf(known, a) + bytesOf(fresh, b);
   }
 
-  /** The lines that go before every line of a block that starts (backward: ends) at this time. */
+  /** Lines that go before every line of a block that starts (backward: ends) at this time. */
   takeBefore(time: bigint): Candidate[] {
+    if (this.#unmerged.length > 0) return [];
     const [high, low] = [Number(time >> 32n), Number(time & 0xffffffffn)];
     let count = 0;
     while (count < this.#waiting.length && this.#order(high, low, this.#waiting[count]!) > 0)
@@ -111,6 +131,7 @@ export class Sequence {
   }
 
   takeAll(): Candidate[] {
+    if (this.#unmerged.length > 0) this.#mergeRest(Number.POSITIVE_INFINITY);
     return this.#waiting.splice(0);
   }
 

@@ -3,6 +3,9 @@ import type { Labels } from "../../model/labels.ts";
 import type { Names } from "./names.ts";
 import { hashText } from "./text.ts";
 
+/** Each stream keeps its values of so many names by number. Lines and other streams may bring names without end. */
+const NUMBERED_MAX = 256;
+
 export class StreamBase {
   readonly labels: Labels;
   readonly #names: Names;
@@ -42,7 +45,9 @@ export class StreamBase {
   }
 
   #learn(id: number): string | undefined {
-    for (let next = this.#values.length; next < this.#names.size; next++) {
+    if (id >= NUMBERED_MAX) return this.#byName.get(this.#names.text(id));
+    const end = Math.min(NUMBERED_MAX, this.#names.size);
+    for (let next = this.#values.length; next < end; next++) {
       this.#values.push(this.#byName.get(this.#names.text(next)));
     }
     return this.#values[id];
