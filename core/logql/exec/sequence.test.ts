@@ -59,6 +59,6 @@ for (const limit of [Number.POSITIVE_INFINITY, 20_000]) {
     );
     assert.equal(dropped > 0, Number.isFinite(limit));
     if (!Number.isFinite(limit))
-      assert.ok(looks.count < 700 * BLOCKS * ROWS, `${looks.count} looks`);
+      assert.ok(looks.count < 100 * BLOCKS * ROWS, `${looks.count} looks`);
   });
 }

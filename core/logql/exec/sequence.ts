@@ -73,6 +73,8 @@ const LANES = lanesOf(TIME);
 
 /** When more lines wait, as for `sort`, those of a block are not merged in by themselves: each merge goes through all. */
 const FEW_LINES = 8192;
+/** So many lines are put in one by one, without a look at all that wait: thousands of streams may have a few each. */
+const INSERTED_MAX = 32;
 
 export class Sequence {
   /** 1 forward, −1 backward. */
@@ -108,6 +110,10 @@ export class Sequence {
 
   #merge(fresh: readonly Candidate[], wanted: number): number {
     const known = this.#waiting;
+    if (fresh.length <= INSERTED_MAX) {
+      for (const candidate of fresh) known.splice(this.#placeOf(candidate), 0, candidate);
+      return known.length > wanted ? bytesOf(known.splice(wanted)) : 0;
+    }
     const merged: Candidate[] = [];
     let a = 0;
     let b = 0;
@@ -118,6 +124,17 @@ export class Sequence {
     }
     this.#waiting = merged;
     return bytesOf(known, a) + bytesOf(fresh, b);
+  }
+
+  /** Behind all that wait and do not go after it. */
+  #placeOf(candidate: Candidate): number {
+    let [first, end] = [0, this.#waiting.length];
+    while (first < end) {
+      const middle = (first + end) >> 1;
+      if (this.#compare(this.#waiting[middle]!, candidate) <= 0) first = middle + 1;
+      else end = middle;
+    }
+    return first;
   }
 
   /** Lines that go before every line of a block that starts (backward: ends) at this time. */
