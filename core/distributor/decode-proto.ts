@@ -7,6 +7,7 @@ import { fromUtf8 } from "../bytes/text.ts";
 import { BadRequest } from "../model/errors.ts";
 import { type RawStream, RawStreams } from "./raw-stream.ts";
 import { RowsBuilder } from "./rows-builder.ts";
+import { readUsualEntries } from "./usual-entries.ts";
 
 const WIRE_VARINT = 0;
 const WIRE_FIXED64 = 1;
@@ -64,6 +65,8 @@ class PushReader {
   #stream(end: number): RawStream {
     let labelText = "";
     while (this.#at < end) {
+      this.#at = readUsualEntries(this.#body, this.#at, end, this.#rows);
+      if (this.#at === end) break;
       const tag = this.#tag(end);
       if (tag === TAG.entry) this.#entry(this.#span(end));
       else if (tag === TAG.labels) labelText = this.#text(end);
