@@ -1,0 +1,54 @@
+/** What is asked of every shape: each kind of stage, aggregation and route once. */
+
+export interface Asking {
+  /** Below `/loki/api/v1/`. */
+  readonly path: string;
+  readonly params: Readonly<Record<string, string>>;
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+const ALL = '{app="a"}';
+const range = (query: string): Asking => ({
+  path: "query_range",
+  params: { query, limit: "5000", step: "10" },
+});
+const logs = (stages: string) => range(`${ALL} ${stages}`);
+const counted = (stages: string) => `count_over_time(${ALL} ${stages} [1m])`;
+const route = (path: string): Asking => ({ path, params: { query: ALL, step: "10" } });
+const TOOK = `${ALL} | logfmt took | unwrap duration(took) | __error__="" [1m]`;
+
+export const ASKINGS: Readonly<Record<string, Asking>> = {
+  lines: logs(""),
+  categorized: {
+    ...logs("| logfmt"),
+    headers: { "X-Loki-Response-Encoding-Flags": "categorize-labels" },
+  },
+  needle: logs('|= "deadbeefcafe"'),
+  regex: logs('|~ "(?i)z+y [0-9]"'),
+  trace: logs('| trace_id="none"'),
+  json: logs("| json"),
+  logfmt: logs("| logfmt"),
+  "json filter": logs('| json | k1="none"'),
+  "logfmt filter": logs('| logfmt | k1="none"'),
+  formatted: logs(
+    '| logfmt | line_format "{{.k1}} {{.user}}" | label_format b=k1 | drop k2 | keep b, app',
+  ),
+  distinct: logs("| logfmt | distinct user"),
+  sorted: logs("| logfmt | sort by user desc | first 10"),
+  count: range(`sum(${counted("")})`),
+  "count each": range(counted("")),
+  "count parsed": range(`sum by (k1) (${counted("| json | drop __error__")})`),
+  "top traces": range(`topk(5, sum by (trace_id, pod) (${counted("")}))`),
+  without: range(`count(sum without (k1) (${counted("| logfmt")}))`),
+  quantile: range(`quantile_over_time(0.9, ${TOOK}) by (app)`),
+  ratio: range(`sum(sum by (pod) (${counted('|= "1"')}) / sum by (pod) (${counted("")}))`),
+  labels: route("labels"),
+  values: route("label/pod/values"),
+  series: { path: "series", params: { "match[]": ALL } },
+  stats: route("index/stats"),
+  volume: { path: "index/volume", params: { query: ALL, targetLabels: "pod" } },
+  histogram: route("histogram"),
+  patterns: route("patterns"),
+  "detected labels": route("detected_labels"),
+  "detected fields": route("detected_fields"),
+};
