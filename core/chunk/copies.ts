@@ -45,12 +45,9 @@ export function uniteCopies(blocks: readonly Block[]): { block: Block; duplicate
 
 /** A merge copies all of the text and of the symbols, which may be those of a whole chunk. */
 function compact(block: Block): Block {
-  const { scattered, metadata, rows, starts } = block;
+  const { scattered, metadata, rows } = block;
   if (!scattered && (metadata?.symbols.length ?? 0) <= rows) return trimmed(block);
-  return copyRows(
-    block,
-    starts.subarray(0, rows).map((_, row) => row),
-  );
+  return copyRows(block);
 }
 
 /** Whether the whole has just these entries in their time, in the same order. */

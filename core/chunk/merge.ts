@@ -4,7 +4,7 @@ import { firstRowAt, lanesOf, timeOrder } from "../bytes/lanes.ts";
 import type { Block, MetadataColumn } from "../model/block.ts";
 import { hashEntry, RowIndex } from "./row-index.ts";
 import { type Pairs, pairsOf, samePairs, sameTimeAndLine, type TimedLines } from "./same-entry.ts";
-import { pickRows } from "./sort.ts";
+import { ascending, pickRows } from "./sort.ts";
 
 /**
  * One block of all rows in time order, and how many entries were left out because the same one stays
@@ -152,10 +152,6 @@ function numbered({ symbols, pairs }: Pairs): Uint32Array {
 
 function rowAt(order: Uint32Array | undefined, at: number): number {
   return order === undefined ? at : order[at]!;
-}
-
-function ascending(rows: number): Uint32Array {
-  return Uint32Array.from({ length: rows }, (_, row) => row);
 }
 
 function concatenate(blocks: readonly Block[]): Block {

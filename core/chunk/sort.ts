@@ -37,8 +37,13 @@ export function pickRows(block: Block, order: Uint32Array): Block {
   };
 }
 
-/** The same over bytes and symbols of its own, so that the block can go. `rows` ascend. */
-export function copyRows(block: Block, rows: Uint32Array): Block {
+/** The numbers of so many rows, as they lie. */
+export function ascending(rows: number): Uint32Array {
+  return new Uint32Array(rows).map((_, row) => row);
+}
+
+/** Rows over bytes and symbols of their own, so that the block can go. `rows` ascend; without them it is all. */
+export function copyRows(block: Block, rows = ascending(block.rows)): Block {
   const picked = pickRows(block, rows);
   let size = 0;
   for (let row = 0; row < picked.rows; row++) size += picked.ends[row]! - picked.starts[row]!;

@@ -46,7 +46,7 @@ export class Tailers {
     for (const tailer of tailers) {
       if (!tailer.wants(stream)) continue;
       // Rows keep the order they came in, which tail shows.
-      copy ??= copyRows(rows, taken ?? new Uint32Array(rows.rows).map((_, row) => row));
+      copy ??= copyRows(rows, taken);
       tailer.offer({ stream, block: copy });
     }
   }

@@ -60,7 +60,7 @@ export class FieldDetector {
   async add(streams: readonly ResultStream[]): Promise<void> {
     for (const { labels, entries } of streams) {
       for (const entry of entries) {
-        // After each: one line may have ten thousand fields.
+        // For each: one line may have ten thousand fields.
         await this.#options.pacer.step();
         this.#entry(labels, entry);
       }

@@ -44,10 +44,7 @@ export async function intoBucket(
     for (const { labelText, rows } of decodeProto(snappyDecodeBlock(whole, 1 << 30))) {
       const labels = parseLabels(labelText).filter(([, value]) => value !== "");
       // The text of the rows is that of the whole batch.
-      const own = copyRows(
-        rows,
-        Uint32Array.from({ length: rows.rows }, (_, row) => row),
-      );
+      const own = copyRows(rows);
       if (labels.length > 0) await sinks.get(tenant)!.add(labels, own);
       else journal.log("error", "lines without a label cannot be stored", { lines: rows.rows });
     }
