@@ -5,7 +5,7 @@
  *   bun scripts/bench-shapes.ts [--all] [SHAPE…]
  *
  * Prints the steps that grow faster, hold up `/ready` or get no answer; `--all` prints every step. Exit code 1 for the first and the
- * last. An answer that tells of a limit is an answer.
+ * last. The push must be taken; of a question any status is an answer, since limits refuse some.
  */
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -51,7 +51,9 @@ for (const name of positionals.length > 0 ? positionals : Object.keys(SHAPES)) {
   console.log(`${name}: ${small.peakMb} MB, ${large.peakMb} MB`);
   for (const [step, { ms, waitMs, status }] of large.steps) {
     const before = small.steps.get(step)?.ms ?? Number.NaN;
-    const isWrong = (ms > SHORT_MS && ms > GROWTH_MAX * before) || status === 0;
+    // Without its lines every later step would be quick.
+    const hasFailed = step === "push" ? status !== 204 : status === 0;
+    const isWrong = (ms > SHORT_MS && ms > GROWTH_MAX * before) || hasFailed;
     if (isWrong) process.exitCode = 1;
     if (!isWrong && waitMs <= WAIT_MS_MAX && !values.all) continue;
     const times = `${before.toFixed(0)} ms, ${ms.toFixed(0)} ms; /ready ${waitMs.toFixed(0)} ms`;

@@ -1,4 +1,4 @@
-/** What is asked of every shape: each kind of stage, aggregation and route once. */
+/** What is asked of every shape: the usual stages, aggregations and routes. */
 
 export interface Asking {
   /** Below `/loki/api/v1/`. */
