@@ -1,6 +1,7 @@
 /** Listens with Bun's HTTP server, without TLS, and turns its WebSockets into ours. */
 import http from "node:http";
 import type { Server, ServerWebSocket } from "bun";
+import { Pacer } from "../../core/concurrency/pacer.ts";
 import {
   authorityOf,
   type Connections,
@@ -13,6 +14,7 @@ import {
   refusalOf,
   WAITING_BYTES_MAX,
 } from "../../core/ports/http-server.ts";
+import { systemClock } from "./clock.ts";
 
 interface Attached {
   readonly run: RunSocket;
@@ -122,9 +124,12 @@ function timed(response: Response, { waiting, working, ended }: Patience): Respo
     return response;
   }
   const reader = body.getReader();
+  const pacer = new Pacer(systemClock);
   const pieces = new ReadableStream<Uint8Array>({
     async pull(controller) {
       working();
+      // Pieces that are made from memory for a quick client would follow each other with no turn for anybody else.
+      await pacer.step();
       const { done, value } = await reader.read();
       if (done) {
         controller.close();

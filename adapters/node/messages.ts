@@ -3,6 +3,7 @@
  * for whom, and a client that takes no more of an answer is to be cut off while one that waits for a query is not.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { setImmediate } from "node:timers/promises";
 
 interface Reading {
   readonly bodyBytesMax: number;
@@ -83,6 +84,8 @@ export async function sendResponse(
   const write = async (bytes: Uint8Array) => {
     for (let at = 0; at < bytes.length; at += PIECE_BYTES)
       await writePiece(bytes.subarray(at, at + PIECE_BYTES), outgoing, writing);
+    // To a quick client a piece is written at once, with no turn for anybody else.
+    await setImmediate();
   };
   try {
     outgoing.statusCode = status;

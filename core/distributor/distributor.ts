@@ -4,8 +4,8 @@
  */
 
 import { returnBuffer } from "../bytes/spare.ts";
+import { Pacer } from "../concurrency/pacer.ts";
 import { Semaphore } from "../concurrency/semaphore.ts";
-import { Pacer } from "../logql/exec/pacer.ts";
 import { BadRequest, LimitExceeded } from "../model/errors.ts";
 import type { Limits, LimitsOf } from "../model/limits.ts";
 import type { PushStream } from "../model/push.ts";

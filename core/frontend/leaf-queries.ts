@@ -2,9 +2,12 @@
  * The range aggregations of a metric query as queries of their own, where what several parts of the streams give can be
  * put together again: numbers that add up, the largest, the smallest (spec cluster §5.2).
  */
+
+import type { Pacer } from "../concurrency/pacer.ts";
 import { printLabels } from "../labels/labels.ts";
 import type { LeafSeries } from "../logql/exec/evaluate-node.ts";
-import { Points } from "../logql/exec/series.ts";
+import { inBatches, Points } from "../logql/exec/series.ts";
+import { sortInTurns } from "../logql/exec/sort-in-turns.ts";
 import type { MetricPlan } from "../logql/plan/plan.ts";
 import { stepTimeMs } from "../logql/plan/steps.ts";
 import type { RangeAggregation, RangeOp } from "../logql/syntax/ast.ts";
@@ -49,42 +52,53 @@ function summed({ grouping, ...inner }: RangeAggregation) {
 }
 
 /** What the shards gave for a leaf, as the series that it has. */
-export function leafSeries(
+export async function leafSeries(
   { steps }: MetricPlan,
   { join }: LeafQuery,
   results: readonly QueryResult[],
-): LeafSeries {
+  pacer: Pacer,
+): Promise<LeafSeries> {
   const stepOf = new Map(
     Array.from({ length: steps.count }, (_, step) => [stepTimeMs(steps, step), step]),
   );
-  const all = new Map<string, { readonly labels: Labels; readonly values: Map<number, number> }>();
-  const take = (labels: Labels, timeMs: number, value: number) => {
+  const all = new Map<string, Joined>();
+  const take = (labels: Labels, times: readonly number[], values: readonly number[]) => {
     const key = printLabels(labels);
     let series = all.get(key);
     if (series === undefined) all.set(key, (series = { labels, values: new Map() }));
-    const step = stepOf.get(timeMs);
-    assert(step !== undefined, `a querier has a value of ${timeMs} ms, for which nobody asked`);
-    const known = series.values.get(step);
-    series.values.set(step, known === undefined ? value : join(known, value));
+    for (const [index, timeMs] of times.entries()) {
+      const step = stepOf.get(timeMs);
+      assert(step !== undefined, `a querier has a value of ${timeMs} ms, for which nobody asked`);
+      const known = series.values.get(step);
+      series.values.set(step, known === undefined ? values[index]! : join(known, values[index]!));
+    }
+    return pacer.step();
   };
   for (const result of results) {
     if (result.kind === "vector") {
-      for (const { labels, timeMs, value } of result.samples) take(labels, timeMs, value);
+      for (const { labels, timeMs, value } of result.samples) await take(labels, [timeMs], [value]);
     } else if (result.kind === "matrix") {
-      for (const { labels, times, values } of result.series)
-        times.forEach((timeMs, index) => void take(labels, timeMs, values[index]!));
+      for (const { labels, times, values } of result.series) await take(labels, times, values);
     }
   }
-  return { series: () => inOrder(all) };
+  return { series: () => inOrder(all, pacer) };
 }
 
-async function* inOrder(
-  all: ReadonlyMap<string, { readonly labels: Labels; readonly values: Map<number, number> }>,
-) {
+interface Joined {
+  readonly labels: Labels;
+  /** By step. */
+  readonly values: Map<number, number>;
+}
+
+async function* inOrder(all: ReadonlyMap<string, Joined>, pacer: Pacer) {
   const points = new Points();
-  const sorted = [...all].sort(([a], [b]) => (a < b ? -1 : 1));
-  yield sorted.map(([key, { labels, values }]) => {
-    for (const [step, value] of [...values].sort(([a], [b]) => a - b)) points.add(step, value);
+  const seriesOf = ([key, { labels, values }]: [string, Joined]) => {
+    for (const step of Uint32Array.from(values.keys()).sort()) points.add(step, values.get(step)!);
     return points.take(labels, key);
-  });
+  };
+  yield* inBatches(
+    await sortInTurns([...all], ([a], [b]) => (a < b ? -1 : 1), pacer),
+    seriesOf,
+    pacer,
+  );
 }

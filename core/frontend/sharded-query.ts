@@ -2,9 +2,10 @@
  * A query that reads much is asked of several queriers at once, of each for a part of the streams. How much it reads the
  * index knows; what cannot be put together again is asked whole.
  */
+
+import { Pacer } from "../concurrency/pacer.ts";
 import { Budget } from "../logql/exec/budget.ts";
 import { fromLeaves } from "../logql/exec/metrics.ts";
-import { Pacer } from "../logql/exec/pacer.ts";
 import { type MetricPlan, makePlan, type Plan } from "../logql/plan/plan.ts";
 import { lastStep } from "../logql/plan/steps.ts";
 import { isBeyond } from "../logql/stages/reorder.ts";
@@ -127,17 +128,16 @@ export class ShardedQuery {
   ): Promise<QueryAnswer> {
     const { clock } = this.#parts;
     const answers = await Promise.all(leaves.map(({ query }) => askAll(query)));
-    const series = leaves.map((leaf, index) =>
-      leafSeries(
-        plan,
-        leaf,
-        answers[index]!.map((answer) => answer.result),
-      ),
-    );
+    const pacer = new Pacer(clock, signal);
+    const series = [];
+    for (const [index, leaf] of leaves.entries()) {
+      const results = answers[index]!.map((answer) => answer.result);
+      series.push(await leafSeries(plan, leaf, results, pacer));
+    }
     const result = await fromLeaves(plan, series, {
       context: { stats: newScanStats() },
       budget: new Budget(this.#asked.params.limits.maxQueryMemoryBytes),
-      pacer: new Pacer(clock, signal),
+      pacer,
     });
     return this.#together(answers.flat(), result);
   }

@@ -1,8 +1,8 @@
 /** What Grafana asks to offer labels and fields: `detected_labels`, `detected_fields` and a field's values (spec http-api §4.7). */
 import { portableSearch } from "../bytes/search.ts";
 import { compareText } from "../bytes/text.ts";
+import { Pacer } from "../concurrency/pacer.ts";
 import { jsonText } from "../golang/json-text.ts";
-import { Pacer } from "../logql/exec/pacer.ts";
 import { parseLogQuery, parseSelector } from "../logql/syntax/parse.ts";
 import type { Labels } from "../model/labels.ts";
 import { NS_PER_MS } from "../model/time.ts";

@@ -3,7 +3,7 @@
  * a checkpoint, and the segments before it are removed. A crash in between leaves both, which a replay
  * tells apart by the streams' counters.
  */
-import { Pacer } from "../logql/exec/pacer.ts";
+import { Pacer } from "../concurrency/pacer.ts";
 import { nsOf } from "../model/time.ts";
 import type { LogDisk } from "../ports/log-disk.ts";
 import { writeCheckpoint } from "../wal/checkpoint.ts";

@@ -1,5 +1,5 @@
 /** Which chunks should leave memory now, and in which order: those that have waited longest go first. */
-import type { Pacer } from "../logql/exec/pacer.ts";
+import type { Pacer } from "../concurrency/pacer.ts";
 import { NS_PER_MS } from "../model/time.ts";
 import type { Ingester } from "./ingester.ts";
 import type { Instance } from "./instance.ts";

@@ -9,7 +9,7 @@
  */
 
 import { inFlight } from "../concurrency/in-flight.ts";
-import { Pacer } from "../logql/exec/pacer.ts";
+import { Pacer } from "../concurrency/pacer.ts";
 import type { ChunkSink } from "../store/sink.ts";
 import { type DueStream, dueStreams, flushReason, largestChunk, portionsOf } from "./due.ts";
 import type { Ingester } from "./ingester.ts";

@@ -8,7 +8,7 @@
  * the index file that names it are in the store.
  */
 
-import { Pacer } from "../logql/exec/pacer.ts";
+import { Pacer } from "../concurrency/pacer.ts";
 import type { Block, StreamId } from "../model/block.ts";
 import { lineBytes } from "../model/block.ts";
 import { type BadRequest, Unavailable } from "../model/errors.ts";

@@ -2,7 +2,7 @@
 import { crc32c } from "../bytes/crc32c.ts";
 import { release } from "../bytes/release.ts";
 import { encodeObject } from "../chunk/object.ts";
-import { Pacer } from "../logql/exec/pacer.ts";
+import { Pacer } from "../concurrency/pacer.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
 import { msCeilOf, msOf } from "../model/time.ts";
 import type { Clock } from "../ports/clock.ts";

@@ -1,8 +1,8 @@
 /** What is in memory, as a LogSource: every chunk has its spans, whether it is open, full or already stored. */
 
+import { Pacer } from "../concurrency/pacer.ts";
 import { sortTexts } from "../index/texts.ts";
 import { labelValue } from "../labels/labels.ts";
-import { Pacer } from "../logql/exec/pacer.ts";
 import type { StreamId } from "../model/block.ts";
 import type { Labels } from "../model/labels.ts";
 import { msCeilOf, msOf } from "../model/time.ts";

@@ -4,7 +4,7 @@
  * field that is named here finds the lines that it was named for.
  */
 import { utf8 } from "../bytes/text.ts";
-import type { Pacer } from "../logql/exec/pacer.ts";
+import type { Pacer } from "../concurrency/pacer.ts";
 import { ERROR } from "../logql/stages/error-labels.ts";
 import { compilePipeline, type Pipeline } from "../logql/stages/pipeline.ts";
 import type { Stage } from "../logql/syntax/ast.ts";

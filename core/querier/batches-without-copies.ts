@@ -1,6 +1,7 @@
 /** Fetches the digests of spans that overlap, for some streams at a time, and leaves out what replicas have twice. */
+
+import type { Pacer } from "../concurrency/pacer.ts";
 import { pooled } from "../concurrency/pooled.ts";
-import type { Pacer } from "../logql/exec/pacer.ts";
 import { mostlyAlone } from "./count-outlines.ts";
 import type { SpansInOrder } from "./pieces.ts";
 import type { OrderedSpan } from "./scan-order.ts";

@@ -1,9 +1,9 @@
 /** The neighbours of a line: those just before and after it in the same stream. */
 import { fnv1 } from "../bytes/fnv1.ts";
+import { Pacer } from "../concurrency/pacer.ts";
 import { printLabels, sameLabels } from "../labels/labels.ts";
 import { Budget } from "../logql/exec/budget.ts";
 import type { QueryContext } from "../logql/exec/context.ts";
-import { Pacer } from "../logql/exec/pacer.ts";
 import { compilePipeline } from "../logql/stages/pipeline.ts";
 import { BadRequest, LimitExceeded } from "../model/errors.ts";
 import type { Labels } from "../model/labels.ts";

@@ -5,9 +5,9 @@
  */
 
 import { rowsWithin } from "../chunk/merge.ts";
+import { Pacer } from "../concurrency/pacer.ts";
 import { Budget } from "../logql/exec/budget.ts";
 import type { QueryContext } from "../logql/exec/context.ts";
-import { Pacer } from "../logql/exec/pacer.ts";
 import { Stretches } from "../logql/exec/stretches.ts";
 import type { QueryParams } from "../logql/plan/params.ts";
 import { compilePipeline, type Survivors } from "../logql/stages/pipeline.ts";

@@ -1,7 +1,8 @@
 /** Counts the spans of a metric query whose outlines are enough for it, and leaves the others to be read. */
+
+import type { Pacer } from "../concurrency/pacer.ts";
 import { startedAhead } from "../concurrency/started-ahead.ts";
 import type { MsWindow } from "../logql/exec/cut-rows.ts";
-import type { Pacer } from "../logql/exec/pacer.ts";
 import type { RowCounter } from "../logql/exec/row-counter.ts";
 import type { Outline, OutlineNeed } from "../model/outline.ts";
 import type { ScanStats } from "../model/stats.ts";

@@ -1,8 +1,9 @@
 /** Lines of files with their neighbours: what `grep -C` shows, each group in one piece. */
+
+import { Pacer } from "../concurrency/pacer.ts";
 import { joinEvents } from "../logfile/events.ts";
 import { LineBounds } from "../logfile/line-pieces.ts";
 import type { QueryContext } from "../logql/exec/context.ts";
-import { Pacer } from "../logql/exec/pacer.ts";
 import { Stretches } from "../logql/exec/stretches.ts";
 import { compilePipeline, type Pipeline } from "../logql/stages/pipeline.ts";
 import type { LogExpr } from "../logql/syntax/ast.ts";

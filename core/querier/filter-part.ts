@@ -2,7 +2,7 @@
 
 import { rowsWithin } from "../chunk/merge.ts";
 import { copyRows } from "../chunk/sort.ts";
-import { Pacer } from "../logql/exec/pacer.ts";
+import { Pacer } from "../concurrency/pacer.ts";
 import { Stretches } from "../logql/exec/stretches.ts";
 import { needlesOf } from "../logql/stages/needles.ts";
 import { compilePipeline, type Pipeline } from "../logql/stages/pipeline.ts";

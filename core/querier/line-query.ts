@@ -2,10 +2,11 @@
  * The answer of a log query line by line: what is in the scan's order goes through as it comes, and
  * only stages that look at all lines (`sort`, `last` and their like) make it wait for them.
  */
+
+import { Pacer } from "../concurrency/pacer.ts";
 import { Budget } from "../logql/exec/budget.ts";
 import type { QueryContext } from "../logql/exec/context.ts";
 import { Distinct, orderLines, scanOrder } from "../logql/exec/line-order.ts";
-import { Pacer } from "../logql/exec/pacer.ts";
 import { Thinning } from "../logql/exec/thinning.ts";
 import type { QueryParams } from "../logql/plan/params.ts";
 import { indexMatchers } from "../logql/plan/push-down.ts";

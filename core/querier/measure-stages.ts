@@ -4,8 +4,8 @@
  */
 
 import { rowsWithin } from "../chunk/merge.ts";
+import { Pacer } from "../concurrency/pacer.ts";
 import type { QueryContext } from "../logql/exec/context.ts";
-import { Pacer } from "../logql/exec/pacer.ts";
 import type { Scanner, ScanRequest } from "../logql/exec/scanner.ts";
 import { Stretches } from "../logql/exec/stretches.ts";
 import type { Plan } from "../logql/plan/plan.ts";

@@ -1,9 +1,9 @@
 /** Does a part of a metric query: its lines through the stages into range aggregations. */
 
 import { MemoryShare } from "../concurrency/memory-pool.ts";
+import { Pacer } from "../concurrency/pacer.ts";
 import { Budget } from "../logql/exec/budget.ts";
 import { collectPart } from "../logql/exec/collect.ts";
-import { Pacer } from "../logql/exec/pacer.ts";
 import type { Scanner } from "../logql/exec/scanner.ts";
 import { newScanStats } from "../model/stats.ts";
 import { SINGLE_TENANT } from "../model/tenant.ts";

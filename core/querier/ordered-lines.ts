@@ -5,9 +5,9 @@
  */
 
 import { rowsWithin } from "../chunk/merge.ts";
+import type { Pacer } from "../concurrency/pacer.ts";
 import type { Budget } from "../logql/exec/budget.ts";
 import type { LabelledLine } from "../logql/exec/line-order.ts";
-import type { Pacer } from "../logql/exec/pacer.ts";
 import type { Scanner, ScanRequest } from "../logql/exec/scanner.ts";
 import { Stretches } from "../logql/exec/stretches.ts";
 import type { Pipeline, Survivors } from "../logql/stages/pipeline.ts";

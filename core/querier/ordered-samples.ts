@@ -3,8 +3,8 @@
  * several ingesters goes by it. What is held is one block of each stream that is being read.
  */
 import { rowsWithin } from "../chunk/merge.ts";
+import { Pacer } from "../concurrency/pacer.ts";
 import type { QueryContext } from "../logql/exec/context.ts";
-import { Pacer } from "../logql/exec/pacer.ts";
 import { Stretches } from "../logql/exec/stretches.ts";
 import { indexMatchers } from "../logql/plan/push-down.ts";
 import { withMatchers } from "../logql/plan/scans.ts";

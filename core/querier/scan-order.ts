@@ -6,8 +6,8 @@
 
 import { firstRowAt, lanesOf } from "../bytes/lanes.ts";
 import { sliceRows, trimmed } from "../chunk/copies.ts";
+import type { Pacer } from "../concurrency/pacer.ts";
 import { sameLabels } from "../labels/labels.ts";
-import type { Pacer } from "../logql/exec/pacer.ts";
 import type { Block, StreamId } from "../model/block.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
 import type { BlockHandle, Span, StreamSpans } from "../ports/log-source.ts";

@@ -4,7 +4,7 @@
  * that has its limit stops before most of the work.
  */
 import { uniteCopies } from "../chunk/copies.ts";
-import { Pacer } from "../logql/exec/pacer.ts";
+import { Pacer } from "../concurrency/pacer.ts";
 import { rowTestOf } from "../logql/exec/row-test.ts";
 import type { Scanner, ScanRequest } from "../logql/exec/scanner.ts";
 import { type Needles, needlesOf } from "../logql/stages/needles.ts";

@@ -4,11 +4,11 @@
  */
 
 import { BufferLoan } from "../bytes/spare.ts";
+import { Pacer } from "../concurrency/pacer.ts";
 import type { Places } from "../concurrency/places.ts";
 import type { Gather, GatherContext } from "../logql/exec/context.ts";
 import type { LeafRun } from "../logql/exec/leaf.ts";
 import type { MetricPart, MetricWork } from "../logql/exec/metric-work.ts";
-import { Pacer } from "../logql/exec/pacer.ts";
 import { RowCounter } from "../logql/exec/row-counter.ts";
 import { Corrupt } from "../model/errors.ts";
 import type { Loan } from "../model/loan.ts";

@@ -1,12 +1,12 @@
 /** Does a part of a metric query over lines of a log file. */
 import { sortedByTime } from "../chunk/sort.ts";
+import { Pacer } from "../concurrency/pacer.ts";
 import { joinEvents } from "../logfile/events.ts";
 import { LineClock } from "../logfile/line-clock.ts";
 import { LineBounds } from "../logfile/line-pieces.ts";
 import { Budget } from "../logql/exec/budget.ts";
 import { collectPart } from "../logql/exec/collect.ts";
 import type { MetricWork } from "../logql/exec/metric-work.ts";
-import { Pacer } from "../logql/exec/pacer.ts";
 import type { StreamBlock } from "../model/block.ts";
 import { DETECTED_LEVEL } from "../model/levels.ts";
 import { newScanStats } from "../model/stats.ts";

@@ -7,7 +7,7 @@
  *
  * Time is halved until sums agree or cells are as small as they are stored. What is left over is told apart by its text.
  */
-import type { Pacer } from "../logql/exec/pacer.ts";
+import type { Pacer } from "../concurrency/pacer.ts";
 import { type Digest, type Digests, digestOf, timeOf } from "../model/digests.ts";
 import { nsOf } from "../model/time.ts";
 import { byLow, type OrderedSpan } from "./scan-order.ts";

@@ -5,9 +5,9 @@
 
 import { rowsWithin } from "../chunk/merge.ts";
 import { pickRows } from "../chunk/sort.ts";
+import { Pacer } from "../concurrency/pacer.ts";
 import { encodePush } from "../distributor/encode-proto.ts";
 import { printLabels } from "../labels/labels.ts";
-import { Pacer } from "../logql/exec/pacer.ts";
 import { needlesOf } from "../logql/stages/needles.ts";
 import { compilePipeline } from "../logql/stages/pipeline.ts";
 import { parseLogQuery } from "../logql/syntax/parse.ts";

@@ -1,7 +1,7 @@
 /** What is in a bucket, as a LogSource: the index says which chunks there are, each of them is a span. */
 
+import { Pacer } from "../concurrency/pacer.ts";
 import { compileMatcher } from "../labels/matcher.ts";
-import { Pacer } from "../logql/exec/pacer.ts";
 import type { StreamId } from "../model/block.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
 import { Away, Corrupt, LimitExceeded } from "../model/errors.ts";

@@ -138,6 +138,22 @@ export function testListener(listen: Listen): void {
     await server.stop();
   });
 
+  test("timers have their turn while a long answer goes to a client that takes it at once", async () => {
+    let hasTimerRun = false;
+    let pieces = 0;
+    const pull = (controller: ReadableStreamDefaultController<Uint8Array>) => {
+      if (pieces === 10) setTimeout(() => (hasTimerRun = true), 0);
+      // Work for a millisecond; all pieces together fit into a socket.
+      for (const began = performance.now(); performance.now() - began < 1; );
+      controller.enqueue(Uint8Array.of(0x78));
+      if (++pieces === 1000 || hasTimerRun) controller.close();
+    };
+    const server = await serve({ fetch: async () => new Response(new ReadableStream({ pull })) });
+    await raw(server.port, "GET / HTTP/1.1\r\nHost: x\r\n\r\n", { until: /0\r\n\r\n$/ });
+    await server.stop();
+    assert.ok(pieces < 1000, `${pieces} pieces`);
+  });
+
   test("connections that wait too long are closed; those that we think for are not", {
     timeout: 120_000,
   }, async () => {

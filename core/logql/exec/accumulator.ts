@@ -1,4 +1,6 @@
 /** What one series has collected: the state of a range aggregation between its samples and its steps. */
+
+import type { Pacer } from "../../concurrency/pacer.ts";
 import type { Origin } from "./fold.ts";
 import type { Panes } from "./panes.ts";
 import type { Points } from "./series.ts";
@@ -7,8 +9,8 @@ import type { States, StateWriter, Stretch } from "./states.ts";
 export interface Accumulator {
   /** Takes a sample that falls into `pane`. Samples come mostly, not always, in ascending order. */
   add(pane: number, value: number, origin: Origin): void;
-  /** Adds the value of each step whose window has samples, in ascending order of steps. */
-  windows(panes: Panes, points: Points): void;
+  /** Adds the value of each step whose window has samples, in ascending order of steps. Gives turns where that may take long. */
+  windows(panes: Panes, points: Points, pacer: Pacer): undefined | Promise<void>;
   /** Writes down all that it has collected. */
   write(out: StateWriter): void;
   /** Adds what another one has written of the same series. */

@@ -3,6 +3,7 @@
  * have collected is plain data, so the lines may be read in parts, here or elsewhere.
  */
 import { rowsWithin } from "../../chunk/merge.ts";
+import type { Pacer } from "../../concurrency/pacer.ts";
 import type { Block, StreamBlock, StreamId } from "../../model/block.ts";
 import type { Read, Scan } from "../plan/scans.ts";
 import {
@@ -14,7 +15,6 @@ import {
 import type { QueryContext } from "./context.ts";
 import { LeafRun } from "./leaf.ts";
 import type { MetricPart, MetricWork } from "./metric-work.ts";
-import type { Pacer } from "./pacer.ts";
 import { Stretches } from "./stretches.ts";
 
 /** Reads all lines of a scan into the leaves that want them. */

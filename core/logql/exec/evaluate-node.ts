@@ -1,4 +1,6 @@
 /** Runs the tree of a metric plan: each node's series from those of the nodes below it. */
+
+import type { Pacer } from "../../concurrency/pacer.ts";
 import { byName, printLabels } from "../../labels/labels.ts";
 import type { AggregateNode, MatchNode, SetNode, VectorNode } from "../plan/nodes.ts";
 import { absentSeries } from "./absent.ts";
@@ -7,7 +9,6 @@ import { replaceLabels } from "./label-replace.ts";
 import type { LeafRun } from "./leaf.ts";
 import { failingTogether } from "./legs.ts";
 import { matchSeries } from "./matching.ts";
-import type { Pacer } from "./pacer.ts";
 import { Points, type Series, type SeriesBatches } from "./series.ts";
 import { combineSets } from "./sets.ts";
 import { sortSeries } from "./sort.ts";
@@ -60,21 +61,21 @@ export function evaluateNode(node: VectorNode, evaluation: Evaluation): SeriesBa
 function aggregateNode(
   { op, parameter = 0, grouping }: AggregateNode,
   inner: SeriesBatches,
-  { instant, budget }: Evaluation,
+  evaluation: Evaluation,
 ): SeriesBatches {
   switch (op) {
     case "topk":
     case "approx_topk":
-      return topSeries({ size: parameter, best: "largest", grouping }, inner, budget);
+      return topSeries({ size: parameter, best: "largest", grouping }, inner, evaluation);
     case "bottomk":
-      return topSeries({ size: parameter, best: "smallest", grouping }, inner, budget);
+      return topSeries({ size: parameter, best: "smallest", grouping }, inner, evaluation);
     case "sort":
     case "sort_desc":
       // The series of a range answer are put in the order of their labels, so sorting has no effect.
-      if (!instant) return inner;
-      return sortSeries(op === "sort" ? "ascending" : "descending", inner, budget);
+      if (!evaluation.instant) return inner;
+      return sortSeries(op === "sort" ? "ascending" : "descending", inner, evaluation);
     default:
-      return aggregate(op, grouping, inner, budget);
+      return aggregate(op, grouping, inner, evaluation);
   }
 }
 

@@ -45,7 +45,7 @@ export class FoldColumn implements Accumulator {
     }
   }
 
-  windows(panes: Panes, points: Points): void {
+  windows(panes: Panes, points: Points): undefined {
     const { width } = this.#fold;
     const numbers = this.#panes;
     const states = this.#states;

@@ -1,4 +1,6 @@
 /** `label_replace(v, target, replacement, source, pattern)` (spec query-evaluation §6.4). */
+
+import type { Pacer } from "../../concurrency/pacer.ts";
 import { byName, labelValue, printLabels } from "../../labels/labels.ts";
 import { LimitExceeded } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
@@ -6,7 +8,6 @@ import { compileRegex, type Regex } from "../../regex/regex.ts";
 import type { LabelReplaceNode } from "../plan/nodes.ts";
 import type { Budget } from "./budget.ts";
 import { withoutEmpty } from "./grouping.ts";
-import type { Pacer } from "./pacer.ts";
 import type { Series, SeriesBatches } from "./series.ts";
 
 /** UTF-16 units of a value that is made. Loki has no bound; labels of streams are a thousandth of this. */

@@ -6,6 +6,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
+import { Pacer } from "../../concurrency/pacer.ts";
 import { fingerprint } from "../../labels/fingerprint.ts";
 import { labelsOf } from "../../labels/labels.ts";
 import type { StreamId } from "../../model/block.ts";
@@ -14,7 +15,6 @@ import type { Leaf } from "../plan/scans.ts";
 import type { Steps } from "../plan/steps.ts";
 import { LabelSet } from "../stages/label-set.ts";
 import { LeafRun } from "./leaf.ts";
-import { Pacer } from "./pacer.ts";
 import { isClose } from "./testing/close.ts";
 import { blockOf } from "./testing/memory-scanner.ts";
 import { type NaiveSample, naiveWindows } from "./testing/naive.ts";

@@ -1,6 +1,7 @@
 /** A range aggregation at work: takes the samples of blocks, then gives its series at each step. */
 
 import { lanesOf } from "../../bytes/lanes.ts";
+import type { Pacer } from "../../concurrency/pacer.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { Leaf } from "../plan/scans.ts";
@@ -8,29 +9,15 @@ import type { Steps } from "../plan/steps.ts";
 import type { Samples } from "../stages/extract.ts";
 import { LabelSet } from "../stages/label-set.ts";
 import type { Accumulator, Hold } from "./accumulator.ts";
-import {
-  deviationFold,
-  type Fold,
-  firstFold,
-  hashOf,
-  lastFold,
-  maxFold,
-  meanFold,
-  minFold,
-  sumFold,
-  varianceFold,
-} from "./fold.ts";
-import { FoldColumn } from "./fold-column.ts";
-import type { Pacer } from "./pacer.ts";
+import { accumulatorsOf, secondsOf } from "./accumulators.ts";
+import { hashOf } from "./fold.ts";
 import { type Collected, type PackedSeries, packSeries, SeriesReader } from "./packed-series.ts";
 import { Panes } from "./panes.ts";
-import { QuantileColumn } from "./quantile.ts";
-import { CounterColumn } from "./rate-counter.ts";
-import { Points, type Series } from "./series.ts";
+import { inBatches, Points, type Series } from "./series.ts";
 import { sortInTurns } from "./sort-in-turns.ts";
 
-/** Series between two turns of the pacer. */
-const BATCH_SERIES = 256;
+/** Series that are joined between two looks at the clock. */
+const JOINED_SERIES = 256;
 
 export class LeafRun {
   readonly panes: Panes;
@@ -49,7 +36,7 @@ export class LeafRun {
   constructor(leaf: Leaf, steps: Steps, hold: Hold) {
     this.panes = new Panes(steps, leaf);
     this.#hold = hold;
-    this.#newAccumulator = this.#accumulatorsOf(leaf);
+    this.#newAccumulator = accumulatorsOf(leaf, hold);
     this.#divisor = leaf.op === "rate" || leaf.op === "bytes_rate" ? secondsOf(leaf.range) : 1;
     this.addsUp = ADDS_UP.has(leaf.op);
   }
@@ -78,7 +65,7 @@ export class LeafRun {
     for (let key = reader.next(); key !== undefined; key = reader.next()) {
       const { accumulator } = this.#byKey.get(key) ?? this.#collect(key, reader.labels());
       accumulator.join(part.states, reader.stretch);
-      if (++count % BATCH_SERIES === 0) await pacer.step();
+      if (++count % JOINED_SERIES === 0) await pacer.step();
     }
   }
 
@@ -90,19 +77,11 @@ export class LeafRun {
       pacer,
     );
     const points = new Points();
-    for (let from = 0; from < all.length; from += BATCH_SERIES) {
-      await pacer.step();
-      yield all.slice(from, from + BATCH_SERIES).map(([key, { labels, accumulator }]) => {
-        accumulator.windows(this.panes, points);
-        const series = points.take(labels, key);
-        if (this.#divisor !== 1) {
-          for (let index = 0; index < series.values.length; index++) {
-            series.values[index]! /= this.#divisor;
-          }
-        }
-        return series;
-      });
-    }
+    const take = (labels: Labels, key: string) => divided(points.take(labels, key), this.#divisor);
+    const seriesOf = ([key, { labels, accumulator }]: [string, Collected]) =>
+      accumulator.windows(this.panes, points, pacer)?.then(() => take(labels, key)) ??
+      take(labels, key);
+    yield* inBatches(all, seriesOf, pacer);
   }
 
   #takeEach(stream: StreamId, block: Block, { count, rows, labels, values }: Samples): void {
@@ -186,38 +165,12 @@ export class LeafRun {
     }
     return collected;
   }
+}
 
-  #accumulatorsOf({ op, parameter, range }: Leaf): () => Accumulator {
-    const hold = this.#hold;
-    const folding = (fold: Fold) => () => new FoldColumn(fold, hold);
-    switch (op) {
-      case "rate":
-      case "bytes_rate":
-      case "count_over_time":
-      case "bytes_over_time":
-      case "sum_over_time":
-      case "absent_over_time":
-        return folding(sumFold);
-      case "avg_over_time":
-        return folding(meanFold);
-      case "min_over_time":
-        return folding(minFold);
-      case "max_over_time":
-        return folding(maxFold);
-      case "stdvar_over_time":
-        return folding(varianceFold);
-      case "stddev_over_time":
-        return folding(deviationFold);
-      case "first_over_time":
-        return folding(firstFold);
-      case "last_over_time":
-        return folding(lastFold);
-      case "quantile_over_time":
-        return () => new QuantileColumn(parameter ?? 0, hold);
-      case "rate_counter":
-        return () => new CounterColumn(secondsOf(range), hold);
-    }
-  }
+function divided(series: Series, divisor: number): Series {
+  const { values } = series;
+  if (divisor !== 1) for (let at = 0; at < values.length; at++) values[at]! /= divisor;
+  return series;
 }
 
 function sharedSet(labels: Samples["labels"]): LabelSet | undefined {
@@ -234,7 +187,3 @@ const ADDS_UP: ReadonlySet<Leaf["op"]> = new Set([
 ]);
 
 const NO_ORIGIN = { time: 0, hash: 0 };
-
-function secondsOf(nanoseconds: bigint): number {
-  return Number(nanoseconds) / 1e9;
-}

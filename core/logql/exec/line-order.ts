@@ -4,11 +4,11 @@
  * earliest and the latest, unless a `sort` came before: then they mean the ends of that order.
  */
 import { compareText } from "../../bytes/text.ts";
+import type { Pacer } from "../../concurrency/pacer.ts";
 import { labelValue } from "../../labels/labels.ts";
 import type { Direction } from "../../ports/query-service.ts";
 import type { LabelSet } from "../stages/label-set.ts";
 import type { BeyondStage } from "../syntax/ast.ts";
-import type { Pacer } from "./pacer.ts";
 import { sortInTurns } from "./sort-in-turns.ts";
 
 export interface LabelledLine {

@@ -3,6 +3,7 @@
 import { BufferLoan } from "../../bytes/spare.ts";
 import { compareText } from "../../bytes/text.ts";
 import { rowsWithin } from "../../chunk/merge.ts";
+import { Pacer } from "../../concurrency/pacer.ts";
 import type { Block, StreamBlock } from "../../model/block.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { ResultEntry, ResultStream, StreamsResult } from "../../model/result.ts";
@@ -19,7 +20,6 @@ import {
   type ScanOrder,
   scanOrder,
 } from "./line-order.ts";
-import { Pacer } from "./pacer.ts";
 import { bytesOf, type Candidate, candidatesOf, Sequence, timeOf } from "./sequence.ts";
 import { Stretches } from "./stretches.ts";
 import { Thinning } from "./thinning.ts";

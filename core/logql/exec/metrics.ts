@@ -1,4 +1,6 @@
 /** Metric queries: samples of all blocks into range aggregations, and those through the tree of the plan. */
+
+import { Pacer } from "../../concurrency/pacer.ts";
 import { Bug } from "../../model/errors.ts";
 import type { QueryResult } from "../../model/result.ts";
 import type { MetricPlan } from "../plan/plan.ts";
@@ -8,7 +10,6 @@ import { collect } from "./collect.ts";
 import type { QueryContext } from "./context.ts";
 import { constantSeries, evaluateNode, type LeafSeries } from "./evaluate-node.ts";
 import { LeafRun } from "./leaf.ts";
-import { Pacer } from "./pacer.ts";
 import { matrixOf, type ResultParts, vectorOf } from "./result.ts";
 
 export async function runMetrics(
@@ -17,12 +18,12 @@ export async function runMetrics(
   budget: Budget,
 ): Promise<QueryResult> {
   const { root, steps, instant } = plan;
+  const pacer = new Pacer(context.clock, context.signal);
   if (root.kind === "constant") {
     if (instant) return { kind: "scalar", timeMs: stepTimeMs(steps, 0), value: root.value };
-    return matrixOf(plan, constantSeries(root.value, steps.count), { budget, context });
+    return matrixOf(plan, constantSeries(root.value, steps.count), { budget, context, pacer });
   }
   const leaves = plan.leaves.map((leaf) => new LeafRun(leaf, steps, (bytes) => budget.hold(bytes)));
-  const pacer = new Pacer(context.clock, context.signal);
   for (const scan of plan.scans) {
     if (context.gather === undefined) {
       await collect(scan, leaves, { context, pacer });
@@ -44,11 +45,11 @@ export async function runMetrics(
 export async function fromLeaves(
   plan: MetricPlan,
   leaves: readonly LeafSeries[],
-  { pacer, ...parts }: ResultParts & { readonly pacer: Pacer },
+  parts: ResultParts,
 ): Promise<QueryResult> {
   const { root, steps, instant } = plan;
   if (root.kind === "constant") throw new Bug("a number has no leaves");
-  const { budget } = parts;
+  const { budget, pacer } = parts;
   const series = evaluateNode(root, { leaves, stepCount: steps.count, instant, budget, pacer });
   return instant ? vectorOf(plan, series, parts) : matrixOf(plan, series, parts);
 }

@@ -1,12 +1,15 @@
-/**
- * `quantile_over_time`: the values of each pane are sorted once. A window of few panes is asked for the value at a rank;
- * one of many is kept sorted, by merging a pane in when it comes and picking it out when it goes.
- */
+/** `quantile_over_time`: the values of each pane are sorted once, and a window is asked for the values at two ranks. */
+
+import type { Pacer } from "../../concurrency/pacer.ts";
 import { type Accumulator, grown, type Hold } from "./accumulator.ts";
 import type { Panes } from "./panes.ts";
-import { valueAtRank } from "./rank.ts";
+import { RankedRuns } from "./rank.ts";
 import type { Points } from "./series.ts";
 import type { States, StateWriter, Stretch } from "./states.ts";
+
+/** Values that are sorted, or passed by the cut, between two looks at the clock. */
+const RUN_MAX = 1 << 13;
+const STEPS_AT_ONCE = 16;
 
 export class QuantileColumn implements Accumulator {
   readonly #quantile: number;
@@ -40,25 +43,42 @@ export class QuantileColumn implements Accumulator {
     }
   }
 
-  windows(panes: Panes, points: Points): void {
-    const runs = this.#sortedRuns();
-    const isFew = PANE_VALUES * runs.length < this.#count;
-    const window = isFew ? new PaneWindow(runs) : new SortedWindow(this.#count);
+  async windows(panes: Panes, points: Points, pacer: Pacer): Promise<void> {
+    const runs = await this.#sortedRuns(pacer);
+    const window = new Window(runs, this.#quantile);
+    const isLarge = this.#count > RUN_MAX;
     let [front, end] = [0, 0];
     let step = runs.length === 0 ? panes.stepCount : panes.stepOf[runs[0]!.pane]!;
     for (; step < panes.stepCount; step++) {
-      for (; end < runs.length && runs[end]!.pane <= panes.last[step]!; end++)
-        window.insert(runs[end]!);
-      for (; front < end && runs[front]!.pane < panes.first[step]!; front++)
-        window.remove(runs[front]!);
-      if (front < end) points.add(step, quantileOf(window, this.#quantile));
-      else if (end === runs.length) break;
+      while (end < runs.length && runs[end]!.pane <= panes.last[step]!) window.insert(end++);
+      while (front < end && runs[front]!.pane < panes.first[step]!) window.remove(front++);
+      if (front < end) {
+        while (!window.approach()) await pacer.step();
+        if (isLarge && points.count % STEPS_AT_ONCE === 0) await pacer.step();
+        points.add(step, window.quantile());
+      } else if (end === runs.length) break;
       else step = Math.max(step, panes.stepOf[runs[end]!.pane]! - 1);
     }
   }
 
-  /** The values of each pane, ascending, in the order of panes. */
-  #sortedRuns(): Run[] {
+  /** The values of each pane, ascending, in the order of panes. A large pane has several runs. */
+  async #sortedRuns(pacer: Pacer): Promise<Run[]> {
+    const runs: Run[] = [];
+    let sorted = 0;
+    for (const [pane, values] of this.#byPane()) {
+      for (let from = 0; from < values.length; from += RUN_MAX) {
+        const part = values.length > RUN_MAX ? values.subarray(from, from + RUN_MAX) : values;
+        runs.push(runOf(pane, part));
+        sorted += part.length;
+        if (sorted < RUN_MAX) continue;
+        sorted = 0;
+        await pacer.step();
+      }
+    }
+    return runs;
+  }
+
+  #byPane(): [pane: number, values: Float64Array][] {
     const panes = this.#panes.subarray(0, this.#count);
     let [least, most] = [0x7fffffff, -1];
     for (let row = 0; row < panes.length; row++) {
@@ -75,12 +95,12 @@ export class QuantileColumn implements Accumulator {
     for (let row = 0; row < panes.length; row++) {
       values[ends[panes[row]! - least]!++] = this.#values[row]!;
     }
-    const runs: Run[] = [];
+    const byPane: [number, Float64Array][] = [];
     for (let index = 0, from = 0; index <= most - least; from = ends[index++]!) {
       const to = ends[index]!;
-      if (to > from) runs.push(runOf(least + index, values.subarray(from, to)));
+      if (to > from) byPane.push([least + index, values.subarray(from, to)]);
     }
-    return runs;
+    return byPane;
   }
 }
 
@@ -99,100 +119,52 @@ function runOf(pane: number, values: Float64Array): Run {
   return { pane, values: values.subarray(0, size), missing: values.length - size };
 }
 
-/** The values of a window by rank; NaN ranks lower than anything else. */
-interface Window {
-  /** With them the panes of the window are again a run of those that there are. */
-  insert(run: Run): void;
-  remove(run: Run): void;
-  readonly size: number;
-  at(rank: number): number;
-}
-
-function quantileOf(window: Window, quantile: number): number {
-  if (quantile < 0) return Number.NEGATIVE_INFINITY;
-  if (quantile > 1) return Number.POSITIVE_INFINITY;
-  const rank = quantile * (window.size - 1);
-  const low = Math.floor(rank);
-  const weight = rank - low;
-  const next = Math.min(window.size - 1, low + 1);
-  return window.at(low) * (1 - weight) + window.at(next) * weight;
-}
-
-/** From so many values a pane on, looking for a rank costs less than merging. */
-const PANE_VALUES = 16;
-
-class PaneWindow implements Window {
-  readonly #values: readonly Float64Array[];
-  #first = 0;
-  #end = 0;
-  #missing = 0;
-  size = 0;
-
-  constructor(runs: readonly Run[]) {
-    this.#values = runs.map(({ values }) => values);
-  }
-
-  insert({ values, missing }: Run): void {
-    this.#end++;
-    this.#missing += missing;
-    this.size += values.length + missing;
-  }
-
-  remove({ values, missing }: Run): void {
-    this.#first++;
-    this.#missing -= missing;
-    this.size -= values.length + missing;
-  }
-
-  at(rank: number): number {
-    if (rank < this.#missing) return Number.NaN;
-    return valueAtRank(this.#values, this.#first, this.#end, rank - this.#missing);
-  }
-}
-
-class SortedWindow implements Window {
-  #values: Float64Array;
-  #spare: Float64Array;
-  /** Without NaN. */
-  #count = 0;
+/** The values of some runs by rank; NaN ranks lower than anything else. */
+class Window {
+  readonly #runs: readonly Run[];
+  readonly #ranked: RankedRuns;
+  readonly #quantile: number;
+  /** The same within its bounds. */
+  readonly #share: number;
   #missing = 0;
 
-  constructor(capacity: number) {
-    this.#values = new Float64Array(capacity);
-    this.#spare = new Float64Array(capacity);
+  constructor(runs: readonly Run[], quantile: number) {
+    this.#runs = runs;
+    this.#ranked = new RankedRuns(runs.map(({ values }) => values));
+    this.#quantile = quantile;
+    this.#share = Math.min(1, Math.max(0, quantile));
   }
 
-  get size(): number {
-    return this.#count + this.#missing;
+  insert(run: number): void {
+    this.#missing += this.#runs[run]!.missing;
+    this.#ranked.insert(run, this.#share);
   }
 
-  at(rank: number): number {
-    return rank < this.#missing ? Number.NaN : this.#values[rank - this.#missing]!;
+  remove(run: number): void {
+    this.#missing -= this.#runs[run]!.missing;
+    this.#ranked.remove(run);
   }
 
-  insert({ values, missing }: Run): void {
-    const [old, target] = [this.#values, this.#spare];
-    let [at, next] = [0, 0];
-    for (let to = 0; to < this.#count + values.length; to++) {
-      const fromOld = next === values.length || (at < this.#count && old[at]! <= values[next]!);
-      target[to] = fromOld ? old[at++]! : values[next++]!;
-    }
-    this.#swap(this.#count + values.length, missing);
+  /** Does a bounded part of the work of `quantile`, and says whether little is left. */
+  approach(): boolean {
+    const rank = Math.floor(this.#share * this.#lastRank) - this.#missing;
+    return this.#ranked.approach(Math.max(0, rank), RUN_MAX);
   }
 
-  remove({ values, missing }: Run): void {
-    const [old, target] = [this.#values, this.#spare];
-    let [to, next] = [0, 0];
-    for (let at = 0; at < this.#count; at++) {
-      if (next < values.length && old[at] === values[next]) next++;
-      else target[to++] = old[at]!;
-    }
-    this.#swap(to, -missing);
+  quantile(): number {
+    if (this.#quantile < 0) return Number.NEGATIVE_INFINITY;
+    if (this.#quantile > 1) return Number.POSITIVE_INFINITY;
+    const rank = this.#quantile * this.#lastRank;
+    const low = Math.floor(rank);
+    const weight = rank - low;
+    return this.#at(low) * (1 - weight) + this.#at(Math.min(this.#lastRank, low + 1)) * weight;
   }
 
-  #swap(count: number, missing: number): void {
-    [this.#values, this.#spare] = [this.#spare, this.#values];
-    this.#count = count;
-    this.#missing += missing;
+  get #lastRank(): number {
+    return this.#ranked.size + this.#missing - 1;
+  }
+
+  #at(rank: number): number {
+    return rank < this.#missing ? Number.NaN : this.#ranked.at(rank - this.#missing);
   }
 }

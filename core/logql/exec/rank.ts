@@ -1,63 +1,120 @@
-/** Finds a value by its rank among several sorted runs, without bringing them together. */
+/**
+ * Finds values by their rank among sorted runs that come and go, without bringing the runs together. One cut goes through all:
+ *
+ *     run 0     1  4 | 8  9
+ *     run 1     2  3  5 | 7        nothing before the cut is greater than anything behind it
+ *     run 2     | 6
+ *
+ * It moves a value at a time, and neighbouring windows have it at nearly the same place: a step costs about what enters and leaves.
+ */
 
-/** Scratch, by run: what is before `lows` ranks lower, what is from `highs` on ranks higher. */
-let lows = new Int32Array(64);
-let highs = new Int32Array(64);
-let befores = new Int32Array(64);
-let behinds = new Int32Array(64);
+const NONE = -1;
 
-/** The value at `rank` if runs[first] to runs[end - 1], each ascending, were sorted together. There must be one. */
-export function valueAtRank(
-  runs: readonly Float64Array[],
-  first: number,
-  end: number,
-  rank: number,
-): number {
-  const count = end - first;
-  if (count > lows.length) {
-    lows = new Int32Array(2 * count);
-    highs = new Int32Array(2 * count);
-    befores = new Int32Array(2 * count);
-    behinds = new Int32Array(2 * count);
+export class RankedRuns {
+  readonly #runs: readonly Float64Array[];
+  /** By run, how many of its values are before the cut. */
+  readonly #cuts: Int32Array;
+  /** The values next to the cut: those before it negated, so that of both the least is wanted. */
+  readonly #before: LeastOfRuns;
+  readonly #behind: LeastOfRuns;
+  /** Values before the cut: the rank of the first behind it. */
+  #rank = 0;
+  size = 0;
+
+  /** Each is ascending, without NaN. None of them counts until it is inserted. */
+  constructor(runs: readonly Float64Array[]) {
+    this.#runs = runs;
+    this.#cuts = new Int32Array(runs.length);
+    this.#before = new LeastOfRuns(runs.length);
+    this.#behind = new LeastOfRuns(runs.length);
   }
-  for (let run = 0; run < count; run++) {
-    lows[run] = 0;
-    highs[run] = runs[first + run]!.length;
+
+  /** Where several places agree with the cut, it takes the one that has nearest to `share` of the run before it. */
+  insert(run: number, share: number): void {
+    const values = this.#runs[run]!;
+    const low = this.#before.run === NONE ? Number.NEGATIVE_INFINITY : -this.#before.value;
+    const high = this.#behind.run === NONE ? Number.POSITIVE_INFINITY : this.#behind.value;
+    let cut = Math.round(share * values.length);
+    if (cut < values.length && values[cut]! < low) cut = countBefore(values, low, false);
+    else if (cut > 0 && values[cut - 1]! > high) cut = countBefore(values, high, true);
+    this.size += values.length;
+    this.#place(run, cut);
   }
-  for (;;) {
-    let widest = 0;
-    for (let run = 1; run < count; run++) {
-      if (highs[run]! - lows[run]! > highs[widest]! - lows[widest]!) widest = run;
+
+  remove(run: number): void {
+    this.size -= this.#runs[run]!.length;
+    this.#rank -= this.#cuts[run]!;
+    this.#before.set(run, undefined);
+    this.#behind.set(run, undefined);
+  }
+
+  /** Moves the cut towards a rank below `size`, by so many values at most. Says whether it is there. */
+  approach(rank: number, movesMax: number): boolean {
+    for (let moves = 0; moves < movesMax && this.#rank !== rank; moves++) {
+      const isUp = this.#rank < rank;
+      const { run } = isUp ? this.#behind : this.#before;
+      this.#place(run, this.#cuts[run]! + (isUp ? 1 : -1));
     }
-    const pivot = runs[first + widest]![(lows[widest]! + highs[widest]!) >> 1]!;
-    let less = 0;
-    let notMore = 0;
-    for (let run = 0; run < count; run++) {
-      const values = runs[first + run]!;
-      const before = countBelow(values, pivot, lows[run]!, highs[run]!);
-      let behind = before;
-      while (behind < highs[run]! && values[behind] === pivot) behind++;
-      befores[run] = before;
-      behinds[run] = behind;
-      less += before;
-      notMore += behind;
-    }
-    if (rank >= less && rank < notMore) return pivot;
-    for (let run = 0; run < count; run++) {
-      if (rank < less) highs[run] = befores[run]!;
-      else lows[run] = behinds[run]!;
-    }
+    return this.#rank === rank;
+  }
+
+  /** The value at a rank below `size`. */
+  at(rank: number): number {
+    this.approach(rank, Number.POSITIVE_INFINITY);
+    return this.#behind.value;
+  }
+
+  #place(run: number, cut: number): void {
+    const values = this.#runs[run]!;
+    this.#rank += cut - this.#cuts[run]!;
+    this.#cuts[run] = cut;
+    this.#before.set(run, cut > 0 ? -values[cut - 1]! : undefined);
+    this.#behind.set(run, cut < values.length ? values[cut]! : undefined);
   }
 }
 
-/** How many values are less than `pivot`, known to be from `low` to `high`. */
-function countBelow(values: Float64Array, pivot: number, low: number, high: number): number {
-  let from = low;
-  let to = high;
-  while (from < to) {
-    const middle = (from + to) >> 1;
-    if (values[middle]! < pivot) from = middle + 1;
-    else to = middle;
+/** A value or none for each run, and which is the least: a tournament, in which node n has the winner of 2n and 2n + 1. */
+class LeastOfRuns {
+  readonly #values: Float64Array;
+  readonly #winners: Int32Array;
+
+  constructor(count: number) {
+    this.#values = new Float64Array(count);
+    this.#winners = new Int32Array(2 * Math.max(1, count)).fill(NONE);
   }
-  return from;
+
+  get run(): number {
+    return this.#winners[1]!;
+  }
+
+  get value(): number {
+    return this.#values[this.run]!;
+  }
+
+  set(run: number, value: number | undefined): void {
+    const values = this.#values;
+    const winners = this.#winners;
+    let node = values.length + run;
+    let winner = value === undefined ? NONE : run;
+    values[run] = value ?? 0;
+    for (; node > 1; node >>= 1) {
+      winners[node] = winner;
+      const other = winners[node ^ 1]!;
+      if (winner === NONE || (other !== NONE && values[other]! < values[winner]!)) winner = other;
+    }
+    winners[1] = winner;
+  }
+}
+
+/** How many values are less than `bound`, with those that are equal or without. */
+function countBefore(values: Float64Array, bound: number, withEqual: boolean): number {
+  let low = 0;
+  let high = values.length;
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    const value = values[middle]!;
+    if (value < bound || (withEqual && value === bound)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }

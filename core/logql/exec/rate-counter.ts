@@ -8,10 +8,13 @@
  *
  * Loki up to 3.7.6 mixes milliseconds and microseconds in it and gives a fraction of that.
  */
+
+import type { Pacer } from "../../concurrency/pacer.ts";
 import { type Accumulator, grown, type Hold } from "./accumulator.ts";
 import type { Origin } from "./fold.ts";
 import type { Panes } from "./panes.ts";
 import type { Points } from "./series.ts";
+import { sortInTurns } from "./sort-in-turns.ts";
 import type { States, StateWriter, Stretch } from "./states.ts";
 
 interface Samples {
@@ -60,8 +63,9 @@ export class CounterColumn implements Accumulator {
     }
   }
 
-  windows(panes: Panes, points: Points): void {
-    const { times, values } = this.#inOrder();
+  async windows(panes: Panes, points: Points, pacer: Pacer): Promise<void> {
+    const { times, values } = await this.#inOrder(pacer);
+    const losses = new Losses(values);
     let [first, end] = [0, 0];
     for (let step = 0; step < panes.stepCount; step++) {
       const after = panes.edges[panes.first[step]! - 1]!;
@@ -73,32 +77,15 @@ export class CounterColumn implements Accumulator {
         step = Math.max(step, panes.stepOf[panes.at(times[end]!)]! - 1);
         continue;
       }
-      const window = { times: times.subarray(first, end), values: values.subarray(first, end) };
-      points.add(step, this.#rate(window, { after, through }));
+      const increase = values[end - 1]! - values[first]! + losses.within(first, end);
+      const [start, last, count] = [times[first]!, times[end - 1]!, end - first];
+      const window = { after, through, start, last, count, value: values[first]!, increase };
+      points.add(step, extended(window) / this.#rangeSeconds);
     }
-  }
-
-  #rate(
-    { times, values }: Samples,
-    { after, through }: { after: number; through: number },
-  ): number {
-    const [start, last] = [times[0]!, times[times.length - 1]!];
-    const sampled = last - start;
-    // One moment has no rate.
-    if (sampled === 0) return 0;
-    const increase = increaseOf(values);
-    const gap = sampled / (times.length - 1);
-    const reach = (distance: number) => (distance < 1.1 * gap ? distance : gap / 2);
-    let toStart = reach(start - after);
-    if (increase > 0 && values[0]! >= 0) {
-      toStart = Math.min(toStart, sampled * (values[0]! / increase));
-    }
-    const extended = toStart + sampled + reach(through - last);
-    return (increase * (extended / sampled)) / this.#rangeSeconds;
   }
 
   /** By time; of equal times by the hash of the stream; within a stream as they came. */
-  #inOrder(): Samples {
+  async #inOrder(pacer: Pacer): Promise<Samples> {
     const [times, values] = [
       this.#times.subarray(0, this.#count),
       this.#values.subarray(0, this.#count),
@@ -106,23 +93,76 @@ export class CounterColumn implements Accumulator {
     // Fast path: one stream, whose blocks come one after the other.
     if (times.every((time, row) => row === 0 || times[row - 1]! < time)) return { times, values };
     const hashes = this.#hashes;
-    const rows = Array.from(times.keys()).sort(
-      (a, b) => times[a]! - times[b]! || hashes[a]! - hashes[b]! || a - b,
+    const rows = await sortInTurns(
+      Array.from(times.keys()),
+      (a, b) => times[a]! - times[b]! || hashes[a]! - hashes[b]!,
+      pacer,
     );
     return {
-      times: Float64Array.from(rows, (row) => times[row]!),
-      values: Float64Array.from(rows, (row) => values[row]!),
+      times: times.map((_, at) => times[rows[at]!]!),
+      values: values.map((_, at) => values[rows[at]!]!),
     };
   }
 }
 
-/** Last minus first, and what was lost each time that the counter fell. */
-function increaseOf(values: Float64Array): number {
-  let increase = values[values.length - 1]! - values[0]!;
-  let previous = 0;
-  for (const value of values) {
-    if (value < previous) increase += previous;
-    previous = value;
+interface Window {
+  /** Its bounds. */
+  readonly after: number;
+  readonly through: number;
+  /** The times of its first and its last sample. */
+  readonly start: number;
+  readonly last: number;
+  readonly count: number;
+  /** Of the first sample. */
+  readonly value: number;
+  /** Last minus first, and what was lost each time that the counter fell. */
+  readonly increase: number;
+}
+
+function extended({ after, through, start, last, count, value, increase }: Window): number {
+  const sampled = last - start;
+  // One moment has no rate.
+  if (sampled === 0) return 0;
+  const gap = sampled / (count - 1);
+  const reach = (distance: number) => (distance < 1.1 * gap ? distance : gap / 2);
+  let toStart = reach(start - after);
+  if (increase > 0 && value >= 0) toStart = Math.min(toStart, sampled * (value / increase));
+  return increase * ((toStart + sampled + reach(through - last)) / sampled);
+}
+
+/**
+ * What a counter lost by falling, in windows that move on. The sum is in two parts, as in fold-column.ts: taking away what has left a
+ * window would leave its rounding, or its infinity, in all later ones.
+ */
+class Losses {
+  readonly #values: Float64Array;
+  /** By sample before `#middle`, what was lost from it up to that one. */
+  readonly #ahead: Float64Array;
+  #middle = 0;
+  /** What was lost from `#middle` up to `#last`. */
+  #behind = 0;
+  #last = 0;
+
+  constructor(values: Float64Array) {
+    this.#values = values;
+    this.#ahead = new Float64Array(values.length);
   }
-  return increase;
+
+  /** Among the samples from `first` to before `end`. Neither is less than in the call before. */
+  within(first: number, end: number): number {
+    if (first > this.#middle) {
+      this.#middle = end - 1;
+      this.#last = end - 1;
+      this.#behind = 0;
+      for (let at = end - 2; at >= first; at--)
+        this.#ahead[at] = this.#lostAfter(at) + this.#ahead[at + 1]!;
+    }
+    while (this.#last < end - 1) this.#behind += this.#lostAfter(this.#last++);
+    return this.#ahead[first]! + this.#behind;
+  }
+
+  #lostAfter(at: number): number {
+    const value = this.#values[at]!;
+    return this.#values[at + 1]! < value ? value : 0;
+  }
 }

@@ -1,5 +1,6 @@
 /** The answer of a metric query, put together of the series of the plan's root. */
 import { compareText } from "../../bytes/text.ts";
+import type { Pacer } from "../../concurrency/pacer.ts";
 import { compareLabels } from "../../labels/labels.ts";
 import { LimitExceeded } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
@@ -10,17 +11,19 @@ import { stepTimeMs } from "../plan/steps.ts";
 import type { Budget } from "./budget.ts";
 import type { QueryContext } from "./context.ts";
 import { type Series, type SeriesBatches, seriesBytes } from "./series.ts";
+import { sortInTurns } from "./sort-in-turns.ts";
 
 export interface ResultParts {
   readonly budget: Budget;
   readonly context: Pick<QueryContext, "partialSeries" | "stats">;
+  readonly pacer: Pacer;
 }
 
 /** Series by labels. Those of equal labels become one, in which times may repeat. */
 export async function matrixOf(
   plan: MetricPlan,
   root: SeriesBatches,
-  { budget, context }: ResultParts,
+  { budget, context, pacer }: ResultParts,
 ): Promise<MatrixResult> {
   const byKey = new Map<string, Series[]>();
   for await (const batch of root) {
@@ -34,13 +37,20 @@ export async function matrixOf(
     }
   }
   const times = Array.from({ length: plan.steps.count }, (_, step) => stepTimeMs(plan.steps, step));
-  const all = [...byKey].map(([key, same]) => ({ key, series: joined(same, times) }));
-  all.sort(
+  const all: { key: string; series: MatrixSeries }[] = [];
+  for (const [key, same] of byKey) {
+    all.push({ key, series: joined(same, times) });
+    const turn = pacer.step();
+    if (turn !== undefined) await turn;
+  }
+  const sorted = await sortInTurns(
+    all,
     plan.order === "text"
       ? (a, b) => compareText(a.key, b.key)
       : (a, b) => compareLabels(a.series.labels, b.series.labels),
+    pacer,
   );
-  return { kind: "matrix", series: all.map(({ series }) => series) };
+  return { kind: "matrix", series: sorted.map(({ series }) => series) };
 }
 
 function joined(same: readonly Series[], times: readonly number[]): MatrixSeries {
@@ -69,7 +79,7 @@ function joined(same: readonly Series[], times: readonly number[]): MatrixSeries
 export async function vectorOf(
   plan: MetricPlan,
   root: SeriesBatches,
-  { budget, context }: ResultParts,
+  { budget, context, pacer }: ResultParts,
 ): Promise<VectorResult> {
   const timeMs = stepTimeMs(plan.steps, 0);
   const samples: { labels: Labels; timeMs: number; value: number }[] = [];
@@ -82,8 +92,9 @@ export async function vectorOf(
       budget.hold(seriesBytes(series));
     }
   }
-  if (plan.order !== "evaluation") samples.sort((a, b) => compareLabels(a.labels, b.labels));
-  return { kind: "vector", samples };
+  if (plan.order === "evaluation") return { kind: "vector", samples };
+  const sorted = await sortInTurns(samples, (a, b) => compareLabels(a.labels, b.labels), pacer);
+  return { kind: "vector", samples: sorted };
 }
 
 /** Throws LimitExceeded, or tells of it where the first series are wanted all the same. */

@@ -1,6 +1,9 @@
 /** Series on their way through a metric query: values at some of its steps. */
+
+import type { Pacer } from "../../concurrency/pacer.ts";
 import { printLabels } from "../../labels/labels.ts";
 import type { Labels } from "../../model/labels.ts";
+import type { Budget } from "./budget.ts";
 
 export interface Series {
   readonly labels: Labels;
@@ -13,6 +16,47 @@ export interface Series {
 
 /** Several at a time, so that the rest of the process gets its turn between them. */
 export type SeriesBatches = AsyncIterable<readonly Series[]>;
+
+/** A batch ends at so many series, or points. Who takes it does that much work without a turn. */
+const [BATCH_SERIES, BATCH_POINTS] = [256, 1 << 14];
+
+/** The series of each item, made when its batch is wanted, with a turn before that. */
+export async function* inBatches<T>(
+  items: Iterable<T>,
+  seriesOf: (item: T) => Series | Promise<Series>,
+  pacer: Pacer,
+): AsyncGenerator<readonly Series[]> {
+  let batch: Series[] = [];
+  let points = 0;
+  for (const item of items) {
+    if (batch.length === 0) await pacer.step();
+    const made = seriesOf(item);
+    const series = made instanceof Promise ? await made : made;
+    points += series.steps.length;
+    if (batch.push(series) < BATCH_SERIES && points < BATCH_POINTS) continue;
+    yield batch;
+    batch = [];
+    points = 0;
+  }
+  if (batch.length > 0) yield batch;
+}
+
+/** Series that are there already. */
+export function batchesOf(all: Iterable<Series>, pacer: Pacer): AsyncGenerator<readonly Series[]> {
+  return inBatches(all, (series) => series, pacer);
+}
+
+/** All series of the batches, which count as held from now on. */
+export async function allSeries(batches: SeriesBatches, budget: Budget): Promise<Series[]> {
+  const all: Series[] = [];
+  for await (const batch of batches) {
+    for (const series of batch) {
+      budget.hold(seriesBytes(series));
+      all.push(series);
+    }
+  }
+  return all;
+}
 
 /** Points of a series as they are found. */
 export class Points {

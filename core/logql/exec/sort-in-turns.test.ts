@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Pacer } from "./pacer.ts";
+import { Pacer } from "../../concurrency/pacer.ts";
 import { sortInTurns } from "./sort-in-turns.ts";
 
 test("sortInTurns() sorts as sort() does, and lets others have their turns", async () => {

@@ -1,5 +1,5 @@
 /** Sorts very many items without keeping the rest of the process waiting: short runs first, then merged two by two. */
-import type { Pacer } from "./pacer.ts";
+import type { Pacer } from "../../concurrency/pacer.ts";
 
 /** Items that are sorted, or merged, between two looks at the clock. */
 const RUN = 4096;

@@ -1,24 +1,20 @@
 /** `sort` and `sort_desc` of an instant vector. NaN goes last in both; equal values go by their labels. */
+
+import type { Pacer } from "../../concurrency/pacer.ts";
 import { compareLabels } from "../../labels/labels.ts";
 import type { Budget } from "./budget.ts";
-import { type Series, type SeriesBatches, seriesBytes } from "./series.ts";
+import { allSeries, batchesOf, type Series, type SeriesBatches } from "./series.ts";
+import { sortInTurns } from "./sort-in-turns.ts";
 
 export async function* sortSeries(
   direction: "ascending" | "descending",
   inner: SeriesBatches,
-  budget: Budget,
+  { budget, pacer }: { budget: Budget; pacer: Pacer },
 ): AsyncGenerator<readonly Series[]> {
-  const all: Series[] = [];
-  for await (const batch of inner) {
-    for (const series of batch) {
-      budget.hold(seriesBytes(series));
-      all.push(series);
-    }
-  }
   const sign = direction === "ascending" ? 1 : -1;
-  yield all.sort(
-    (a, b) => order(a.values[0]!, b.values[0]!, sign) || compareLabels(a.labels, b.labels),
-  );
+  const compare = (a: Series, b: Series) =>
+    order(a.values[0]!, b.values[0]!, sign) || compareLabels(a.labels, b.labels);
+  yield* batchesOf(await sortInTurns(await allSeries(inner, budget), compare, pacer), pacer);
 }
 
 function order(a: number, b: number, sign: number): number {

@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { portableSearch } from "../../bytes/search.ts";
+import { Pacer } from "../../concurrency/pacer.ts";
 import { labelsOf } from "../../labels/labels.ts";
 import type { Block } from "../../model/block.ts";
 import { DEFAULT_LIMITS } from "../../model/limits.ts";
@@ -18,7 +19,6 @@ import { Survivors } from "../stages/survivors.ts";
 import { blockOf } from "../stages/testing/blocks.ts";
 import { parseQuery } from "../syntax/parse.ts";
 import { evaluate } from "./engine.ts";
-import { Pacer } from "./pacer.ts";
 import { Stretches } from "./stretches.ts";
 import { MemoryScanner } from "./testing/memory-scanner.ts";
 

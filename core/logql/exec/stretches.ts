@@ -3,13 +3,14 @@
  * rest of the process waiting, and the query's own time-out with it. How long a stretch may be is learnt
  * from how long the last ones took; most blocks are one.
  */
+
+import type { Pacer } from "../../concurrency/pacer.ts";
 import type { Block } from "../../model/block.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { joinSamples, type Samples } from "../stages/extract.ts";
 import type { RowRange } from "../stages/machine.ts";
 import type { RunOptions } from "../stages/pipeline.ts";
 import { joinSurvivors, type Survivors } from "../stages/survivors.ts";
-import type { Pacer } from "./pacer.ts";
 
 /** What a stretch should take. Others wait for one stretch beyond what the pacer takes for itself. */
 const STRETCH_MS = 8;

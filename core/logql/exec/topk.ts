@@ -3,11 +3,21 @@
  * several equal samples are taken is visible, so we do as Loki does: series go in the order of their
  * labels through a binary heap as Go's, whose root is the worst that is still in.
  */
+
+import type { Pacer } from "../../concurrency/pacer.ts";
 import { compareLabels, printLabels } from "../../labels/labels.ts";
 import type { Grouping } from "../syntax/ast.ts";
 import type { Budget } from "./budget.ts";
 import { groupLabels } from "./grouping.ts";
-import { Points, type Series, type SeriesBatches, seriesBytes } from "./series.ts";
+import {
+  allSeries,
+  batchesOf,
+  inBatches,
+  Points,
+  type Series,
+  type SeriesBatches,
+} from "./series.ts";
+import { sortInTurns } from "./sort-in-turns.ts";
 
 export interface TopOptions {
   readonly size: number;
@@ -19,24 +29,24 @@ export interface TopOptions {
 export async function* topSeries(
   { size, best, grouping }: TopOptions,
   inner: SeriesBatches,
-  budget: Budget,
+  { budget, pacer }: { budget: Budget; pacer: Pacer },
 ): AsyncGenerator<readonly Series[]> {
-  const all: Series[] = [];
-  for await (const batch of inner) {
-    for (const series of batch) {
-      budget.hold(seriesBytes(series));
-      all.push(series);
-    }
-  }
+  const byLabels = (a: Series, b: Series) => compareLabels(a.labels, b.labels);
+  const all = await sortInTurns(await allSeries(inner, budget), byLabels, pacer);
   const worse = best === "largest" ? smaller : larger;
   const groups = new Map<string, Map<number, Item[]>>();
-  for (const series of all.sort((a, b) => compareLabels(a.labels, b.labels))) {
-    const key = printLabels(groupLabels(series.labels, grouping));
-    let heaps = groups.get(key);
-    if (heaps === undefined) groups.set(key, (heaps = new Map()));
-    enter(heaps, series, { size, worse, budget });
+  for await (const batch of batchesOf(all, pacer)) {
+    for (const series of batch) {
+      const key = printLabels(groupLabels(series.labels, grouping));
+      let heaps = groups.get(key);
+      if (heaps === undefined) groups.set(key, (heaps = new Map()));
+      enter(heaps, series, { size, worse, budget });
+    }
   }
-  for (const heaps of groups.values()) yield winners(heaps, worse);
+  for (const heaps of groups.values()) {
+    const won = await winners(heaps, worse, pacer);
+    yield* inBatches(won, ([{ labels, key }, own]) => own.take(labels, key), pacer);
+  }
 }
 
 interface Item {
@@ -100,7 +110,11 @@ function swap(heap: Item[], a: number, b: number): void {
 }
 
 /** The series that are in a heap, with the points at which they are. The best of a step come first. */
-function winners(heaps: Map<number, Item[]>, worse: Order): Series[] {
+async function winners(
+  heaps: Map<number, Item[]>,
+  worse: Order,
+  pacer: Pacer,
+): Promise<Map<Series, Points>> {
   const points = new Map<Series, Points>();
   for (const [step, heap] of [...heaps].sort(([a], [b]) => a - b)) {
     for (const { value, owner } of heap.sort((a, b) => rank(a.value, b.value, worse))) {
@@ -108,8 +122,10 @@ function winners(heaps: Map<number, Item[]>, worse: Order): Series[] {
       if (own === undefined) points.set(owner, (own = new Points()));
       own.add(step, value);
     }
+    const turn = pacer.step();
+    if (turn !== undefined) await turn;
   }
-  return [...points].map(([{ labels, key }, own]) => own.take(labels, key));
+  return points;
 }
 
 function rank(a: number, b: number, worse: Order): number {

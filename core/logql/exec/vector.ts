@@ -1,4 +1,6 @@
 /** Aggregations of series by labels, at each step for itself (spec query-evaluation §5). */
+
+import type { Pacer } from "../../concurrency/pacer.ts";
 import { printLabels } from "../../labels/labels.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { Grouping } from "../syntax/ast.ts";
@@ -13,7 +15,7 @@ import {
   varianceFold,
 } from "./fold.ts";
 import { groupLabels, withoutEmpty } from "./grouping.ts";
-import { Points, type Series, type SeriesBatches } from "./series.ts";
+import { inBatches, Points, type Series, type SeriesBatches } from "./series.ts";
 import { StepStates } from "./step-states.ts";
 
 /** Aggregations that make one number of the samples of a group. */
@@ -75,7 +77,7 @@ export async function* aggregate(
   op: FoldingOp,
   grouping: Grouping,
   inner: SeriesBatches,
-  budget: Budget,
+  { budget, pacer }: { budget: Budget; pacer: Pacer },
 ): SeriesBatches & AsyncGenerator<readonly Series[]> {
   const groups = new Map<string, Group>();
   const hold = (bytes: number) => budget.hold(bytes);
@@ -97,10 +99,11 @@ export async function* aggregate(
     }
   }
   const points = new Points();
-  yield [...groups.values()].map(({ labels, states }) => {
+  const seriesOf = ({ labels, states }: Group) => {
     states.results(points);
     return points.take(labels);
-  });
+  };
+  yield* inBatches(groups.values(), seriesOf, pacer);
 }
 
 function addSeries(states: StepStates, series: Series, distinct: Seen | undefined): void {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Clock } from "../../ports/clock.ts";
-import { SimClock } from "../../sim/clock.ts";
+import type { Clock } from "../ports/clock.ts";
+import { SimClock } from "../sim/clock.ts";
 import { Pacer } from "./pacer.ts";
 
 /** Work that takes so many milliseconds, and gives after which of them others had a turn. */

@@ -1,5 +1,5 @@
 /** Lets the rest of the process have its turn during long work, and notices that nobody waits any more. */
-import type { Clock } from "../../ports/clock.ts";
+import type { Clock } from "../ports/clock.ts";
 
 /** Work without a turn for others, milliseconds. */
 const STRETCH_MS = 4;
