@@ -32,9 +32,21 @@ function isPair(text: string, index: number): boolean {
   return (text.charCodeAt(index + 1) & 0xfc00) === 0xdc00;
 }
 
-export function toHex(bytes: Uint8Array): string {
+const HEX_DIGITS = utf8("0123456789abcdef");
+/** Bytes that become text in one call. */
+const HEX_PIECE = 64;
+
+export function toHex(bytes: Uint8Array, start = 0, end = bytes.length): string {
   let text = "";
-  for (const byte of bytes) text += byte.toString(16).padStart(2, "0");
+  for (let from = start; from < end; from += HEX_PIECE) {
+    const digits = new Array<number>(2 * Math.min(HEX_PIECE, end - from));
+    for (let at = 0; at < digits.length; at += 2) {
+      const byte = bytes[from + (at >> 1)]!;
+      digits[at] = HEX_DIGITS[byte >> 4]!;
+      digits[at + 1] = HEX_DIGITS[byte & 15]!;
+    }
+    text += String.fromCharCode(...digits);
+  }
   return text;
 }
 

@@ -118,9 +118,9 @@ export class ByteWriter {
     copyBytes(source, start, end, this.#view, at);
   }
 
-  /** All that another has written. */
-  append(other: ByteWriter): void {
-    this.copy(other.#view, 0, other.#at);
+  /** What another has written: all, or a part. */
+  append(other: ByteWriter, start = 0, end = other.#at): void {
+    this.copy(other.#view, start, end);
   }
 
   zeros(count: number): void {
@@ -151,6 +151,13 @@ export class ByteWriter {
 
   /** A uvarint length and the text as UTF-8. */
   string(text: string): void {
+    // Fast path: short ASCII has its length in one byte.
+    if (text.length <= SHORT_TEXT_MAX) {
+      const at = this.#grow(1 + text.length);
+      this.#bytes[at] = text.length;
+      if (this.#ascii(text, at + 1)) return;
+      this.#at = at;
+    }
     const bytes = ENCODER.encode(text);
     this.uvarint(bytes.length);
     this.raw(bytes);

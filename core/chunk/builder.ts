@@ -4,7 +4,6 @@
  */
 
 import { release } from "../bytes/release.ts";
-import { utf8Size } from "../bytes/text.ts";
 import type { Block } from "../model/block.ts";
 import { assert } from "../model/errors.ts";
 import type { Loan } from "../model/loan.ts";
@@ -18,6 +17,7 @@ import { FewRows } from "./few-rows.ts";
 import { HeadBlock } from "./head.ts";
 import { BLOCK_ROWS_MAX, BLOCKS_WITHOUT_TARGET } from "./layout.ts";
 import { mergeBlocks, overlappingRuns } from "./merge.ts";
+import { metadataBytes } from "./metadata-bytes.ts";
 import { SymbolTable } from "./symbols.ts";
 
 export interface ChunkOptions extends BlockForm {
@@ -151,7 +151,8 @@ export class ChunkBuilder {
     if (this.#isFull) this.#cutBefore(rows, row);
     if (targetSize <= 0) return this.#blocks.length < BLOCKS_WITHOUT_TARGET;
     let size = this.#packedSize + this.#head.size + rows.ends[row]! - rows.starts[row]!;
-    if (format >= 4) size += this.#symbols.size + metadataSize(rows, row);
+    if (format >= 4)
+      size += this.#symbols.size + (rows.metadata ? metadataBytes(rows.metadata, row) : 0);
     return size < targetSize;
   }
 
@@ -369,14 +370,4 @@ export function encodeChunk(
     builder.cut();
   }
   return builder.close();
-}
-
-function metadataSize({ metadata }: Block, row: number): number {
-  if (metadata === undefined) return 0;
-  const { symbols, firsts, pairs } = metadata;
-  let size = 0;
-  for (let at = 2 * firsts[row]!; at < 2 * firsts[row + 1]!; at++) {
-    size += utf8Size(symbols[pairs[at]!] ?? "");
-  }
-  return size;
 }

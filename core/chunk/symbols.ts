@@ -1,6 +1,6 @@
 /** The symbols of a chunk: every name and value of its structured metadata, once, by number of first use. */
 import { ByteCursor } from "../bytes/cursor.ts";
-import { utf8Size } from "../bytes/text.ts";
+import { fromUtf8, utf8Size } from "../bytes/text.ts";
 import { ByteWriter } from "../bytes/writer.ts";
 import type { MetadataColumn } from "../model/block.ts";
 import { Corrupt } from "../model/errors.ts";
@@ -9,9 +9,32 @@ import { Corrupt } from "../model/errors.ts";
 export function decodeSymbols(bytes: Uint8Array, count: number): readonly string[] {
   if (count > bytes.length) throw new Corrupt(`${count} symbols claimed in ${bytes.length} bytes`);
   const cursor = new ByteCursor(bytes);
-  const symbols = Array.from({ length: count }, () => cursor.string());
+  const symbols: string[] = [];
+  while (symbols.length < count) readSome(cursor, count, symbols);
   if (cursor.left > 0) throw new Corrupt(`${cursor.left} bytes after the last of ${count} symbols`);
   return symbols;
+}
+
+/** Bytes of symbols that are decoded in one call. A symbol that somebody keeps may keep as many. */
+const PIECE_BYTES = 2048;
+
+/** A chunk with trace ids has a hundred thousand symbols, and a call of the decoder costs ten times what a part of a string does. */
+function readSome(cursor: ByteCursor, count: number, symbols: string[]): void {
+  const { bytes, at: start } = cursor;
+  let end = symbols.length;
+  for (; end < count && cursor.at - start < PIECE_BYTES; end++) cursor.skip(cursor.uvarint());
+  const piece = fromUtf8(bytes, start, cursor.at);
+  // Then each byte has become one character.
+  const isPlain = piece.length === cursor.at - start;
+  cursor.at = start;
+  while (symbols.length < end) {
+    const size = cursor.uvarint();
+    const from = cursor.at;
+    cursor.at += size;
+    symbols.push(
+      isPlain ? piece.slice(from - start, cursor.at - start) : fromUtf8(bytes, from, cursor.at),
+    );
+  }
 }
 
 /** Scratch: most rows have as many pairs as the one before. */

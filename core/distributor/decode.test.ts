@@ -11,7 +11,7 @@ import { BadRequest } from "../model/errors.ts";
 import { decodeJson } from "./decode-json.ts";
 import { decodeProto } from "./decode-proto.ts";
 import type { RawStream } from "./raw-stream.ts";
-import { setTime } from "./rows-builder.ts";
+import { setTime } from "./set-time.ts";
 
 type Metadata = Record<string, string>;
 type Row = [time: bigint, line: string, metadata?: Metadata];

@@ -2,9 +2,10 @@
  * Histogram of the sizes of pushed lines. Lines are counted by bucket in one pass, so that a line costs next to
  * nothing.
  */
+
+import { metadataBytes } from "../chunk/metadata-bytes.ts";
 import type { PushStream } from "../model/push.ts";
 import type { Meter } from "../ports/meter.ts";
-import { metadataBytes } from "./stream-rows.ts";
 
 /** Bounds are powers of eight: bucket b has the sizes up to 8^b, the last one all above. */
 const BUCKETS = 9;

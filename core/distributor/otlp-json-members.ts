@@ -1,7 +1,11 @@
 /** The members of OpenTelemetry's JSON of logs, in each form that proto3 lets them have. `what` is for the error. */
 import { fromBase64 } from "../bytes/text.ts";
 import type { JsonScanner } from "./json-scan.ts";
-import { setTime } from "./rows-builder.ts";
+import type { Lanes } from "./otlp-record.ts";
+import { setTime } from "./set-time.ts";
+
+/** Scratch. */
+const TIME = new Uint32Array(2);
 
 export class JsonMembers {
   readonly #json: JsonScanner;
@@ -78,10 +82,11 @@ export class JsonMembers {
   }
 
   /** Nanoseconds as a text or as a number. */
-  time(into: Uint32Array): void {
+  time(): Lanes {
     const text = this.#json.scalar("nanoseconds");
     if (!/^\d{1,20}$/.test(text)) throw this.#notThis("decimal nanoseconds");
-    setTime(into, 0, Number(text.slice(0, -9)), Number(text.slice(-9)));
+    setTime(TIME, 0, Number(text.slice(0, -9)), Number(text.slice(-9)));
+    return [TIME[0]!, TIME[1]!];
   }
 
   integer(): bigint {

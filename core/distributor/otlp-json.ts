@@ -4,7 +4,8 @@
  */
 import { JsonScanner } from "./json-scan.ts";
 import { JsonMembers } from "./otlp-json-members.ts";
-import { type OtlpRecord, type OtlpStreams, plainRecord } from "./otlp-streams.ts";
+import { type OtlpRecord, plainRecord } from "./otlp-record.ts";
+import type { OtlpStreams } from "./otlp-streams.ts";
 import { OTLP_DEPTH_MAX, type OtlpMap, type OtlpValue, ValueCount } from "./otlp-value.ts";
 
 const BRACE = 0x7b;
@@ -85,18 +86,14 @@ class Reader {
   }
 
   #record(): void {
-    let attributes: OtlpMap = new Map();
-    let body: OtlpRecord["body"] = null;
-    const time = new Uint32Array(2);
-    const observed = new Uint32Array(2);
     const found = plainRecord();
     this.#members.object("a log record", (key) => {
       switch (key) {
         case "timeUnixNano":
-          this.#members.time(time);
+          found.time = this.#members.time();
           return true;
         case "observedTimeUnixNano":
-          this.#members.time(observed);
+          found.observed = this.#members.time();
           return true;
         case "severityNumber":
           found.severityNumber = this.#members.severity();
@@ -105,10 +102,10 @@ class Reader {
           found.severityText = this.#members.text("a severity");
           return true;
         case "body":
-          body = this.#body();
+          found.body = this.#body();
           return true;
         case "attributes":
-          attributes = this.#attributes(0);
+          found.attributes = this.#attributes(0);
           return true;
         case "droppedAttributesCount":
           found.dropped = this.#members.number("a count");
@@ -129,7 +126,7 @@ class Reader {
           return false;
       }
     });
-    this.#into.record({ ...found, time, observed, body, attributes });
+    this.#into.record(found);
   }
 
   /** `{"stringValue":"…"}` stays where it is; other bodies are values. */

@@ -3,7 +3,7 @@ import { ByteCursor } from "../bytes/cursor.ts";
 import { WIRE } from "../bytes/proto.ts";
 import { TextCache } from "../bytes/text-cache.ts";
 import { Corrupt } from "../model/errors.ts";
-import { hexId } from "./otlp-streams.ts";
+import { hexId, type Lanes } from "./otlp-record.ts";
 
 /** Field numbers with their wire type, as they stand in the body. */
 export const FIELD = {
@@ -106,19 +106,19 @@ export class ProtoFields {
   }
 
   id(end: number): string {
-    return hexId(this.bytes(end));
+    const stop = this.span(end);
+    const id = hexId(this.#body, this.cursor.at, stop);
+    this.cursor.at = stop;
+    return id;
   }
 
-  lanes(end: number, into: Uint32Array): void {
+  lanes(end: number): Lanes {
     this.#want(8, end);
-    into[0] = this.cursor.u32le();
-    into[1] = this.cursor.u32le();
+    return [this.cursor.u32le(), this.cursor.u32le()];
   }
 
   double(end: number): number {
-    const lanes = new Uint32Array(2);
-    this.lanes(end, lanes);
-    return new Float64Array(lanes.buffer)[0]!;
+    return new Float64Array(Uint32Array.from(this.lanes(end)).buffer)[0]!;
   }
 
   #want(size: number, end: number): void {

@@ -5,7 +5,8 @@
 import type { ByteCursor } from "../bytes/cursor.ts";
 import { BadRequest, Corrupt } from "../model/errors.ts";
 import { FIELD, ProtoFields } from "./otlp-proto-fields.ts";
-import { type OtlpRecord, type OtlpScope, type OtlpStreams, plainRecord } from "./otlp-streams.ts";
+import { type OtlpRecord, plainRecord } from "./otlp-record.ts";
+import type { OtlpScope, OtlpStreams } from "./otlp-streams.ts";
 import { OTLP_DEPTH_MAX, type OtlpMap, type OtlpValue, ValueCount } from "./otlp-value.ts";
 
 /** Throws BadRequest when the body is no such message. Lines are copied out of the body. */
@@ -78,18 +79,16 @@ class Reader {
 
   #record(end: number): void {
     const cursor = this.#cursor;
-    const attributes = new Map<string, OtlpValue>();
-    const time = new Uint32Array(2);
-    const observed = new Uint32Array(2);
-    let body: OtlpRecord["body"] = null;
     const found = plainRecord();
+    const attributes = new Map<string, OtlpValue>();
+    found.attributes = attributes;
     this.#proto.fields(end, (tag, stop) => {
       switch (tag) {
         case FIELD.time:
-          this.#proto.lanes(stop, time);
+          found.time = this.#proto.lanes(stop);
           break;
         case FIELD.observed:
-          this.#proto.lanes(stop, observed);
+          found.observed = this.#proto.lanes(stop);
           break;
         case FIELD.severityNumber:
           found.severityNumber = cursor.uvarint();
@@ -98,7 +97,7 @@ class Reader {
           found.severityText = this.#proto.text(stop);
           break;
         case FIELD.body:
-          body = this.#line(this.#proto.span(stop));
+          found.body = this.#line(this.#proto.span(stop));
           break;
         case FIELD.attribute:
           this.#keyValue(this.#proto.span(stop), attributes, 0);
@@ -122,7 +121,7 @@ class Reader {
           this.#proto.skip(tag, stop);
       }
     });
-    this.#into.record({ ...found, time, observed, body, attributes });
+    this.#into.record(found);
   }
 
   /** A body that is a text stays where it is. */

@@ -3,12 +3,12 @@
  * the tenant's rules send them (spec http-api §3.6); lines are copied into one text. Of a name that stands in
  * several places queries of Loki find the scope's value, else the resource's, else the record's: so here.
  */
-import { toHex } from "../bytes/text.ts";
 import { ByteWriter } from "../bytes/writer.ts";
 import { labelsOf, printLabels } from "../labels/labels.ts";
 import type { Block } from "../model/block.ts";
 import type { Labels } from "../model/labels.ts";
 import { metadataName } from "./metadata-name.ts";
+import { addFields, isSet, type Lanes, type OtlpRecord } from "./otlp-record.ts";
 import type { AttributeRules, OtlpRules } from "./otlp-rules.ts";
 import { flattenOtlp, type OtlpMap, type OtlpValue, printOtlpValue } from "./otlp-value.ts";
 import { RowsBuilder, STREAMS_MAX, tooMany } from "./rows-builder.ts";
@@ -30,36 +30,6 @@ export interface OtlpScope {
   readonly dropped: number;
 }
 
-/** A record; times are two lanes of 32 bits each, low and high, 0 for none. */
-export interface OtlpRecord {
-  readonly time: Uint32Array;
-  readonly observed: Uint32Array;
-  readonly severityNumber: number;
-  readonly severityText: string;
-  /** A text as bytes of the body, another value as what it is. */
-  readonly body: { readonly bytes: Uint8Array; start: number; end: number } | OtlpValue;
-  readonly attributes: OtlpMap;
-  readonly dropped: number;
-  readonly flags: number;
-  /** In hexadecimal, "" for none. */
-  readonly traceId: string;
-  readonly spanId: string;
-  readonly eventName: string;
-}
-
-/** What a record has that says nothing, but its times, body and attributes. */
-export function plainRecord() {
-  return {
-    severityNumber: 0,
-    severityText: "",
-    dropped: 0,
-    flags: 0,
-    traceId: "",
-    spanId: "",
-    eventName: "",
-  };
-}
-
 /** Records, resources and scopes that one push may have: small bodies can hold very many empty ones. */
 export const RECORDS_MAX = 500_000;
 const HEADS_MAX = 500_000;
@@ -79,13 +49,17 @@ interface Building {
 export class OtlpStreams {
   readonly #rules: OtlpRules;
   /** What a record has that tells no time. */
-  readonly #now: Uint32Array;
+  readonly #now: Lanes;
   readonly #text = new ByteWriter(1 << 14);
   readonly #streams = new Map<string, Building>();
   #resourceLabels: Pair[] = [];
   /** By names as they are stored, since thousands of names may come to the same. */
   #resourceMetadata: ReadonlyMap<string, string> = new Map();
   #scopeMetadata: ReadonlyMap<string, string> = new Map();
+  /** Both together, once a record has come. */
+  #sharedMetadata: ReadonlyMap<string, string> | undefined;
+  /** Names as they came and as they are stored. */
+  readonly #names = new Map<string, string>();
   #isNamed = false;
   /** The streams of this resource by the labels that their records bring, "" for none. */
   #byOwnLabels = new Map<string, Building>();
@@ -98,11 +72,12 @@ export class OtlpStreams {
 
   constructor(rules: OtlpRules, now: bigint) {
     this.#rules = rules;
-    this.#now = new Uint32Array(BigInt64Array.of(now).buffer);
+    const [low, high] = new Uint32Array(BigInt64Array.of(now).buffer);
+    this.#now = [low!, high!];
   }
 
   resource(attributes: OtlpMap, dropped: number): void {
-    this.#countHead();
+    this.#beginHead();
     const { resource } = this.#rules;
     const labels = new Map<string, string>();
     const metadata = new Map(countPair("resource_dropped_attributes_count", dropped));
@@ -116,7 +91,7 @@ export class OtlpStreams {
   }
 
   scope({ name, version, attributes, dropped }: OtlpScope): void {
-    this.#countHead();
+    this.#beginHead();
     const into = new Map([
       ...textPair("scope_name", name),
       ...textPair("scope_version", version),
@@ -133,20 +108,18 @@ export class OtlpStreams {
     metadata.clear();
     this.#addAttributes(record.attributes, this.#rules.log, { labels, metadata });
     addFields(record, metadata);
-    for (const [name, text] of this.#resourceMetadata) metadata.set(name, text);
-    for (const [name, text] of this.#scopeMetadata) metadata.set(name, text);
     const { severityText } = record;
     if (this.#rules.severityTextAsLabel && severityText !== "") {
       labels.set("severity_text", severityText);
     }
     const { rows } = this.#stream(labels);
-    for (const [name, text] of metadata) rows.pair(name, text);
+    this.#addPairs(rows);
 
     const start = this.#text.size;
     this.#line(record.body);
-    const time = [record.time, record.observed].find(([low, high]) => low !== 0 || high !== 0);
-    const [low, high] = time ?? this.#now;
-    rows.addLanes(low!, high!, start, this.#text.size);
+    const { time, observed } = record;
+    const lanes = isSet(time) ? time : isSet(observed) ? observed : this.#now;
+    rows.addLanes(lanes[0], lanes[1], start, this.#text.size);
   }
 
   take(): OtlpStream[] {
@@ -157,7 +130,24 @@ export class OtlpStreams {
     }));
   }
 
-  #countHead(): void {
+  #addPairs(rows: RowsBuilder): void {
+    const own = this.#metadata;
+    const shared = (this.#sharedMetadata ??= new Map([
+      ...this.#resourceMetadata,
+      ...this.#scopeMetadata,
+    ]));
+    let isShadowed = false;
+    for (const name of own.keys()) {
+      const other = shared.get(name);
+      isShadowed ||= other !== undefined;
+      rows.pair(name, other ?? own.get(name)!);
+    }
+    if (!isShadowed) rows.sharedPairs(shared);
+    else for (const [name, text] of shared) if (!own.has(name)) rows.pair(name, text);
+  }
+
+  #beginHead(): void {
+    this.#sharedMetadata = undefined;
     if (this.#heads++ === HEADS_MAX) throw tooMany("resources and scopes", HEADS_MAX);
   }
 
@@ -180,7 +170,10 @@ export class OtlpStreams {
       if (this.#nestedNames > NESTED_NAMES_MAX) {
         throw tooMany("characters of names of nested attributes", NESTED_NAMES_MAX);
       }
-      if (text !== "") into.set(metadataName(key), text);
+      if (text === "") return;
+      let stored = this.#names.get(key);
+      if (stored === undefined) this.#names.set(key, (stored = metadataName(key)));
+      into.set(stored, text);
     });
   }
 
@@ -213,28 +206,6 @@ export class OtlpStreams {
     this.#byOwnLabels.set(key, stream);
     return stream;
   }
-}
-
-/** The parts of a record that are no attributes. */
-function addFields(record: OtlpRecord, into: Map<string, string>): void {
-  const { time, observed, severityNumber, severityText, dropped, flags } = record;
-  const [isTimed, isObserved] = [time, observed].map(([low, high]) => low !== 0 || high !== 0);
-  // Without a time of its own a record has the one at which it was observed.
-  if (isTimed && isObserved) {
-    into.set("observed_timestamp", String((BigInt(observed[1]!) << 32n) | BigInt(observed[0]!)));
-  }
-  if (severityNumber !== 0) into.set("severity_number", String(severityNumber));
-  if (severityText !== "") into.set("severity_text", severityText);
-  if (record.traceId !== "") into.set("trace_id", record.traceId);
-  if (record.spanId !== "") into.set("span_id", record.spanId);
-  if (flags !== 0) into.set("flags", String(flags));
-  if (dropped !== 0) into.set("dropped_attributes_count", String(dropped));
-  if (record.eventName !== "") into.set("event_name", record.eventName);
-}
-
-/** An id's hexadecimal text; an id of zeros is none. */
-export function hexId(bytes: Uint8Array): string {
-  return bytes.every((byte) => byte === 0) ? "" : toHex(bytes);
 }
 
 function textPair(name: string, text: string): Pair[] {

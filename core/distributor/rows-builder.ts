@@ -5,6 +5,8 @@
 import type { Block, MetadataColumn } from "../model/block.ts";
 import { LimitExceeded } from "../model/errors.ts";
 import { metadataName } from "./metadata-name.ts";
+import { PairList } from "./pair-list.ts";
+import { setLanes, setTime } from "./set-time.ts";
 
 const ROWS_FIRST = 256;
 
@@ -29,10 +31,13 @@ export class RowsBuilder {
   readonly #symbolIndexes = new Map<string, number>();
   /** Names as they came and as they are kept. */
   readonly #names = new Map<string, string>();
-  readonly #pairs: number[] = [];
-  /** Row that each pair belongs to. */
-  readonly #pairRows: number[] = [];
+  readonly #pairs = new PairList();
+  /** By row of the stream, how many of its pairs are before that row's; up to the last row that has any. */
+  readonly #firsts: number[] = [];
   #streamPair = 0;
+  /** What `sharedPairs` was given last, and its indexes. */
+  #shared: ReadonlyMap<string, string> | undefined;
+  #sharedSymbols: number[] = [];
 
   constructor(rows = ROWS_FIRST) {
     this.#times = new BigInt64Array(rows);
@@ -62,9 +67,22 @@ export class RowsBuilder {
   /** Gives metadata to the row that `add` will make next. To queries an empty value is none, so none is kept. */
   pair(name: string, value: string): void {
     if (value === "") return;
-    if (this.#pairRows.length === PAIRS_MAX) throw tooMany("pairs of metadata", PAIRS_MAX);
-    this.#pairs.push(this.#symbol(this.#name(name)), this.#symbol(value));
-    this.#pairRows.push(this.#rows);
+    this.#beginPairs(1);
+    this.#pairs.add(this.#symbol(this.#name(name)), this.#symbol(value));
+  }
+
+  /** The same for pairs that many rows in a row have, in a map that stays as it is. */
+  sharedPairs(shared: ReadonlyMap<string, string>): void {
+    if (shared !== this.#shared) {
+      this.#shared = shared;
+      this.#sharedSymbols = [];
+      for (const [name, value] of shared)
+        if (value !== "")
+          this.#sharedSymbols.push(this.#symbol(this.#name(name)), this.#symbol(value));
+    }
+    const symbols = this.#sharedSymbols;
+    this.#beginPairs(symbols.length / 2);
+    for (let at = 0; at < symbols.length; at += 2) this.#pairs.add(symbols[at]!, symbols[at + 1]!);
   }
 
   /** Ends a stream: its rows so far, over `text`. The next `add` begins another stream. */
@@ -72,7 +90,7 @@ export class RowsBuilder {
     const [first, last] = [this.#streamRow, this.#rows];
     const metadata = this.#takeMetadata(first, last);
     this.#streamRow = last;
-    this.#streamPair = this.#pairRows.length;
+    this.#streamPair = this.#pairs.count;
     this.#forgetSymbols();
     const block: Block = {
       rows: last - first,
@@ -87,13 +105,20 @@ export class RowsBuilder {
   /** Forgets the rows of the stream that is being filled. */
   drop(): void {
     this.#rows = this.#streamRow;
-    this.#pairRows.length = this.#streamPair;
-    this.#pairs.length = 2 * this.#streamPair;
+    this.#pairs.count = this.#streamPair;
     this.#forgetSymbols();
   }
 
+  #beginPairs(count: number): void {
+    if (this.#pairs.count + count > PAIRS_MAX) throw tooMany("pairs of metadata", PAIRS_MAX);
+    while (this.#firsts.length <= this.rows)
+      this.#firsts.push(this.#pairs.count - this.#streamPair);
+  }
+
   #forgetSymbols(): void {
-    if (this.#symbols.length === 0) return;
+    if (this.#firsts.length === 0) return;
+    this.#firsts.length = 0;
+    this.#shared = undefined;
     this.#symbols = [];
     this.#symbolIndexes.clear();
   }
@@ -109,14 +134,11 @@ export class RowsBuilder {
   }
 
   #takeMetadata(first: number, last: number): MetadataColumn | undefined {
-    const from = this.#streamPair;
-    if (this.#pairRows.length === from) return undefined;
-    const firsts = new Uint32Array(last - first + 1);
-    for (let pair = from; pair < this.#pairRows.length; pair++) {
-      firsts[this.#pairRows[pair]! - first + 1]!++;
-    }
-    for (let row = 1; row < firsts.length; row++) firsts[row]! += firsts[row - 1]!;
-    return { symbols: this.#symbols, firsts, pairs: Uint32Array.from(this.#pairs.slice(2 * from)) };
+    const count = this.#pairs.count - this.#streamPair;
+    if (count === 0) return undefined;
+    const firsts = new Uint32Array(last - first + 1).fill(count);
+    firsts.set(this.#firsts);
+    return { symbols: this.#symbols, firsts, pairs: this.#pairs.from(this.#streamPair) };
   }
 
   /** Names are written as labels are, as Loki 3 does: no query could name them otherwise. */
@@ -158,47 +180,4 @@ function grown(column: Uint32Array, size: number): Uint32Array {
   const larger = new Uint32Array(size);
   larger.set(column);
   return larger;
-}
-
-/** 64 bits of nanoseconds end after so many seconds and nanoseconds, in the year 2262. */
-const SECONDS_MAX = 9_223_372_036;
-const NANOS_MAX = 854_775_807;
-
-/**
- * Puts seconds and nanoseconds into row `row` of a 64-bit column of nanoseconds. All steps stay below
- * 2^53, so doubles do; times past the ends of 64 bits become the end, which is too old or too new for
- * any limit.
- */
-export function setTime(lanes: Uint32Array, row: number, seconds: number, nanos: number): void {
-  // Fast path: 1970 to 2038. The low lane is exact in 32 bits, and what is left is near enough to a multiple of 2^32.
-  if ((seconds | 0) === seconds && (nanos | 0) === nanos && (seconds | nanos) >= 0) {
-    const low = (Math.imul(seconds, 1e9) + nanos) | 0;
-    lanes[2 * row] = low;
-    lanes[2 * row + 1] = ((seconds * 1e9 + nanos - (low >>> 0)) / 0x100000000 + 0.5) | 0;
-    return;
-  }
-  if (seconds > SECONDS_MAX || (seconds === SECONDS_MAX && nanos > NANOS_MAX)) {
-    setLanes(lanes, row, 0xffffffff, 0x7fffffff);
-    return;
-  }
-  // The first nanosecond is 854775808 before a second, or what is left of a second after the one before.
-  const over = seconds === -SECONDS_MAX ? nanos + NANOS_MAX + 1 : nanos - 1e9 + NANOS_MAX + 1;
-  if (seconds < -SECONDS_MAX - 1 || (seconds <= -SECONDS_MAX && over < 0)) {
-    setLanes(lanes, row, 0, 0x80000000);
-    return;
-  }
-  const upper = Math.floor(seconds / 0x100000);
-  const lower = (seconds - upper * 0x100000) * 1e9 + nanos;
-  const product = upper * 1e9;
-  // nanoseconds = product * 2^20 + lower, and product * 2^20 = carry * 2^32 + rest * 2^20.
-  const carry = Math.floor(product / 4096);
-  const rest = product - carry * 4096;
-  const low = rest * 0x100000 + lower;
-  setLanes(lanes, row, low, carry + Math.floor(low / 0x100000000));
-}
-
-function setLanes(lanes: Uint32Array, row: number, low: number, high: number): void {
-  // Storing takes the value modulo 2^32, below 2^53 exactly.
-  lanes[2 * row] = low;
-  lanes[2 * row + 1] = high;
 }

@@ -2,7 +2,8 @@
  * What the entries of a pushed stream must be, and which of them go on (spec http-api §3.2, steps 3, 5
  * and 6). Times are compared by their 32-bit lanes; only what is refused gets a BigInt and a text.
  */
-import { utf8, utf8Size } from "../bytes/text.ts";
+import { utf8 } from "../bytes/text.ts";
+import { metadataBytes } from "../chunk/metadata-bytes.ts";
 import { pickRows, withOwnSymbols } from "../chunk/sort.ts";
 import type { Block, MetadataColumn } from "../model/block.ts";
 import type { Limits } from "../model/limits.ts";
@@ -68,15 +69,6 @@ function isBefore(a: Uint32Array, rowA: number, b: Uint32Array, rowB: number): b
   const highA = a[2 * rowA + 1]! | 0;
   const highB = b[2 * rowB + 1]! | 0;
   return highA < highB || (highA === highB && a[2 * rowA]! < b[2 * rowB]!);
-}
-
-/** Bytes of the names and values of a row's metadata. */
-export function metadataBytes({ symbols, firsts, pairs }: MetadataColumn, row: number): number {
-  let size = 0;
-  for (let at = 2 * firsts[row]!; at < 2 * firsts[row + 1]!; at++) {
-    size += utf8Size(symbols[pairs[at]!] ?? "");
-  }
-  return size;
 }
 
 /** The chosen rows, in their order, over the same text, with no symbols but theirs. */

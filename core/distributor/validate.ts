@@ -4,6 +4,7 @@
  */
 
 import { lanesOf } from "../bytes/lanes.ts";
+import { metadataBytes } from "../chunk/metadata-bytes.ts";
 import { type Block, lineBytes } from "../model/block.ts";
 import { BadRequest } from "../model/errors.ts";
 import type { Limits } from "../model/limits.ts";
@@ -15,7 +16,7 @@ import { GroupedErrors } from "./grouped-errors.ts";
 import { Policies } from "./policies.ts";
 import type { Reason, Refusal } from "./refusals.ts";
 import { refuseLabels } from "./stream-labels.ts";
-import { metadataBytes, RowRules, selectRows, spreadTimes, truncateLines } from "./stream-rows.ts";
+import { RowRules, selectRows, spreadTimes, truncateLines } from "./stream-rows.ts";
 
 export interface Validated {
   readonly streams: readonly PushStream[];

@@ -6,8 +6,7 @@
 import { viewOf } from "../bytes/copy.ts";
 import type { ByteCursor } from "../bytes/cursor.ts";
 import { lanesOf } from "../bytes/lanes.ts";
-import { utf8 } from "../bytes/text.ts";
-import type { ByteWriter } from "../bytes/writer.ts";
+import { ByteWriter } from "../bytes/writer.ts";
 import type { Block, MetadataColumn } from "../model/block.ts";
 import { Corrupt } from "../model/errors.ts";
 
@@ -44,27 +43,35 @@ export function writeRows(
 /** Writes the structured metadata of rows; each symbol is made bytes once. */
 class PairWriter {
   readonly #metadata: MetadataColumn;
-  readonly #symbols: (Uint8Array | undefined)[];
+  /** Symbols with their lengths, and where each starts and ends there; an end of 0 for one that is not there yet. */
+  readonly #written = new ByteWriter(64);
+  readonly #bounds: number[];
 
   constructor(metadata: MetadataColumn) {
     this.#metadata = metadata;
-    this.#symbols = new Array(metadata.symbols.length);
+    this.#bounds = new Array<number>(2 * metadata.symbols.length).fill(0);
   }
 
   write(out: ByteWriter, row: number): void {
-    const { firsts, pairs } = this.#metadata;
+    const { symbols, firsts, pairs } = this.#metadata;
+    const written = this.#written;
+    const bounds = this.#bounds;
     const first = firsts[row]!;
     const final = firsts[row + 1]!;
     out.uvarint(final - first);
     for (let index = 2 * first; index < 2 * final; index++) {
-      const symbol = this.#symbol(pairs[index]!);
-      out.uvarint(symbol.length);
-      out.slice(symbol, 0, symbol.length);
+      const symbol = pairs[index]!;
+      if (symbol >= symbols.length) {
+        out.string("");
+        continue;
+      }
+      if (bounds[2 * symbol + 1] === 0) {
+        bounds[2 * symbol] = written.size;
+        written.string(symbols[symbol]!);
+        bounds[2 * symbol + 1] = written.size;
+      }
+      out.append(written, bounds[2 * symbol], bounds[2 * symbol + 1]);
     }
-  }
-
-  #symbol(index: number): Uint8Array {
-    return (this.#symbols[index] ??= utf8(this.#metadata.symbols[index] ?? ""));
   }
 }
 
