@@ -28,7 +28,7 @@ export function matchesAt(text: Uint8Array, needle: Uint8Array, at: number): boo
 }
 
 /** ASCII letters in lower case, all other bytes as they are. */
-const FOLD = Uint8Array.from({ length: 256 }, (_, byte) =>
+export const FOLD = Uint8Array.from({ length: 256 }, (_, byte) =>
   byte >= 0x41 && byte <= 0x5a ? byte + 0x20 : byte,
 );
 

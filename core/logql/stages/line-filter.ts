@@ -7,9 +7,9 @@ import { compileIp } from "../../regex/ip.ts";
 import type { Regex } from "../../regex/regex.ts";
 import { type Simplified, simplifyRegex } from "../../regex/simplify.ts";
 import type { LineFilterStage } from "../syntax/ast.ts";
+import { anyOf } from "./any-of.ts";
 import {
   AlwaysTest,
-  AnyTest,
   BytesTest,
   ContainsTest,
   FoldedTest,
@@ -36,7 +36,7 @@ export function compileLineFilter(stage: LineFilterStage, search: ByteSearch): L
   );
   // An alternative that every line passes is left out, unless there is no other.
   const some = tests.filter((test) => !wanted || !(test instanceof AlwaysTest));
-  return { test: some.length > 1 ? new AnyTest(some) : (some[0] ?? tests[0]!), wanted };
+  return { test: some.length > 0 ? anyOf(some) : tests[0]!, wanted };
 }
 
 /** The same filter for one row: where the line is no longer that of the block. */
@@ -94,7 +94,7 @@ const SEARCHES_MAX = 2;
 function requiredOf(regex: Regex, search: ByteSearch): LineTest[] {
   return [...regex.literalSets().slice(0, 1).filter(areTelling), ...furtherTextsOf(regex)]
     .slice(0, SEARCHES_MAX)
-    .map((texts) => new AnyTest(texts.map((text) => contains(text, search))));
+    .map((texts) => anyOf(texts.map((text) => contains(text, search))));
 }
 
 /** Single texts that every match has, besides those that tell most. */
@@ -118,7 +118,7 @@ function simplifiedTest(simplified: Simplified, search: ByteSearch): LineTest {
     case "nonEmpty":
       return new NonEmptyTest();
     case "or":
-      return new AnyTest(simplified.filters.map((filter) => simplifiedTest(filter, search)));
+      return anyOf(simplified.filters.map((filter) => simplifiedTest(filter, search)));
     case "regex": {
       const { regex } = simplified;
       const required = requiredOf(regex, search);

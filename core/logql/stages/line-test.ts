@@ -15,7 +15,7 @@ export interface LineTest extends BlockTest {
 }
 
 /** Asks line by line: for tests that know no better, and for rows too few to search all between them. */
-function markEach(test: LineTest, block: Block, rows: Uint32Array, marks: Uint8Array): void {
+export function markEach(test: LineTest, block: Block, rows: Uint32Array, marks: Uint8Array): void {
   const { text, starts, ends } = block;
   for (let index = 0; index < rows.length; index++) {
     const row = rows[index]!;
@@ -29,15 +29,15 @@ const SPARSE = 16;
 /** The line has these bytes somewhere. */
 export class ContainsTest implements LineTest {
   readonly #search: ByteSearch;
-  readonly #needle: Uint8Array;
+  readonly needle: Uint8Array;
 
   constructor(search: ByteSearch, needle: Uint8Array) {
     this.#search = search;
-    this.#needle = needle;
+    this.needle = needle;
   }
 
   test(text: Uint8Array, start: number, end: number): boolean {
-    return findBytes(text, this.#needle, start, end) >= 0;
+    return findBytes(text, this.needle, start, end) >= 0;
   }
 
   mark(block: Block, rows: Uint32Array, marks: Uint8Array): void {
@@ -53,11 +53,11 @@ export class ContainsTest implements LineTest {
   #markHits({ text, starts, ends }: Block, rows: Uint32Array, marks: Uint8Array): void {
     const limit = ends[rows[rows.length - 1]!]!;
     const area = limit < text.length ? text.subarray(0, limit) : text;
-    const size = this.#needle.length;
+    const size = this.needle.length;
     let index = 0;
     let at = starts[rows[0]!]!;
     for (;;) {
-      const hit = this.#search.indexOf(area, this.#needle, at);
+      const hit = this.#search.indexOf(area, this.needle, at);
       if (hit < 0) return;
       while (index < rows.length && ends[rows[index]!]! < hit + size) index++;
       if (index === rows.length) return;
@@ -75,15 +75,15 @@ export class ContainsTest implements LineTest {
 
 /** The same without regard to the case of ASCII letters. */
 export class FoldedTest implements LineTest {
-  readonly #needle: Uint8Array;
+  readonly needle: Uint8Array;
 
   /** The needle is ASCII. */
   constructor(needle: string) {
-    this.#needle = utf8(needle.toLowerCase());
+    this.needle = utf8(needle.toLowerCase());
   }
 
   test(text: Uint8Array, start: number, end: number): boolean {
-    return findFolded(text, this.#needle, start, end) >= 0;
+    return findFolded(text, this.needle, start, end) >= 0;
   }
 
   mark(block: Block, rows: Uint32Array, marks: Uint8Array): void {

@@ -10,7 +10,8 @@ import type { Block } from "../../model/block.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import { type Simplified, simplifyRegex } from "../../regex/simplify.ts";
 import type { LabelFilter } from "../syntax/ast.ts";
-import { AnyTest, ContainsTest, type LineTest } from "./line-test.ts";
+import { anyOf } from "./any-of.ts";
+import { ContainsTest, type LineTest } from "./line-test.ts";
 import { bareName, type Names } from "./names.ts";
 import type { LokiStage } from "./reorder.ts";
 import type { Selection } from "./selection.ts";
@@ -125,7 +126,7 @@ function testOf(
   const needles = literals.map(surePart);
   if (needles.includes("")) return undefined;
   const texts = mayHide ? [...needles, "\\"] : needles;
-  return new AnyTest(texts.map((text) => new ContainsTest(search, utf8(text))));
+  return anyOf(texts.map((text) => new ContainsTest(search, utf8(text))));
 }
 
 /** The longest part that stands in the line as it is: spaces and U+FFFD may be other bytes there. */

@@ -1,0 +1,56 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { portableSearch } from "../../bytes/search.ts";
+import { utf8 } from "../../bytes/text.ts";
+import { Random } from "../../sim/random.ts";
+import { anyOf } from "./any-of.ts";
+import { ContainsTest, FoldedTest, type LineTest } from "./line-test.ts";
+
+const contains = (text: string) => new ContainsTest(portableSearch, utf8(text));
+
+/** Within bytes that are not of the line. */
+function passes(test: LineTest, line: string, around = "ab"): boolean {
+  const text = utf8(around + line + around);
+  return test.test(text, around.length, text.length - around.length);
+}
+
+test("many texts together are found where one of them alone is", () => {
+  const seen = new Set<boolean>();
+  for (let seed = 1; seed <= 400; seed++) {
+    const random = new Random(seed);
+    const word = (letters: string, size: number) =>
+      Array.from({ length: size }, () => letters[random.int(0, letters.length)]).join("");
+    const shortest = random.int(1, 7);
+    const words = (letters: string, count: number) =>
+      Array.from({ length: count }, () => word(letters, shortest + random.int(0, 4)));
+    const [exact, folded] = [words("abBé\0", random.int(0, 60)), words("abc", random.int(1, 5))];
+    const any = anyOf([...exact.map(contains), ...folded.map((text) => new FoldedTest(text))]);
+    for (let round = 0; round < 20; round++) {
+      const line = word("abcABé\0", random.int(0, 30));
+      const want =
+        exact.some((text) => line.includes(text)) ||
+        folded.some((text) => line.toLowerCase().includes(text));
+      assert.equal(passes(any, line), want, `seed ${seed}: ${line}`);
+      seen.add(want);
+    }
+  }
+  assert.equal(seen.size, 2);
+});
+
+test("they are not tried one by one, but on a line that is a long miss at each place", () => {
+  let tries = 0;
+  class Counted extends ContainsTest {
+    override test(text: Uint8Array, start: number, end: number): boolean {
+      tries++;
+      return super.test(text, start, end);
+    }
+  }
+  const texts = Array.from({ length: 100 }, (_, number) => `${"a".repeat(500)}${number}!`);
+  const any = anyOf(texts.map((text) => new Counted(portableSearch, utf8(text))));
+  assert.deepEqual(
+    [passes(any, `x ${texts[42]} y`), passes(any, "aaaa 7!"), tries],
+    [true, false, 0],
+  );
+  assert.ok(passes(any, `${"a".repeat(5000)}99!`));
+  assert.equal(tries, 100);
+});
