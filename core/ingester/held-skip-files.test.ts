@@ -14,7 +14,7 @@ import { doSkipPart } from "../querier/skip-part.ts";
 import { SimClock } from "../sim/clock.ts";
 import { SIM_SCHEMA } from "../sim/schema.ts";
 import { MemoryObjectStore } from "../sim/store.ts";
-import { makeSkipFile } from "../skip/skip-file.ts";
+import { makeSkipFile } from "../skip/make-file.ts";
 import { Bucket } from "../store/bucket.ts";
 import { Flusher } from "./flush.ts";
 import { HeldSkipFiles } from "./held-skip-files.ts";

@@ -8,6 +8,7 @@ import type { Block, StreamId } from "../model/block.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
 import type { DeleteRequest } from "../model/delete-request.ts";
 import type { Digests } from "../model/digests.ts";
+import type { Labels } from "../model/labels.ts";
 import type { Loan } from "../model/loan.ts";
 import type { Matcher } from "../model/matcher.ts";
 import type { Outline, OutlineNeed } from "../model/outline.ts";
@@ -32,6 +33,8 @@ export interface Select {
   readonly uploadedOnly?: boolean;
   /** A line that lacks all texts of one of these lists is of no use: a source may leave it out. */
   readonly needles?: readonly (readonly string[])[];
+  /** So is a line unless, of each of these lists, its stream or its metadata has a pair. */
+  readonly pairs?: readonly Labels[];
   /** Tells of more lines that they are of no use, for a source that has outlines at hand. */
   readonly test?: RowTest | undefined;
   /** Outlines will be asked for: a source that makes them only for those who do may begin. */

@@ -5,9 +5,11 @@ import { wordFilters } from "../logql/exec/word-filters.ts";
 import { sampleGrouping } from "../logql/stages/extract.ts";
 import { fieldParserOf } from "../logql/stages/field-parser.ts";
 import { metricHints } from "../logql/stages/hints.ts";
+import { neededPairsOf } from "../logql/stages/needed-pairs.ts";
 import { type Needles, needlesOf } from "../logql/stages/needles.ts";
 import { templateFields } from "../logql/stages/template.ts";
 import type { RangeAggregation, RangeOp, Stage } from "../logql/syntax/ast.ts";
+import type { Labels } from "../model/labels.ts";
 import type { FieldsNeed, OutlineNeed } from "../model/outline.ts";
 
 /** To these a sample's time is nothing but the windows that it falls into. */
@@ -51,6 +53,11 @@ export function outlineNeedOf({ scan }: MetricWork): OutlineNeed | undefined {
 /** What all lines that count have in their text. */
 export function needlesOfWork({ scan: { reads } }: MetricWork): Needles[] {
   return reads.length === 1 ? needlesOf(reads[0]!.aggregation.range.log.stages) : [];
+}
+
+/** The same for their metadata. */
+export function pairsOfWork({ scan: { reads } }: MetricWork): Labels[] {
+  return reads.length === 1 ? neededPairsOf(reads[0]!.aggregation.range.log.stages) : [];
 }
 
 /** Labels that matter to the samples. */

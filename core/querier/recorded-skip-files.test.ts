@@ -17,7 +17,7 @@ import { portableCodecs } from "../compress/table.ts";
 import type { GetOptions } from "../ports/object-store.ts";
 import { makeMissingSkipFiles } from "../repair/skip-files.ts";
 import { MemoryObjectStore } from "../sim/store.ts";
-import { makeSkipFile } from "../skip/skip-file.ts";
+import { makeSkipFile } from "../skip/make-file.ts";
 import { SKIP_PREFIX, SkipFiles } from "../store/skip-files.ts";
 
 const make = (chunk: Uint8Array) =>

@@ -7,6 +7,7 @@ import { uniteCopies } from "../chunk/copies.ts";
 import { Pacer } from "../concurrency/pacer.ts";
 import { rowTestOf } from "../logql/exec/row-test.ts";
 import type { Scanner, ScanRequest } from "../logql/exec/scanner.ts";
+import { neededPairsOf } from "../logql/stages/needed-pairs.ts";
 import { type Needles, needlesOf } from "../logql/stages/needles.ts";
 import type { Block, StreamBlock } from "../model/block.ts";
 import { Corrupt } from "../model/errors.ts";
@@ -101,9 +102,16 @@ export class SourceScanner implements Scanner {
     const filtering = this.#filterAhead(request);
     const stages = request.reader?.stages ?? [];
     const test = this.#search && rowTestOf(stages, this.#search);
+    const pairs = neededPairsOf(stages);
     const answers = [];
     for (const source of this.#sources) {
-      const found = await source.streams({ tenant: this.#tenant, ...request, needles, test });
+      const found = await source.streams({
+        tenant: this.#tenant,
+        ...request,
+        needles,
+        pairs,
+        test,
+      });
       answers.push(
         filtering === undefined ? found : found.map((one) => filteredAhead(one, filtering)),
       );

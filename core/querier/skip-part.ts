@@ -1,6 +1,6 @@
 /** Makes the skip file of a chunk, or of blocks in memory. */
 import type { Block } from "../model/block.ts";
-import { makeSkipFile, type SkipTools, skipFileOf } from "../skip/skip-file.ts";
+import { makeSkipFile, type SkipTools, skipFileOf } from "../skip/make-file.ts";
 import { openSpan } from "../store/open-span.ts";
 import { BlockTexts } from "./block-texts.ts";
 import type { SkipResult, SkipTask } from "./tasks.ts";

@@ -17,7 +17,7 @@ import type { Tenant } from "../model/tenant.ts";
 import type { HeldBlock, Span, SpanData } from "../ports/log-source.ts";
 import { batchesWithoutCopies } from "./batches-without-copies.ts";
 import { countOutlines } from "./count-outlines.ts";
-import { needlesOfWork, outlineNeedOf } from "./outline-need.ts";
+import { needlesOfWork, outlineNeedOf, pairsOfWork } from "./outline-need.ts";
 import {
   inReadingOrder,
   lineBytesOf,
@@ -71,7 +71,12 @@ async function* gather(
   const window = { ...work.scan, direction: "forward" } as const;
   const answers = [];
   const need = outlineNeedOf(work);
-  const manner = { needles: needlesOfWork(work), byStream: true, isCounting: need !== undefined };
+  const manner = {
+    needles: needlesOfWork(work),
+    pairs: pairsOfWork(work),
+    byStream: true,
+    isCounting: need !== undefined,
+  };
   for (const source of sources)
     answers.push(await source.streams({ tenant, ...window, stats, signal, loan, ...manner }));
   const dataOf = spanReader(stats);

@@ -26,7 +26,7 @@ import { SimClock } from "../sim/clock.ts";
 import { Random } from "../sim/random.ts";
 import { SIM_SCHEMA } from "../sim/schema.ts";
 import { MemoryObjectStore } from "../sim/store.ts";
-import { makeSkipFile } from "../skip/skip-file.ts";
+import { makeSkipFile } from "../skip/make-file.ts";
 import { Bucket } from "../store/bucket.ts";
 import { Querier } from "./service.ts";
 

@@ -7,7 +7,7 @@ import { utf8 } from "../bytes/text.ts";
 import { portableCodecs } from "../compress/table.ts";
 import { nsOf } from "../model/time.ts";
 import { SimClock } from "../sim/clock.ts";
-import { makeSkipFile } from "../skip/skip-file.ts";
+import { makeSkipFile } from "../skip/make-file.ts";
 import { SKIP_PREFIX, SkipFiles } from "../store/skip-files.ts";
 import type { Finding } from "./finding.ts";
 import { makeMissingSkipFiles, type SkipFilesOptions } from "./skip-files.ts";

@@ -8,6 +8,7 @@ import { pickRows } from "../chunk/sort.ts";
 import { Pacer } from "../concurrency/pacer.ts";
 import { encodePush } from "../distributor/encode-proto.ts";
 import { printLabels } from "../labels/labels.ts";
+import { neededPairsOf } from "../logql/stages/needed-pairs.ts";
 import { needlesOf } from "../logql/stages/needles.ts";
 import { compilePipeline } from "../logql/stages/pipeline.ts";
 import { parseLogQuery } from "../logql/syntax/parse.ts";
@@ -44,6 +45,7 @@ export async function* rowsOf(
     through,
     signal: call.signal,
     needles: needlesOf(expr.stages),
+    pairs: neededPairsOf(expr.stages),
   };
   let waiting: PushStream[] = [];
   let bytes = 0;

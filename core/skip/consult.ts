@@ -1,5 +1,7 @@
 /** What a query asks of a skip file, be its blocks in a bucket or in memory. */
+import { bareName } from "../logql/stages/names.ts";
 import type { StreamId } from "../model/block.ts";
+import type { Labels } from "../model/labels.ts";
 import type { Outline, OutlineNeed } from "../model/outline.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Codecs } from "../ports/codecs.ts";
@@ -19,7 +21,7 @@ export interface Consulting {
 
 /** Whether a skip file could tell of some blocks that they are of no use. */
 export function isSelective(select: Select): boolean {
-  return wantedBy(select).length > 0 || select.test !== undefined;
+  return wantedBy(select).length > 0 || select.test !== undefined || !!select.pairs?.length;
 }
 
 /** Which part of the blocks the filters leave. Where that is none, all count as skipped. */
@@ -37,8 +39,9 @@ export async function blocksLeft(
   stream: StreamId,
   consulting: Consulting,
 ): Promise<readonly number[]> {
-  const { test, stats } = consulting.select;
+  const { test, stats, pairs = [] } = consulting.select;
   let left: readonly number[] = candidatesOf(skip.filters, wantedBy(consulting.select));
+  if ("outline" in skip && pairs.some((some) => lacksAll(skip, stream, some))) left = [];
   if (left.length > 0 && test !== undefined && "outline" in skip) {
     const outline = await inTurn(skip, test.need, consulting);
     const rows = outline && test.wanted(stream, outline);
@@ -46,6 +49,13 @@ export async function blocksLeft(
   }
   if (stats !== undefined) stats.blocksSkipped += skip.filters.length - left.length;
   return left;
+}
+
+function lacksAll(skip: SkipFile, { labels }: StreamId, pairs: Labels): boolean {
+  // Where the stream has a name, the label is the stream's, and metadata of that name is another label.
+  const isOfStream = (name: string) =>
+    labels.some(([own]) => own === name || own === bareName(name));
+  return pairs.every((pair) => !isOfStream(pair[0]) && !skip.mayHave(pair));
 }
 
 /** The outline in place of the blocks, which count as skipped. Undefined when it lacks what is needed. */

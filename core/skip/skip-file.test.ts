@@ -9,7 +9,8 @@ import { portableCodecs as codecs } from "../compress/table.ts";
 import { blockOf } from "../logql/exec/testing/memory-scanner.ts";
 import type { Layout } from "../model/layout.ts";
 import { candidatesOf } from "./block-filters.ts";
-import { isSkipFile, makeSkipFile, SkipFile, skipFileOf } from "./skip-file.ts";
+import { makeSkipFile, skipFileOf } from "./make-file.ts";
+import { isSkipFile, SkipFile } from "./skip-file.ts";
 import { wantedOf } from "./text-filter.ts";
 
 const fixture = (name: string) =>
@@ -82,4 +83,15 @@ test("slots are read as they were written, and a file without them has no captur
   );
   assert.deepEqual([...odd.rows], [7]);
   assert.equal(await capturesOf("version-7-digests"), undefined);
+});
+
+test("the filter of values has every trace id and few others, and a file without it may have any", () => {
+  const skip = new SkipFile(fixture("version-7-values"));
+  const found = (from: number) =>
+    Array.from({ length: 1000 }, (_, at) => `trace é${from + at}`).filter((value) =>
+      skip.mayHave(["trace_id", value]),
+    ).length;
+  assert.equal(found(0), 1000);
+  assert.ok(found(1000) < 20, `${found(1000)}`);
+  assert.ok(new SkipFile(fixture("version-7-slots")).mayHave(["trace_id", "any"]));
 });

@@ -1,19 +1,15 @@
-/** A skip file whole: the outline of a chunk, its fields, and which texts its blocks may have. Drawn in FORMAT.md. */
+/** A skip file as it is read: the outline of a chunk, its fields, and which texts its blocks may have. Drawn in FORMAT.md. */
 import { crc32c } from "../bytes/crc32c.ts";
 import { ByteCursor } from "../bytes/cursor.ts";
-import { release } from "../bytes/release.ts";
-import { ByteWriter } from "../bytes/writer.ts";
-import { readBlock, readSymbols, readTable } from "../chunk/decode.ts";
-import type { Block } from "../model/block.ts";
 import type { Digests } from "../model/digests.ts";
 import { Corrupt } from "../model/errors.ts";
 import type { Fields } from "../model/fields.ts";
+import type { Label } from "../model/labels.ts";
 import type { FieldsNeed, Outline, OutlineNeed } from "../model/outline.ts";
 import type { ValueColumn } from "../model/value-column.ts";
-import type { ByteSearch } from "../ports/byte-search.ts";
 import type { Codecs } from "../ports/codecs.ts";
-import { FileFilters, type Filters } from "./block-filters.ts";
-import { decodeDigests, encodeDigests } from "./digests.ts";
+import { FileFilters } from "./block-filters.ts";
+import { decodeDigests } from "./digests.ts";
 import {
   COLUMN_GROWTH,
   capturedFields,
@@ -22,88 +18,23 @@ import {
   readFieldTable,
   type TableReading,
   unreadOf,
-  writeFieldTable,
 } from "./field-tables.ts";
-import { decodeFields, encodeFields, type FieldsHead, fieldsOf } from "./fields.ts";
+import { decodeFields, type FieldsHead } from "./fields.ts";
 import { isAnyOf } from "./needed-names.ts";
-import { decodeOutline, encodeOutline, inTimeOrder } from "./outline.ts";
-import { Packed, writePacked } from "./packed.ts";
-import { decodeSlots, encodeSlots, type Slots, slotsOf } from "./slots.ts";
-import { filterOf } from "./text-filter.ts";
+import { decodeOutline } from "./outline.ts";
+import { Packed } from "./packed.ts";
+import { decodeSlots, type Slots } from "./slots.ts";
 import { counted } from "./value-column.ts";
-import { encodeWords, WordRows } from "./words.ts";
+import { mayHaveValue } from "./value-filter.ts";
+import { WordRows } from "./words.ts";
 
 /** `LKS7` */
-const MAGIC = 0x4c4b5337;
-const HEAD_SIZE = 8;
+export const MAGIC = 0x4c4b5337;
+export const HEAD_SIZE = 8;
 
 /** Whether a file that begins so is of the version that is read. */
 export function isSkipFile(head: Uint8Array): boolean {
   return head.length >= 4 && new ByteCursor(head).u32() === MAGIC;
-}
-
-export interface SkipTools {
-  readonly codecs: Codecs;
-  readonly search: ByteSearch;
-}
-
-/** The skip file of a chunk; undefined for one that has none. `filters` need not be made again. Throws Corrupt when a block is damaged. */
-export async function makeSkipFile(
-  chunk: Uint8Array,
-  tools: SkipTools,
-  filters: Filters = [],
-): Promise<Uint8Array | undefined> {
-  const { codecs } = tools;
-  const table = readTable(chunk);
-  const symbols = await readSymbols(chunk, table, codecs);
-  const blocks: Block[] = [];
-  for (const meta of table.blocks)
-    blocks.push(await readBlock(chunk, table, meta, symbols, codecs));
-  const bytes = await skipFileOf(blocks, tools, { filters, hasDigests: true });
-  for (const { text } of blocks) if (text.buffer !== chunk.buffer) release(text);
-  return bytes;
-}
-
-export interface SkipFileOptions {
-  readonly filters?: Filters | undefined;
-  /** Only those of stored chunks are compared. */
-  readonly hasDigests?: boolean;
-}
-
-/** The same of blocks that are decoded. Those that touch must have no entry in common. */
-export async function skipFileOf(
-  blocks: readonly Block[],
-  { codecs, search }: SkipTools,
-  { filters = [], hasDigests = false }: SkipFileOptions,
-): Promise<Uint8Array | undefined> {
-  const all = inTimeOrder(blocks);
-  const outline = encodeOutline(all);
-  if (outline === undefined) return undefined;
-  const fields = fieldsOf(all, search);
-  const out = new ByteWriter(blocks.reduce((sum, { text }) => sum + text.length, 0) >> 3);
-  out.u32(MAGIC);
-  out.u32(0);
-  out.uvarint(outline.rows);
-  out.uvarint(outline.missing.length);
-  for (const name of outline.missing) out.string(name);
-  await writePacked(out, outline.bytes, codecs);
-  await writePacked(out, encodeWords(all, search), codecs);
-  await writeFieldTable(out, fields && { ...fields, head: encodeFields(fields) }, codecs);
-  // Where blocks overlap, rows in time order are of no block.
-  const areApart = all.length === blocks.filter(({ rows }) => rows > 0).length;
-  out.uvarint(blocks.length);
-  for (const [index, block] of blocks.entries()) {
-    const filter = filters[index] ?? filterOf(block);
-    out.uvarint(areApart ? block.rows : 0);
-    out.uvarint(filter.length);
-    out.raw(filter);
-  }
-  const digests = hasDigests ? outline.times && encodeDigests(all, outline.times) : undefined;
-  await writePacked(out, digests, codecs);
-  const slots = slotsOf(all);
-  await writeFieldTable(out, slots && { ...slots, head: encodeSlots(slots) }, codecs);
-  out.patch32(4, crc32c(out.view(), HEAD_SIZE));
-  return out.take();
 }
 
 /** Memory that a row of an outline takes, but for its metadata: its time, its size, and its place among the rows of its kind. */
@@ -121,9 +52,10 @@ export class SkipFile {
   readonly #outline: Packed<Outline>;
   readonly #words: Packed<WordRows>;
   readonly #fields: FieldTable<FieldsHead> | undefined;
-  /** Earlier files of this version end before these two. */
+  /** Earlier files of this version end before these three. */
   readonly #digests: Packed<Digests> | undefined;
   readonly #slots: FieldTable<Slots> | undefined;
+  readonly #values: Uint8Array | undefined;
   /** How many of the outline's rows each block has; 0 for all where they overlap. */
   readonly #blockRows: number[] = [];
 
@@ -156,6 +88,7 @@ export class SkipFile {
     this.#digests = cursor.left > 0 ? this.#section(cursor, decodeDigests) : undefined;
     if (cursor.left > 0)
       this.#slots = readFieldTable(cursor, { ...reading, decodeHead: decodeSlots });
+    if (cursor.left > 0) this.#values = cursor.take(cursor.uvarint());
   }
 
   #section<T>(
@@ -172,6 +105,11 @@ export class SkipFile {
 
   get blocks(): number {
     return this.#blockRows.length;
+  }
+
+  /** False when no row has this pair of metadata. Of names that have a column the outline tells. */
+  mayHave([name, value]: Label): boolean {
+    return !this.#values?.length || !this.#missing.has(name) || mayHaveValue(this.#values, value);
   }
 
   /** Those of `blocks` that have one of the rows with a 1. */

@@ -4,6 +4,7 @@ import {
   type BlockCodecs,
   type ChunkTable,
   decodeBlock,
+  packedSymbols,
   readBlock,
   readSymbols,
   readTable,
@@ -28,7 +29,7 @@ export async function openSpan(data: SpanData, options: OpenOptions): Promise<Bl
   if (data.kind === "held") return data.blocks.map((block) => heldHandle(block, options));
   const { name } = data;
   try {
-    return await chunkHandles(data, options);
+    return chunkHandles(data, options);
   } catch (error) {
     if (!(error instanceof Corrupt)) throw error;
     if (options.stats !== undefined) addWarning(options.stats, `chunk ${name}: ${error.message}`);
@@ -36,13 +37,16 @@ export async function openSpan(data: SpanData, options: OpenOptions): Promise<Bl
   }
 }
 
-async function chunkHandles(
+function chunkHandles(
   { name, chunk, only }: Extract<SpanData, { kind: "chunk" }>,
   { codecs, blockCodecs = codecs, stats, recent }: OpenOptions,
-): Promise<BlockHandle[]> {
+): BlockHandle[] {
   const table = recent?.tableOf(chunk) ?? readTable(chunk);
   if (stats !== undefined) stats.chunksDownloaded++;
-  const symbols = table.blocks.length === 0 ? [] : await readSymbols(chunk, table, codecs);
+  // Damage is told now, and once. They are decoded for the first block that is: a query with a limit opens more chunks than it reads.
+  if (table.symbols !== undefined && table.blocks.length > 0) packedSymbols(chunk, table.symbols);
+  let read: ReturnType<typeof readSymbols> | undefined;
+  const symbols = () => (read ??= readSymbols(chunk, table, codecs));
   const blocks = only === undefined ? table.blocks : only.flatMap((at) => table.blocks[at] ?? []);
   return blocks.map((meta) =>
     chunkHandle(meta, { name, chunk, table, symbols, codecs: blockCodecs, stats, recent }),
@@ -53,7 +57,7 @@ interface Opened extends OpenOptions {
   readonly name: string;
   readonly chunk: Uint8Array;
   readonly table: ChunkTable;
-  readonly symbols: readonly string[];
+  symbols(): ReturnType<typeof readSymbols>;
 }
 
 function chunkHandle(
@@ -63,6 +67,11 @@ function chunkHandle(
   const blame = (error: unknown): never => {
     throw error instanceof Corrupt ? new Corrupt(`chunk ${name}: ${error.message}`) : error;
   };
+  const decode = () => {
+    const blockOf = (known: readonly string[]) => readBlock(chunk, table, meta, known, codecs);
+    const known = symbols();
+    return known instanceof Promise ? known.then(blockOf) : blockOf(known);
+  };
   const read = () => {
     if (stats !== undefined) {
       stats.blocksRead++;
@@ -71,7 +80,7 @@ function chunkHandle(
       stats.decompressedBytes += meta.uncompressedSize;
     }
     try {
-      const block = recent?.get(meta) ?? readBlock(chunk, table, meta, symbols, codecs);
+      const block = recent?.get(meta) ?? decode();
       if (block instanceof Promise) return block.catch(blame);
       if (stats !== undefined) recent?.keep(meta, block, stats);
       return block;

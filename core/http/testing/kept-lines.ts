@@ -22,7 +22,7 @@ import type { PartWorkers } from "../../querier/tasks.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { SIM_SCHEMA } from "../../sim/schema.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
-import { makeSkipFile } from "../../skip/skip-file.ts";
+import { makeSkipFile } from "../../skip/make-file.ts";
 import { Bucket } from "../../store/bucket.ts";
 
 export const SECOND = 1_000_000_000n;

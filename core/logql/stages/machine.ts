@@ -10,6 +10,7 @@ import { LabelBuilder } from "./label-builder.ts";
 import { LabelSets } from "./label-set.ts";
 import type { LineFilter } from "./line-filter.ts";
 import { Names } from "./names.ts";
+import { neededPairsOf, PairPrefilter } from "./needed-pairs.ts";
 import { type Prefilter, prefiltersOf } from "./prefilter.ts";
 import type { LokiStage } from "./reorder.ts";
 import { Row, type RowStage } from "./row.ts";
@@ -49,7 +50,7 @@ export class Machine {
   /** True when rows with equal labels fare alike. */
   readonly labelsOnly: boolean;
   readonly #filters: readonly LineFilter[];
-  readonly #prefilters: readonly Prefilter[];
+  readonly #prefilters: readonly (Prefilter | PairPrefilter)[];
   readonly #selection = new Selection();
   /** What the templates do for the row in hand. */
   readonly #effort = new TemplateEffort();
@@ -70,7 +71,10 @@ export class Machine {
     this.steps = stages.reduce((sum, stage) => sum + stepsOf(stage), 0);
     this.labelsOnly = work.every((stage) => stage.labelsOnly);
     this.#filters = filters;
-    this.#prefilters = prefiltersOf(stages, names, options.search);
+    this.#prefilters = [
+      ...neededPairsOf(stages).map((pairs) => new PairPrefilter(pairs, names)),
+      ...prefiltersOf(stages, names, options.search),
+    ];
     // Numbers that streams keep for good must be among the query's own.
     for (const name of ERROR_LABELS) names.id(name);
     this.row = new Row(new LabelBuilder(names, NO_STREAM, builderHints(hints, names)));
