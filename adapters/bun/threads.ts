@@ -41,6 +41,8 @@ export interface ThreadsOptions<Task = unknown> {
   readonly width?: number;
   /** Memory that goes over to the thread with a task, instead of a copy: whoever gives the task has no more use for it. */
   readonly movesWith?: (task: Task) => readonly ArrayBuffer[];
+  /** A task as it is sent, made when a thread is free for it: many tasks may be given in one turn. */
+  readonly sentAs?: (task: Task) => Task;
   /** On Linux, by how much they give way to other threads, as nice(1) has it. */
   readonly niceness?: number;
 }
@@ -53,6 +55,7 @@ export function mainFile(): string {
 export class Threads<Task, Result> implements Workers<Task, Result> {
   readonly width: number;
   readonly #movesWith: (task: Task) => readonly ArrayBuffer[];
+  readonly #sentAs: (task: Task) => Task;
   readonly #program: string;
   readonly #niceness: number;
   readonly #threads: Thread<Task, Result>[] = [];
@@ -63,9 +66,11 @@ export class Threads<Task, Result> implements Workers<Task, Result> {
     program = mainFile(),
     width = availableParallelism(),
     movesWith = () => [],
+    sentAs = (task) => task,
     niceness = 0,
   }: ThreadsOptions<Task> = {}) {
     this.#movesWith = movesWith;
+    this.#sentAs = sentAs;
     this.#program = program;
     this.#niceness = niceness;
     this.width = width;
@@ -116,7 +121,7 @@ export class Threads<Task, Result> implements Workers<Task, Result> {
       thread.sinceMs = performance.now();
       // A process may end while its threads have nothing to do, and not before.
       thread.worker.ref();
-      const request: Request<Task> = { id: job.id, task: job.task };
+      const request: Request<Task> = { id: job.id, task: this.#sentAs(job.task) };
       thread.worker.postMessage(request, [...this.#movesWith(job.task)]);
     }
   }

@@ -46,10 +46,14 @@ export function partWorkers(tools: PartTools): PartWorkers {
   const here = (task: PartTask, signal = never) => doPart(task, tools, signal);
   const hasThreads = IS_PROGRAM && memoryLimit() >= THREADS_BYTES_MIN;
   const threads = hasThreads
-    ? new Threads<PartTask, PartResult>({ movesWith, niceness: QUERY_NICENESS })
+    ? new Threads<PartTask, PartResult>({ movesWith, sentAs: sharedTask, niceness: QUERY_NICENESS })
     : undefined;
   if (threads === undefined || threads.width === 1) return { width: 1, run: here };
-  const idle = new Threads<PartTask, PartResult>({ width: 1, niceness: IDLE_NICENESS });
+  const idle = new Threads<PartTask, PartResult>({
+    width: 1,
+    sentAs: sharedTask,
+    niceness: IDLE_NICENESS,
+  });
   let hereBytes = STARTING_BYTES;
   return {
     width: threads.width,
@@ -58,7 +62,7 @@ export function partWorkers(tools: PartTools): PartWorkers {
       if (task.lineBytes < HERE_BYTES) return here(task, signal);
       if (isNeedle(task) && task.lineBytes < hereBytes) return here(task, signal);
       hereBytes = HERE_BYTES;
-      return threads.run(sharedTask(task), signal);
+      return threads.run(task, signal);
     },
   };
 }

@@ -131,6 +131,14 @@ export interface HeldBlock {
   readonly rows: number;
   readonly bytes: number;
   readonly content: Block | PackedRows;
+  /** Where it has come from another thread: in place of the symbols of its content. */
+  readonly symbols?: SharedSymbols;
+}
+
+/** So many symbols, as a chunk stores them before compression. */
+export interface SharedSymbols {
+  readonly count: number;
+  readonly bytes: Uint8Array;
 }
 
 export interface PackedRows {

@@ -9,6 +9,7 @@ import {
   readSymbols,
   readTable,
 } from "../chunk/decode.ts";
+import { symbolsOf, withSymbols } from "../chunk/shared-symbols.ts";
 import type { Block } from "../model/block.ts";
 import { Corrupt } from "../model/errors.ts";
 import { addWarning, type ScanStats } from "../model/stats.ts";
@@ -96,12 +97,13 @@ function heldHandle(
   block: HeldBlock,
   { codecs, blockCodecs = codecs, stats }: OpenOptions,
 ): BlockHandle {
-  const { minTime, maxTime, rows, bytes, content } = block;
+  const { minTime, maxTime, rows, bytes, symbols } = block;
   const read = () => {
     if (stats !== undefined) {
       stats.headLines += rows;
       stats.headBytes += bytes;
     }
+    const content = symbols ? withSymbols(block.content, symbolsOf(symbols)) : block.content;
     if (!("packed" in content)) return content;
     const { packed, ...rest } = content;
     return decodeBlock(packed, { rows, uncompressedSize: bytes }, { ...rest, codecs: blockCodecs });

@@ -17,6 +17,7 @@ import { UNMETERED } from "../../ports/meter.ts";
 import { inlineWorkers } from "../../ports/workers.ts";
 import { doPart } from "../../querier/part.ts";
 import { Querier } from "../../querier/service.ts";
+import { sharedTask } from "../../querier/shared-task.ts";
 import { doSkipPart } from "../../querier/skip-part.ts";
 import type { PartWorkers } from "../../querier/tasks.ts";
 import { SimClock } from "../../sim/clock.ts";
@@ -65,7 +66,8 @@ export const MEMORY: Cut = {
 export function elsewhere(clock: SimClock): PartWorkers {
   const tools = { codecs: portableCodecs, search: portableSearch, clock };
   return inlineWorkers(
-    async (task, signal) => structuredClone(await doPart(structuredClone(task), tools, signal)),
+    async (task, signal) =>
+      structuredClone(await doPart(structuredClone(sharedTask(task)), tools, signal)),
     3,
   );
 }
