@@ -16,6 +16,7 @@ import { BENCH_FOLDER, DATA } from "./bench/folder.ts";
 import { LOAD, makeLoad } from "./bench/load.ts";
 import { type Measures, measureIngest, measureQuestions } from "./bench/measure.ts";
 import { type Run, tableOf } from "./bench/report.ts";
+import { stolenMeter } from "./bench/stolen.ts";
 import { sizeOf, startLokits, startVictoriaLogs } from "./bench/subjects.ts";
 import { medians, yardsticks, zstdMs } from "./bench/yardsticks.ts";
 
@@ -34,6 +35,7 @@ const results = join(values.folder, `run${size}.json`);
 mkdirSync(values.folder, { recursive: true });
 await makeLoad(load, { ...LOAD, lines });
 
+const stolen = stolenMeter();
 const subjects: Record<string, Measures> = {};
 for (const [name, start] of [
   ["lokits", startLokits],
@@ -67,6 +69,7 @@ const run: Run = {
   at: new Date().toISOString().slice(0, 16),
   commit: spawnSync("git", ["rev-parse", "--short", "HEAD"], { encoding: "utf8" }).stdout.trim(),
   machine: `${cpus().length} × ${cpus()[0]?.model ?? "unknown"}`,
+  stolen: stolen(),
   subjects,
 };
 const before = existsSync(results) ? (JSON.parse(readFileSync(results, "utf8")) as Run) : undefined;

@@ -16,6 +16,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { Worker } from "node:worker_threads";
+import { stolenMeter, stolenText } from "./bench/stolen.ts";
 import type { Asked } from "./soak-asker.ts";
 import { bodyAt, makeBodies } from "./soak-bodies.ts";
 import { judgeGrowth, mean, quantile, spread, startIdle, startSoaked } from "./soaked-server.ts";
@@ -64,6 +65,7 @@ rate = top / 2;
 server.begin();
 [began, sent] = [performance.now(), 0];
 console.log(`takes ${megabytes(top)} a second at most, gets half of that from now on`);
+const [stolenLately, stolenInAll] = [stolenMeter(), stolenMeter()];
 for (let passed = 0; passed < seconds; ) {
   const pause = Math.min(30, seconds - passed);
   await Bun.sleep(1000 * pause);
@@ -71,7 +73,7 @@ for (let passed = 0; passed < seconds; ) {
   const recent = samples.slice(-30);
   const [rss, late] = [mean(recent.map(({ rss }) => rss)), recent.map(({ busyMs }) => busyMs)];
   console.log(
-    `${passed} s: resident ${rss.toFixed(0)} MB, loop kept ${Math.max(...late).toFixed(0)} ms at most, ${megabytes(pushed.bytes)} pushed; /ready ${spread(ready)}`,
+    `${passed} s: resident ${rss.toFixed(0)} MB, loop kept ${Math.max(...late).toFixed(0)} ms at most, ${megabytes(pushed.bytes)} pushed; /ready ${spread(ready)}; ${(100 * stolenLately()).toFixed(0)} % stolen`,
   );
 }
 stop.abort();
@@ -83,6 +85,7 @@ for (const name of ["/ready", "idle server"]) {
   const late = times.filter((ms) => ms > READY_MS).length;
   console.log(`${name}: ${late} of ${times.length} over ${READY_MS} ms`);
 }
+console.log(stolenText(stolenInAll()));
 const needle = waits.needle ?? [];
 const ratio = quantile(needle, 0.99) / quantile(needle, 0.5);
 console.log(`needle: p99 is ${ratio.toFixed(1)} times the median`);

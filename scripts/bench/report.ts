@@ -3,11 +3,14 @@ import { scaled, verdictOf } from "./goals.ts";
 import { LOKI } from "./loki.ts";
 import type { Measure, Measures } from "./measure.ts";
 import { QUESTIONS } from "./questions.ts";
+import { stolenText } from "./stolen.ts";
 
 export interface Run {
   readonly at: string;
   readonly commit: string;
   readonly machine: string;
+  /** See stolen.ts. */
+  readonly stolen?: number;
   readonly subjects: Readonly<Record<string, Measures>>;
 }
 
@@ -40,6 +43,7 @@ export function* tableOf(run: Run, before: Run | undefined): Generator<string> {
   }
   yield "";
   yield `${run.machine}, ${run.commit}, ${run.at}. Goals and changes are in the time that zstd took beside each row.`;
+  if (run.stolen !== undefined) yield `In this run ${stolenText(run.stolen)}.`;
   if (before !== undefined) yield `The run before: ${before.commit}, ${before.at}.`;
   if (!("VictoriaLogs" in run.subjects)) return;
   const easier = QUESTIONS.flatMap(({ name, note }) => (note ? [`${name} ${note}`] : []));
