@@ -56,6 +56,7 @@ export interface PartialSuccess {
 const STRETCH_MS = 2;
 
 const LARGE_BYTES = 64 << 10;
+const MANY_LINES = 10_000;
 
 const CHUNK_AGE_MS = 2 * 3_600_000;
 
@@ -124,11 +125,15 @@ export class Distributor {
   /** Stores what may be; gives what was refused of it. */
   async #store(tenant: Tenant, streams: readonly PushStream[], limits: Limits): Promise<Validated> {
     const { clock, meter } = this.#options;
+    // Reading so many lines, looking at them and appending them each take as long as others should wait.
+    const hasManyLines = streams.reduce((sum, { rows }) => sum + rows.rows, 0) >= MANY_LINES;
+    if (hasManyLines) await clock.sleep(0);
     countReceived(meter, tenant, streams, limits);
     if (this.#isBlocked(tenant, streams, limits)) return NOTHING;
     const validated = validate(streams, { tenant, limits, now: clock.now(), meter });
     if (validated.streams.length > 0) {
       this.#takeRate(tenant, limits, validated);
+      if (hasManyLines) await clock.sleep(0);
       const handOver = () => this.#handOver(tenant, validated.streams, limits);
       const isLarge = validated.bytes >= LARGE_BYTES;
       const { answer } = await (isLarge ? this.#large.through(handOver) : handOver());

@@ -8,8 +8,6 @@
  * the index file that names it are in the store.
  */
 
-import { Pacer } from "../concurrency/pacer.ts";
-import type { Block, StreamId } from "../model/block.ts";
 import { lineBytes } from "../model/block.ts";
 import { type BadRequest, Unavailable } from "../model/errors.ts";
 import type { LimitsOf } from "../model/limits.ts";
@@ -28,6 +26,7 @@ import { type Appended, appendRows } from "./append.ts";
 import { type ChunkMaker, chunkMakerOf } from "./chunk-maker.ts";
 import { FullChunks } from "./full-chunks.ts";
 import { Instance } from "./instance.ts";
+import { type ObserveRows, observeAll } from "./observe.ts";
 import { PushLog } from "./push-log.ts";
 import { joinRefusals, streamLimitExceeded, streamRefused } from "./refusals.ts";
 import type { IngesterSettings } from "./settings.ts";
@@ -35,14 +34,6 @@ import type { Stream } from "./stream.ts";
 import { type Sharing, streamLimitOf } from "./stream-limit.ts";
 import { StreamRates } from "./stream-rates.ts";
 import { Tailers } from "./tailers.ts";
-
-/** Told of rows that were taken, undefined for all of them. Their bytes go away with the push. */
-export type ObserveRows = (
-  tenant: Tenant,
-  stream: StreamId,
-  rows: Block,
-  taken: Uint32Array | undefined,
-) => void;
 
 export interface IngesterParts {
   readonly settings: IngesterSettings;
@@ -58,9 +49,6 @@ export interface IngesterParts {
   /** How many share the streams of a tenant; without it this ingester is alone. */
   readonly ring?: () => Sharing;
 }
-
-/** Observing without a turn for others, milliseconds. */
-const OBSERVE_MS = 2;
 
 export class Ingester implements Pusher {
   readonly returnsRows = true;
@@ -166,14 +154,7 @@ export class Ingester implements Pusher {
       this.tailers.offer(tenant, stream, rows, selection);
     }
     const { observe, clock } = this.parts;
-    if (observe !== undefined) {
-      // Finding patterns takes longer than all the rest of a push.
-      const pacer = new Pacer(clock, undefined, OBSERVE_MS);
-      for (const [at, { rows, selection }] of groups.entries()) {
-        observe(tenant, logged[at]!, rows, selection);
-        await pacer.step();
-      }
-    }
+    if (observe !== undefined) await observeAll(observe, { tenant, logged, groups }, clock);
     if (errors.length > 0) throw joinRefusals(errors);
   }
 

@@ -1,4 +1,5 @@
 /** Answers what the index knows without a line being read: labels, series, how much there is. */
+import { Pacer } from "../concurrency/pacer.ts";
 import { distinctStreams } from "../labels/stream-numbers.ts";
 import type { StreamId } from "../model/block.ts";
 import type { Labels } from "../model/labels.ts";
@@ -80,7 +81,9 @@ export class IndexAnswers {
     const { matchers } = request;
     return await warned(request, async (stats) => {
       const sum = { streams: 0, chunks: 0, bytes: 0, entries: 0 };
+      const pacer = new Pacer(this.#parts.clock, signal);
       for (const { start, end, wholeKb = false } of byDay(window)) {
+        await pacer.step();
         const reading = { matchers, from: start, through: end + 1n, wholeKb };
         const found = await estimate(reading, { source, tenant, signal, stats });
         for (const name of ["streams", "chunks", "bytes", "entries"] as const)
@@ -100,12 +103,18 @@ export class IndexAnswers {
     if (window === undefined) {
       return await answerOf(clock, async () => ({ kind: "vector", samples: [] }));
     }
+    const pacer = new Pacer(clock, signal);
     return await answerOf(clock, (stats) =>
-      volumeAnswer({ ...request, ...window }, scope.limits, ({ start, end, wholeKb = false }) =>
-        scope.source.volume({
-          ...selectOf(scope, { ...request, start, end }, signal, stats),
-          wholeKb,
-        }),
+      volumeAnswer(
+        { ...request, ...window },
+        scope.limits,
+        async ({ start, end, wholeKb = false }) => {
+          await pacer.step();
+          return await scope.source.volume({
+            ...selectOf(scope, { ...request, start, end }, signal, stats),
+            wholeKb,
+          });
+        },
       ),
     );
   }
