@@ -5,8 +5,8 @@
 import { fromUtf8 } from "./text.ts";
 
 const SLOTS = 512;
-/** A longer text is decoded each time. */
-const SIZE_MAX = 32;
+/** A longer text is decoded each time; the id of a container is not. */
+const SIZE_MAX = 80;
 
 export class TextCache {
   readonly #texts: string[] = new Array(SLOTS).fill("");

@@ -3,7 +3,7 @@
  * offsets of its line in the body. One loop over one array, since this is what promtail and its like
  * send all day.
  */
-import { fromUtf8 } from "../bytes/text.ts";
+import { TextCache } from "../bytes/text-cache.ts";
 import { BadRequest } from "../model/errors.ts";
 import { type RawStream, RawStreams } from "./raw-stream.ts";
 import { RowsBuilder } from "./rows-builder.ts";
@@ -33,6 +33,9 @@ const TAG = {
 /** Roughly the bytes of an entry: for a first size of the columns. */
 const ENTRY_BYTES = 128;
 const ROWS_FIRST_MAX = 65_536;
+
+/** Most names and values of metadata are those of the line before. */
+const TEXTS = new TextCache();
 
 /** Throws BadRequest in the words of Go's protobuf. The rows are views of `body`. */
 export function decodeProto(body: Uint8Array): RawStream[] {
@@ -131,7 +134,7 @@ class PushReader {
 
   #text(end: number): string {
     const stop = this.#span(end);
-    const text = fromUtf8(this.#body, this.#at, stop);
+    const text = TEXTS.read(this.#body, this.#at, stop);
     this.#at = stop;
     return text;
   }

@@ -1,8 +1,8 @@
 /** Writes streams as `logproto.PushRequest` (spec wire §2.1), which decode-proto.ts reads. */
 import { viewOf } from "../bytes/copy.ts";
 import { lanesOf } from "../bytes/lanes.ts";
-import { utf8Size } from "../bytes/text.ts";
 import { ByteWriter } from "../bytes/writer.ts";
+import { WrittenSymbols } from "../bytes/written-symbols.ts";
 import { fingerprint } from "../labels/fingerprint.ts";
 import { type Block, lineBytes, type MetadataColumn } from "../model/block.ts";
 import type { PushStream } from "../model/push.ts";
@@ -46,6 +46,7 @@ function writeEntries(out: ByteWriter, rows: Block): void {
   const { starts, ends, metadata } = rows;
   const text = viewOf(rows.text);
   const lanes = lanesOf(rows.times);
+  const symbols = metadata && new WrittenSymbols(metadata.symbols);
   back.reset();
   for (let row = 0; row < rows.rows; row++) {
     front.reset();
@@ -57,7 +58,7 @@ function writeEntries(out: ByteWriter, rows: Block): void {
     }
     if (metadata !== undefined) {
       back.reset();
-      writePairs(back, metadata, row);
+      writePairs(back, metadata, row, symbols!);
     }
     out.u8(0x12);
     out.uvarint(front.size + size + back.size);
@@ -91,24 +92,31 @@ function writeTime(out: ByteWriter, low: number, high: number): void {
   out.patch8(sizeAt, out.size - sizeAt - 1);
 }
 
-const one = new ByteWriter(256);
-
 function writePairs(
   out: ByteWriter,
-  { symbols, firsts, pairs }: MetadataColumn,
+  { firsts, pairs }: MetadataColumn,
   row: number,
+  symbols: WrittenSymbols,
 ): void {
   for (let pair = firsts[row]!; pair < firsts[row + 1]!; pair++) {
-    one.reset();
-    for (let side = 0; side < 2; side++) {
-      const text = symbols[pairs[2 * pair + side]!] ?? "";
-      if (text === "") continue;
-      one.u8(side === 0 ? 0x0a : 0x12);
-      one.uvarint(utf8Size(text));
-      one.text(text);
-    }
+    const name = pairs[2 * pair]!;
+    const value = pairs[2 * pair + 1]!;
+    const nameSize = fieldSize(symbols.sizeOf(name));
+    const valueSize = fieldSize(symbols.sizeOf(value));
     out.u8(0x1a);
-    out.uvarint(one.size);
-    out.append(one);
+    out.uvarint(nameSize + valueSize);
+    if (nameSize > 0) {
+      out.u8(0x0a);
+      symbols.write(out, name);
+    }
+    if (valueSize > 0) {
+      out.u8(0x12);
+      symbols.write(out, value);
+    }
   }
+}
+
+/** With its tag. An empty text has no field. */
+function fieldSize(written: number): number {
+  return written === 1 ? 0 : 1 + written;
 }

@@ -6,7 +6,9 @@
 import { viewOf } from "../bytes/copy.ts";
 import type { ByteCursor } from "../bytes/cursor.ts";
 import { lanesOf } from "../bytes/lanes.ts";
-import { ByteWriter } from "../bytes/writer.ts";
+import { TextCache } from "../bytes/text-cache.ts";
+import type { ByteWriter } from "../bytes/writer.ts";
+import { WrittenSymbols } from "../bytes/written-symbols.ts";
 import type { Block, MetadataColumn } from "../model/block.ts";
 import { Corrupt } from "../model/errors.ts";
 
@@ -22,7 +24,7 @@ export function writeRows(
   const lanes = lanesOf(rows.times);
   const [baseLow, baseHigh] = splitLanes(base);
   const delta = new Uint32Array(2);
-  const pairs = metadata === undefined ? undefined : new PairWriter(metadata);
+  const symbols = metadata && new WrittenSymbols(metadata.symbols);
   const count = selection === undefined ? rows.rows : selection.length;
   out.uvarint(count);
   for (let index = 0; index < count; index++) {
@@ -35,44 +37,21 @@ export function writeRows(
     const end = ends[row]!;
     out.uvarint(end - start);
     out.copy(text, start, end);
-    if (pairs === undefined) out.u8(0);
-    else pairs.write(out, row);
+    if (metadata === undefined) out.u8(0);
+    else writePairs(out, metadata, row, symbols!);
   }
 }
 
-/** Writes the structured metadata of rows; each symbol is made bytes once. */
-class PairWriter {
-  readonly #metadata: MetadataColumn;
-  /** Symbols with their lengths, and where each starts and ends there; an end of 0 for one that is not there yet. */
-  readonly #written = new ByteWriter(64);
-  readonly #bounds: number[];
-
-  constructor(metadata: MetadataColumn) {
-    this.#metadata = metadata;
-    this.#bounds = new Array<number>(2 * metadata.symbols.length).fill(0);
-  }
-
-  write(out: ByteWriter, row: number): void {
-    const { symbols, firsts, pairs } = this.#metadata;
-    const written = this.#written;
-    const bounds = this.#bounds;
-    const first = firsts[row]!;
-    const final = firsts[row + 1]!;
-    out.uvarint(final - first);
-    for (let index = 2 * first; index < 2 * final; index++) {
-      const symbol = pairs[index]!;
-      if (symbol >= symbols.length) {
-        out.string("");
-        continue;
-      }
-      if (bounds[2 * symbol + 1] === 0) {
-        bounds[2 * symbol] = written.size;
-        written.string(symbols[symbol]!);
-        bounds[2 * symbol + 1] = written.size;
-      }
-      out.append(written, bounds[2 * symbol], bounds[2 * symbol + 1]);
-    }
-  }
+function writePairs(
+  out: ByteWriter,
+  { firsts, pairs }: MetadataColumn,
+  row: number,
+  symbols: WrittenSymbols,
+): void {
+  const first = firsts[row]!;
+  const end = firsts[row + 1]!;
+  out.uvarint(end - first);
+  for (let at = 2 * first; at < 2 * end; at++) symbols.write(out, pairs[at]!);
 }
 
 /** Reads the count and the rows of one stream. Lines stay where they are in the cursor's bytes. */
@@ -103,6 +82,9 @@ export function readRows(cursor: ByteCursor, base: bigint, options: { metadata: 
   return column === undefined ? block : { ...block, metadata: column };
 }
 
+/** Most names and values are those of the row before. */
+const TEXTS = new TextCache();
+
 /** Gathers the structured metadata of rows: names and values in one table of symbols. */
 class PairReader {
   readonly #firsts: Uint32Array;
@@ -116,7 +98,9 @@ class PairReader {
   read(cursor: ByteCursor, row: number): void {
     const pairs = this.#pairs;
     for (let left = 2 * cursor.uvarint(); left > 0; left--) {
-      pairs.push(this.#indexOf(cursor.string()));
+      const size = cursor.uvarint();
+      cursor.skip(size);
+      pairs.push(this.#indexOf(TEXTS.read(cursor.bytes, cursor.at - size, cursor.at)));
     }
     this.#firsts[row + 1] = pairs.length >> 1;
   }
@@ -127,7 +111,7 @@ class PairReader {
     return {
       symbols: [...this.#symbols.keys()],
       firsts: this.#firsts,
-      pairs: Uint32Array.from(this.#pairs),
+      pairs: new Uint32Array(this.#pairs),
     };
   }
 
