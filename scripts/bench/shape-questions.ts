@@ -12,6 +12,10 @@ const range = (query: string): Asking => ({
   path: "query_range",
   params: { query, limit: "5000", step: "10" },
 });
+const manySteps = (query: string): Asking => ({
+  path: "query_range",
+  params: { query, step: "0.025" },
+});
 const logs = (stages: string) => range(`${ALL} ${stages}`);
 const counted = (stages: string) => `count_over_time(${ALL} ${stages} [1m])`;
 const route = (path: string): Asking => ({ path, params: { query: ALL, step: "10" } });
@@ -42,6 +46,13 @@ export const ASKINGS: Readonly<Record<string, Asking>> = {
   without: range(`count(sum without (k1) (${counted("| logfmt")}))`),
   quantile: range(`quantile_over_time(0.9, ${TOOK}) by (app)`),
   ratio: range(`sum(sum by (pod) (${counted('|= "1"')}) / sum by (pod) (${counted("")}))`),
+  "wide quantile": manySteps(`quantile_over_time(0.9, ${TOOK}) by (app)`),
+  "wide counter": manySteps(
+    `sum(rate_counter(${ALL} | logfmt took | keep took | unwrap duration(took) | __error__="" [1m]))`,
+  ),
+  alternatives: logs(
+    `|~ "(?i)${Array.from({ length: 500 }, (_, at) => `${7919 * at}x`).join("|")}"`,
+  ),
   labels: route("labels"),
   values: route("label/pod/values"),
   series: { path: "series", params: { "match[]": ALL } },
