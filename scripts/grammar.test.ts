@@ -11,7 +11,8 @@ import { MessageTable } from "../core/logql/syntax/message-table.ts";
 import { LOKI_TABLE, OUR_TABLE } from "../core/logql/syntax/messages.gen.ts";
 import { parseQuery } from "../core/logql/syntax/parse.ts";
 import { outdated } from "./grammar.ts";
-import { type Grammar, makeStates, readGrammar } from "./lalr.ts";
+import { makeStates } from "./lalr.ts";
+import { type Grammar, readGrammar } from "./lalr-grammar.ts";
 
 const SOURCE = readFileSync(new URL("../core/logql/syntax/messages.bnf", import.meta.url), "utf8");
 

@@ -6,7 +6,8 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { grammar } from "ohm-js";
 import { charOf, kindOf } from "../core/logql/syntax/tokens.ts";
-import { type Grammar, makeStates, readGrammar } from "./lalr.ts";
+import { makeStates } from "./lalr.ts";
+import { type Grammar, readGrammar } from "./lalr-grammar.ts";
 
 const FOLDER = resolve(import.meta.dirname, "../core/logql/syntax");
 

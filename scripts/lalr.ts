@@ -3,22 +3,7 @@
  * conflict settled by precedence and else by reading on, and in each state the reduction that most tokens
  * ask for done whatever comes. A grammar is written as in core/logql/syntax/messages.bnf.
  */
-
-export interface Grammar {
-  readonly productions: readonly Production[];
-  readonly nonterminals: readonly string[];
-  readonly precedence: ReadonlyMap<string, Precedence>;
-}
-
-interface Production {
-  readonly left: string;
-  readonly right: readonly string[];
-}
-
-interface Precedence {
-  readonly level: number;
-  readonly side: string;
-}
+import { END, type Grammar } from "./lalr-grammar.ts";
 
 /** What a state does. A reduction is the index of a production. */
 export interface State {
@@ -26,39 +11,6 @@ export interface State {
   readonly gotos: ReadonlyMap<string, number>;
   readonly reductions: ReadonlyMap<string, number>;
   readonly always: number | undefined;
-}
-
-export const END = "$end";
-const ACCEPT = "$accept";
-
-/** Lines that start with + are read only when `beyond`. */
-export function readGrammar(text: string, beyond: boolean): Grammar {
-  const precedence = new Map<string, Precedence>();
-  const productions: Production[] = [];
-  for (const line of text.split("\n")) {
-    if (line === "" || line.startsWith("#") || (line.startsWith("+") && !beyond)) continue;
-    const [first, ...words] = line.replace(/^\+ /, "").split(" ");
-    if (first!.startsWith("%")) {
-      const level = new Set([...precedence.values()].map((known) => known.level)).size;
-      for (const token of words) precedence.set(token, { level, side: first!.slice(1) });
-    } else {
-      for (const right of spelledOut(words.slice(1))) productions.push({ left: first!, right });
-    }
-  }
-  const root = { left: ACCEPT, right: [productions[0]!.left, END] };
-  const nonterminals = [...new Set([root, ...productions].map(({ left }) => left))];
-  return { productions: [root, ...productions], nonterminals, precedence };
-}
-
-/** `a b?` as `a` and `a b`. */
-function spelledOut(words: readonly string[]): string[][] {
-  const index = words.findIndex((word) => word.length > 1 && word.endsWith("?"));
-  if (index < 0) return [[...words]];
-  const [before, after] = [words.slice(0, index), words.slice(index + 1)];
-  return [
-    ...spelledOut([...before, ...after]),
-    ...spelledOut([...before, words[index]!.slice(0, -1), ...after]),
-  ];
 }
 
 /** A production and how many of its symbols have been read. */

@@ -11,6 +11,7 @@
  * in place of bytes.
  */
 import { Bug } from "../model/errors.ts";
+import { OPCODES, TYPES } from "./wat-codes.ts";
 import { ByteWriter } from "./writer.ts";
 
 /**
@@ -234,56 +235,3 @@ function parse(text: string): Node[] {
   if (open.length !== 1) throw new Bug(`${open.length - 1} parentheses are not closed`);
   return open[0]!;
 }
-
-const TYPES: Readonly<Record<string, number>> = { i32: 0x7f, i64: 0x7e, v128: 0x7b };
-
-const OPCODES: Readonly<Record<string, readonly number[]>> = {
-  block: [0x02],
-  loop: [0x03],
-  if: [0x04],
-  br: [0x0c],
-  br_if: [0x0d],
-  return: [0x0f],
-  call: [0x10],
-  select: [0x1b],
-  "local.get": [0x20],
-  "local.set": [0x21],
-  "local.tee": [0x22],
-  "i32.load": [0x28],
-  "i64.load": [0x29],
-  "i32.load8_u": [0x2d],
-  "i32.load16_u": [0x2f],
-  "i32.store": [0x36],
-  "i64.store": [0x37],
-  "i32.store8": [0x3a],
-  "i32.store16": [0x3b],
-  "i32.const": [0x41],
-  "i64.const": [0x42],
-  "i32.eqz": [0x45],
-  "i32.eq": [0x46],
-  "i32.ne": [0x47],
-  "i32.lt_s": [0x48],
-  "i32.lt_u": [0x49],
-  "i32.gt_s": [0x4a],
-  "i32.gt_u": [0x4b],
-  "i32.le_u": [0x4d],
-  "i32.ge_s": [0x4e],
-  "i32.ge_u": [0x4f],
-  "i64.eqz": [0x50],
-  "i32.add": [0x6a],
-  "i32.sub": [0x6b],
-  "i32.mul": [0x6c],
-  "i32.and": [0x71],
-  "i32.or": [0x72],
-  "i32.xor": [0x73],
-  "i32.shl": [0x74],
-  "i32.shr_u": [0x76],
-  "i64.ctz": [0x7a],
-  "i64.xor": [0x85],
-  "i64.shr_u": [0x88],
-  "i32.wrap_i64": [0xa7],
-  "memory.fill": [0xfc, 0x0b],
-  "v128.load": [0xfd, 0x00],
-  "v128.store": [0xfd, 0x0b],
-  "v128.xor": [0xfd, 0x51],
-};

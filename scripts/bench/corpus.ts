@@ -2,6 +2,7 @@
  * The lines of the benchmark: what the pods of a Kubernetes cluster say, in six kinds. The same seed gives the same bytes
  * on every machine and for ever, so that figures can be compared: no draw of chance may be added, left out or moved.
  */
+import { Chance } from "./chance.ts";
 
 export interface CorpusOptions {
   readonly seed: number;
@@ -35,89 +36,6 @@ export function* corpus({ seed, lines, pods, span }: CorpusOptions): Generator<C
   }
 }
 
-/** Numbers that only look like chance (mulberry32). */
-class Chance {
-  #state: number;
-
-  constructor(seed: number) {
-    this.#state = seed >>> 0;
-  }
-
-  /** From 0 up to 1. */
-  next(): number {
-    this.#state = (this.#state + 0x6d2b79f5) >>> 0;
-    let mixed = this.#state;
-    mixed = Math.imul(mixed ^ (mixed >>> 15), mixed | 1);
-    mixed ^= mixed + Math.imul(mixed ^ (mixed >>> 7), mixed | 61);
-    return ((mixed ^ (mixed >>> 14)) >>> 0) / 4_294_967_296;
-  }
-
-  /** Both ends may come. */
-  int(least: number, most: number): number {
-    return least + Math.floor(this.next() * (most - least + 1));
-  }
-
-  of<T>(list: readonly T[]): T {
-    return list[Math.floor(this.next() * list.length)]!;
-  }
-
-  hex(digits: number): string {
-    let text = "";
-    for (let digit = 0; digit < digits; digit++)
-      text += "0123456789abcdef"[Math.floor(this.next() * 16)];
-    return text;
-  }
-
-  /** The first of a list by far the most often. */
-  firstOf<T>(list: readonly T[]): T {
-    // Drawn twice: the first draw only tells whether there is a second one.
-    if (Math.floor(list.length ** this.next()) - 1 < 0) return list[0]!;
-    return list[Math.min(list.length - 1, Math.floor(list.length ** this.next()) - 1)]!;
-  }
-
-  ip(): string {
-    const net = this.of(["10.0", "10.1", "192.168", "172.16", "203.0"]);
-    return `${net}.${this.int(0, 9)}.${this.int(1, 254)}`;
-  }
-
-  path(): string {
-    return this.firstOf(PATHS).replace("{id}", String(this.int(1, 5000)));
-  }
-
-  status(): number {
-    const draw = this.next();
-    return STATUSES.find(([below]) => draw < below)![1];
-  }
-
-  level(): string {
-    const draw = this.next();
-    return LEVELS.find(([below]) => draw < below)![1];
-  }
-
-  duration(): string {
-    const ms = Math.exp(this.next() * 10) / 3;
-    if (ms < 1) return `${Math.round(ms * 1000)}µs`;
-    return ms < 1000 ? `${ms.toFixed(2)}ms` : `${(ms / 1000).toFixed(3)}s`;
-  }
-
-  word(): string {
-    return this.of(WORDS);
-  }
-}
-
-const PATHS = [
-  "/api/v1/cart",
-  "/api/v1/cart/items",
-  "/api/v1/orders",
-  "/api/v1/orders/{id}",
-  "/api/v1/users/{id}",
-  "/healthz",
-  "/metrics",
-  "/static/app.js",
-  "/login",
-  "/search?q=%EB%A1%9C%EA%B7%B8&page=2",
-];
-
 const AGENTS = [
   "Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36",
   "curl/8.4.0",
@@ -126,29 +44,7 @@ const AGENTS = [
   "PostmanRuntime/7.33",
 ];
 
-const WORDS =
-  "connection timeout retry upstream cache miss hit evict flush commit rollback deadlock payload checksum replica leader follower lease quota budget tenant chunk index ring token".split(
-    " ",
-  );
-
 const MONTHS = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec".split(" ");
-
-/** Each with the end of its share of 1. */
-const STATUSES: readonly (readonly [number, number])[] = [
-  [0.9, 200],
-  [0.93, 201],
-  [0.955, 304],
-  [0.975, 404],
-  [0.985, 429],
-  [0.995, 500],
-  [1, 503],
-];
-const LEVELS: readonly (readonly [number, string])[] = [
-  [0.72, "info"],
-  [0.86, "debug"],
-  [0.95, "warn"],
-  [1, "error"],
-];
 
 function labelsOf(chance: Chance, app: string, pod: number): Record<string, string> {
   const namespace = { kubelet: "kube-system", cron: "batch" }[app] ?? "shop";

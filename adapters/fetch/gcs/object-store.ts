@@ -2,7 +2,7 @@
  * Google Cloud Storage by its JSON API, with nothing but `fetch`. An object in parts is what Google calls a composite:
  * parts are objects below `lokits/parts/`, joined by the service, and removed afterwards.
  */
-import { fromUtf8, utf8 } from "../../../core/bytes/text.ts";
+import { utf8 } from "../../../core/bytes/text.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import { isAbsent, RemoteFailure } from "../../../core/remote/failure.ts";
 import type { GcsSettings } from "../../../core/remote/gcs-settings.ts";
@@ -25,6 +25,7 @@ import type {
 } from "../../../core/remote/wire.ts";
 import { type Answer, request } from "../request.ts";
 import type { TokenSource } from "../token.ts";
+import { failureOf, jsonOf, type Resource, resourceOf, timeOf, writtenOf } from "./answers.ts";
 
 export interface GcsWorld extends RemoteWorld {
   readonly tokens: TokenSource;
@@ -40,14 +41,6 @@ const PARTS_MAX = 32;
 const JSON_TYPE = { "content-type": "application/json; charset=UTF-8" };
 
 type Query = Readonly<Record<string, string>>;
-
-interface Resource {
-  readonly name: string;
-  readonly size?: string;
-  readonly updated?: string;
-  readonly crc32c?: string;
-  readonly metadata?: Readonly<Record<string, string>>;
-}
 
 class GcsWire implements Wire {
   readonly partsMax = PARTS_MAX;
@@ -196,25 +189,6 @@ class GcsWire implements Wire {
   }
 }
 
-/** A token that has ended is renewed by the next try. */
-function failureOf({ status, bytes }: Answer, hasToken: boolean): RemoteFailure {
-  const text = fromUtf8(bytes);
-  let message = text.slice(0, 200);
-  let code = `HTTP${status}`;
-  try {
-    const { error } = JSON.parse(text) as {
-      error: { message?: string; errors?: { reason?: string }[] };
-    };
-    message = error.message ?? message;
-    code = error.errors?.[0]?.reason ?? code;
-  } catch {
-    // An answer of something between us and Google.
-  }
-  if (status === 401 && hasToken) return new RemoteFailure("ExpiredToken", status, message);
-  if (status === 404 && /bucket does not exist/i.test(message)) code = "NoSuchBucket";
-  return new RemoteFailure(code, status, message);
-}
-
 function objectPath({ bucket, key }: ObjectPlace): string {
   return `/storage/v1/b/${encodeURIComponent(bucket)}/o/${encodeURIComponent(key)}`;
 }
@@ -244,27 +218,4 @@ function related(about: object, bytes: Uint8Array) {
   body.set(bytes, head.length);
   body.set(tail, head.length + bytes.length);
   return { headers: { "content-type": `multipart/related; boundary=${boundary}` }, body };
-}
-
-function writtenOf(answer: Answer): Written {
-  return { crc32c: resourceOf(answer).crc32c, opaqueEtag: true };
-}
-
-function resourceOf(answer: Answer): Partial<Resource> {
-  return jsonOf(answer) as Partial<Resource>;
-}
-
-function jsonOf({ bytes }: Answer): object {
-  try {
-    const json: unknown = JSON.parse(fromUtf8(bytes));
-    if (typeof json === "object" && json !== null) return json;
-  } catch {
-    // Said below.
-  }
-  throw new RemoteFailure("IncompleteBody", 0, `${bytes.length} bytes are no JSON`);
-}
-
-function timeOf(text: string | undefined): { modifiedMs?: number } {
-  const modifiedMs = Date.parse(text ?? "");
-  return Number.isNaN(modifiedMs) ? {} : { modifiedMs };
 }

@@ -6,12 +6,8 @@ import { rowsWithin } from "../../chunk/merge.ts";
 import type { Pacer } from "../../concurrency/pacer.ts";
 import type { Block, StreamBlock, StreamId } from "../../model/block.ts";
 import type { Read, Scan } from "../plan/scans.ts";
-import {
-  compileExtractor,
-  type Extractor,
-  type Samples,
-  type StreamExtractor,
-} from "../stages/extract.ts";
+import { compileExtractor, type Extractor, type StreamExtractor } from "../stages/extract.ts";
+import type { Samples } from "../stages/samples.ts";
 import type { QueryContext } from "./context.ts";
 import { LeafRun } from "./leaf.ts";
 import type { MetricPart, MetricWork } from "./metric-work.ts";

@@ -7,9 +7,9 @@
 import type { Pacer } from "../../concurrency/pacer.ts";
 import type { Block } from "../../model/block.ts";
 import type { Clock } from "../../ports/clock.ts";
-import { joinSamples, type Samples } from "../stages/extract.ts";
 import type { RowRange } from "../stages/machine.ts";
 import type { RunOptions } from "../stages/pipeline.ts";
+import { joinSamples, type Samples } from "../stages/samples.ts";
 import { joinSurvivors, type Survivors } from "../stages/survivors.ts";
 
 /** What a stretch should take. Others wait for one stretch beyond what the pacer takes for itself. */

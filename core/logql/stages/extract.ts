@@ -15,9 +15,9 @@ import { splitTail } from "./pipeline.ts";
 import { PipelineError } from "./pipeline-error.ts";
 import { withoutIdleFormats } from "./reorder.ts";
 import type { Row } from "./row.ts";
+import { lineSizes, NO_SAMPLES, ones, type Samples } from "./samples.ts";
 import type { Selection } from "./selection.ts";
 import type { Projection } from "./stream-sets.ts";
-import { joinLabels, joinRows, NO_ROWS } from "./survivors.ts";
 import { templateFields } from "./template.ts";
 import { TRAITS } from "./traits.ts";
 import { UnwrapValue } from "./unwrap.ts";
@@ -30,16 +30,6 @@ export interface ExtractorOptions extends MachineOptions {
   readonly counts?: Counts;
   /** A row that failed in a stage gives a sample all the same: the failure is in its labels. */
   readonly keepsFailures?: boolean;
-}
-
-/** Samples of one block. All arrays are the caller's to read and nobody's to write. */
-export interface Samples {
-  readonly count: number;
-  /** Indexes into the block, ascending. */
-  readonly rows: Uint32Array;
-  /** One for each sample, or one for all. */
-  readonly labels: readonly LabelSet[] | LabelSet;
-  readonly values: Float64Array;
 }
 
 const PUSHED: ReadonlySet<RangeOp> = new Set<RangeOp>([
@@ -219,35 +209,3 @@ function projectionOf(grouping: Grouping | undefined, names: Names): Projection 
     ? { kind: "without", ids: new Set(ids) }
     : { kind: "by", ids: [...new Set(ids)] };
 }
-
-let ONES = new Float64Array(1024).fill(1);
-
-/** A view of shared memory: the values of a count are all the same. */
-function ones(count: number): Float64Array {
-  if (count > ONES.length) ONES = new Float64Array(2 * count).fill(1);
-  return ONES.subarray(0, count);
-}
-
-function lineSizes({ starts, ends }: Block, rows: Uint32Array): Float64Array {
-  const sizes = new Float64Array(rows.length);
-  for (let index = 0; index < rows.length; index++) {
-    sizes[index] = ends[rows[index]!]! - starts[rows[index]!]!;
-  }
-  return sizes;
-}
-
-/** The samples of stretches of one block, in ascending order, as those of the whole. */
-export function joinSamples(parts: readonly Samples[]): Samples {
-  const some = parts.filter(({ count }) => count > 0);
-  if (some.length <= 1) return some[0] ?? NO_SAMPLES;
-  const rows = joinRows(some);
-  const values = new Float64Array(rows.length);
-  let at = 0;
-  for (const part of some) {
-    values.set(part.values, at);
-    at += part.count;
-  }
-  return { count: rows.length, rows, labels: joinLabels(some), values };
-}
-
-const NO_SAMPLES: Samples = { count: 0, rows: NO_ROWS, labels: [], values: new Float64Array(0) };

@@ -1,0 +1,51 @@
+/** The numbers that a metric query takes of the rows of a block. */
+import type { Block } from "../../model/block.ts";
+import type { LabelSet } from "./label-set.ts";
+import { joinLabels, joinRows, NO_ROWS } from "./survivors.ts";
+
+/** Samples of one block. All arrays are the caller's to read and nobody's to write. */
+export interface Samples {
+  readonly count: number;
+  /** Indexes into the block, ascending. */
+  readonly rows: Uint32Array;
+  /** One for each sample, or one for all. */
+  readonly labels: readonly LabelSet[] | LabelSet;
+  readonly values: Float64Array;
+}
+
+let ONES = new Float64Array(1024).fill(1);
+
+/** A view of shared memory: the values of a count are all the same. */
+export function ones(count: number): Float64Array {
+  if (count > ONES.length) ONES = new Float64Array(2 * count).fill(1);
+  return ONES.subarray(0, count);
+}
+
+export function lineSizes({ starts, ends }: Block, rows: Uint32Array): Float64Array {
+  const sizes = new Float64Array(rows.length);
+  for (let index = 0; index < rows.length; index++) {
+    sizes[index] = ends[rows[index]!]! - starts[rows[index]!]!;
+  }
+  return sizes;
+}
+
+/** The samples of stretches of one block, in ascending order, as those of the whole. */
+export function joinSamples(parts: readonly Samples[]): Samples {
+  const some = parts.filter(({ count }) => count > 0);
+  if (some.length <= 1) return some[0] ?? NO_SAMPLES;
+  const rows = joinRows(some);
+  const values = new Float64Array(rows.length);
+  let at = 0;
+  for (const part of some) {
+    values.set(part.values, at);
+    at += part.count;
+  }
+  return { count: rows.length, rows, labels: joinLabels(some), values };
+}
+
+export const NO_SAMPLES: Samples = {
+  count: 0,
+  rows: NO_ROWS,
+  labels: [],
+  values: new Float64Array(0),
+};
