@@ -28,6 +28,8 @@ const flags = [
   "-server.http-listen-port=0",
   "-distributor.ingestion-rate-limit-mb=1000",
   "-distributor.ingestion-burst-size-mb=1000",
+  // With it they would end at their 501st series, long before memory does.
+  "-querier.max-query-series=0",
 ];
 // Counting the heap would hold up `/ready`.
 process.env["SOAK_NO_HEAP"] = "1";

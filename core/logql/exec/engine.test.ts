@@ -257,6 +257,20 @@ test("an answer of too many series is refused in Loki's words", async () => {
   await ask(query, scanner, { limits: { maxQuerySeries: 30 } });
 });
 
+test("it is refused at the first series too many, where each that is found is one of the answer", async () => {
+  const entries = entriesOf(1000, () => ({}));
+  const limits = { maxQuerySeries: 10 };
+  const each = 'count_over_time({app="x"} | logfmt [1m])';
+  for (const query of [each, `sum by (v) (${each})`, `max by (v, app) (${each})`]) {
+    const scanner = new MemoryScanner(entries, 10);
+    await assert.rejects(ask(query, scanner, { limits }), { limit: "max_query_series" });
+    assert.ok(scanner.handedOut <= 2, `${query}: ${scanner.handedOut} blocks`);
+  }
+  const few = [`max by (app) (${each})`, `max without (v) (${each})`, `${each} > 1`];
+  for (const query of [...few, `topk by (v) (1, ${each}) > 1`, `count(sum by (v) (${each}))`])
+    await ask(query, new MemoryScanner(entries), { limits });
+});
+
 test("a query that holds too much ends with the numbers", async () => {
   const scanner = new MemoryScanner(entriesOf(5000, () => ({})));
   const limits = { maxQueryMemoryBytes: 30_000 };

@@ -14,6 +14,7 @@ import { hashOf } from "./fold.ts";
 import { type Collected, type PackedSeries, packSeries, SeriesReader } from "./packed-series.ts";
 import { Panes } from "./panes.ts";
 import { inBatches, Points, type Series } from "./series.ts";
+import { seriesCounter } from "./series-limit.ts";
 import { sortInTurns } from "./sort-in-turns.ts";
 
 /** Series that are joined between two looks at the clock. */
@@ -22,6 +23,7 @@ const JOINED_SERIES = 256;
 export class LeafRun {
   readonly panes: Panes;
   readonly #hold: Hold;
+  readonly #count: ReturnType<typeof seriesCounter> | undefined;
   readonly #newAccumulator: () => Accumulator;
   /** What each window's result is divided by. */
   readonly #divisor: number;
@@ -36,6 +38,7 @@ export class LeafRun {
   constructor(leaf: Leaf, steps: Steps, hold: Hold) {
     this.panes = new Panes(steps, leaf);
     this.#hold = hold;
+    this.#count = leaf.answer && seriesCounter(leaf.answer);
     this.#newAccumulator = accumulatorsOf(leaf, hold);
     this.#divisor = leaf.op === "rate" || leaf.op === "bytes_rate" ? secondsOf(leaf.range) : 1;
     this.addsUp = ADDS_UP.has(leaf.op);
@@ -159,6 +162,7 @@ export class LeafRun {
   #collect(key: string, labels: Labels): Collected {
     let collected = this.#byKey.get(key);
     if (collected === undefined) {
+      this.#count?.(key, labels);
       this.#hold(300 + 4 * key.length);
       collected = { labels, accumulator: this.#newAccumulator() };
       this.#byKey.set(key, collected);

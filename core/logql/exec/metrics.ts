@@ -11,6 +11,7 @@ import type { QueryContext } from "./context.ts";
 import { constantSeries, evaluateNode, type LeafSeries } from "./evaluate-node.ts";
 import { LeafRun } from "./leaf.ts";
 import { matrixOf, type ResultParts, vectorOf } from "./result.ts";
+import { limitedLeaves } from "./series-limit.ts";
 
 export async function runMetrics(
   plan: MetricPlan,
@@ -23,14 +24,15 @@ export async function runMetrics(
     if (instant) return { kind: "scalar", timeMs: stepTimeMs(steps, 0), value: root.value };
     return matrixOf(plan, constantSeries(root.value, steps.count), { budget, context, pacer });
   }
-  const leaves = plan.leaves.map((leaf) => new LeafRun(leaf, steps, (bytes) => budget.hold(bytes)));
+  const planned = context.partialSeries ? plan.leaves : limitedLeaves(plan);
+  const leaves = planned.map((leaf) => new LeafRun(leaf, steps, (bytes) => budget.hold(bytes)));
   for (const scan of plan.scans) {
     if (context.gather === undefined) {
       await collect(scan, leaves, { context, pacer });
       continue;
     }
     for await (const collected of context.gather(
-      { scan, leaves: plan.leaves, steps },
+      { scan, leaves: planned, steps },
       context,
       leaves,
     )) {

@@ -2,7 +2,6 @@
 import { compareText } from "../../bytes/text.ts";
 import type { Pacer } from "../../concurrency/pacer.ts";
 import { compareLabels } from "../../labels/labels.ts";
-import { LimitExceeded } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { MatrixResult, MatrixSeries, VectorResult } from "../../model/result.ts";
 import { addWarning } from "../../model/stats.ts";
@@ -11,6 +10,7 @@ import { stepTimeMs } from "../plan/steps.ts";
 import type { Budget } from "./budget.ts";
 import type { QueryContext } from "./context.ts";
 import { type Series, type SeriesBatches, seriesBytes } from "./series.ts";
+import { tooManySeries } from "./series-limit.ts";
 import { sortInTurns } from "./sort-in-turns.ts";
 
 export interface ResultParts {
@@ -111,8 +111,5 @@ export function isOverSeries(
     );
     return true;
   }
-  throw new LimitExceeded(
-    "max_query_series",
-    `maximum of series (${allowed}) reached for a single query`,
-  );
+  throw tooManySeries(allowed);
 }

@@ -55,6 +55,10 @@ const FOLDS = {
   approx_count_distinct: countFold(),
 } as const satisfies Record<string, Fold>;
 
+export function isFolding(op: string): op is FoldingOp {
+  return Object.hasOwn(FOLDS, op);
+}
+
 function countFold(): Fold {
   return {
     ...sumFold,

@@ -17,6 +17,8 @@ export interface Leaf {
   /** Nanoseconds. The window of a step at t is (t − offset − range, t − offset]. */
   readonly range: bigint;
   readonly offset: bigint;
+  /** Where each of its series, or each group of them, will be one of the answer: how many that may have. */
+  readonly answer?: { readonly seriesMax: number; readonly grouping: Grouping | undefined };
 }
 
 /** One run of stages over the lines of a scan, and the leaves that take its samples. */
