@@ -50,8 +50,9 @@ export class QuantileColumn implements Accumulator {
     let [front, end] = [0, 0];
     let step = runs.length === 0 ? panes.stepCount : panes.stepOf[runs[0]!.pane]!;
     for (; step < panes.stepCount; step++) {
-      while (end < runs.length && runs[end]!.pane <= panes.last[step]!) window.insert(end++);
+      // What leaves goes first: where windows do not overlap, the old cut says nothing of the new values.
       while (front < end && runs[front]!.pane < panes.first[step]!) window.remove(front++);
+      while (end < runs.length && runs[end]!.pane <= panes.last[step]!) window.insert(end++);
       if (front < end) {
         while (!window.approach()) await pacer.step();
         if (isLarge && points.count % STEPS_AT_ONCE === 0) await pacer.step();
