@@ -56,3 +56,13 @@ test("the task of a new query goes before those of one that has had the thread",
   assert.ok(done <= 2, `${done} tasks went before it`);
   await Promise.all(all);
 });
+
+test("a task is made ready for sending when a thread is free for it", async () => {
+  let prepared = 0;
+  const sentAs = ({ numbers }: Sum) => ({ numbers: numbers.subarray(prepared++) });
+  const one = new Threads<Sum, number>({ program, width: 1, sentAs });
+  after(() => one.stop());
+  const sums = [1, 2, 3].map(() => one.run({ numbers: shared }));
+  assert.equal(prepared, 1);
+  assert.deepEqual(await Promise.all(sums), [6, 5, 3]);
+});
