@@ -14,15 +14,11 @@ import { idle, median } from "./bench/measure.ts";
 import { stolenMeter, stolenText } from "./bench/stolen.ts";
 import { cpuMs, peakBytes } from "./bench/subjects.ts";
 import { tracedBody, traceIdOf } from "./bench/traced-records.ts";
-import { startSoaked } from "./soaked-server.ts";
+import { NO_RATE_LIMITS, startSoaked } from "./soaked-server.ts";
 
 const { values } = parseArgs({ options: { records: { type: "string", default: "400000" } } });
 const [BODY_RECORDS, CONNECTIONS, RUNS] = [4000, 2, 5];
-const FLAGS = [
-  "-server.http-listen-port=0",
-  ...["-distributor.ingestion-rate-limit-mb=1000", "-distributor.ingestion-burst-size-mb=1000"],
-  ...["-ingester.per-stream-rate-limit=1GB", "-ingester.per-stream-rate-limit-burst=1GB"],
-];
+const FLAGS = ["-server.http-listen-port=0", ...NO_RATE_LIMITS];
 const ALL = '{service_name=~"shop-.+"}';
 
 const fromMs = Date.now() - 300_000;

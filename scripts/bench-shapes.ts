@@ -15,7 +15,7 @@ import { parseArgs } from "node:util";
 import { ASKINGS } from "./bench/shape-questions.ts";
 import { bodyOf, SHAPES, type Shape } from "./bench/shapes.ts";
 import { peakBytes } from "./bench/subjects.ts";
-import { type SoakedServer, startSoaked } from "./soaked-server.ts";
+import { NO_RATE_LIMITS, type SoakedServer, startSoaked } from "./soaked-server.ts";
 
 interface Step {
   readonly ms: number;
@@ -32,10 +32,7 @@ const WAIT_MS_MAX = 400;
 const STEP_MS_MAX = 20_000;
 const FLAGS = [
   "-server.http-listen-port=0",
-  "-distributor.ingestion-rate-limit-mb=1000",
-  "-distributor.ingestion-burst-size-mb=1000",
-  "-ingester.per-stream-rate-limit=1GB",
-  "-ingester.per-stream-rate-limit-burst=1GB",
+  ...NO_RATE_LIMITS,
   "-ingester.max-global-streams-per-user=0",
 ];
 

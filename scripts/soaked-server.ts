@@ -8,6 +8,14 @@ import type { Watched } from "./soak-watch.ts";
 
 export const MB = 2 ** 20;
 
+/** Flags with which no rate of a script's pushes is too much. */
+export const NO_RATE_LIMITS = [
+  "-distributor.ingestion-rate-limit-mb=1000",
+  "-distributor.ingestion-burst-size-mb=1000",
+  "-ingester.per-stream-rate-limit=1GB",
+  "-ingester.per-stream-rate-limit-burst=1GB",
+];
+
 export interface Sample extends Watched {
   readonly second: number;
   /** Resident memory, MB. */

@@ -46,7 +46,7 @@ export function addFields(record: OtlpRecord, into: Map<string, string>): void {
   const { time, observed, severityNumber, severityText, dropped, flags } = record;
   // Without a time of its own a record has the one at which it was observed.
   if (isSet(time) && isSet(observed)) {
-    into.set("observed_timestamp", String((BigInt(observed[1]!) << 32n) | BigInt(observed[0]!)));
+    into.set("observed_timestamp", String((BigInt(observed[1]) << 32n) | BigInt(observed[0])));
   }
   if (severityNumber !== 0) into.set("severity_number", String(severityNumber));
   if (severityText !== "") into.set("severity_text", severityText);
@@ -58,7 +58,7 @@ export function addFields(record: OtlpRecord, into: Map<string, string>): void {
 }
 
 /** An id's hexadecimal text; an id of zeros is none. */
-export function hexId(bytes: Uint8Array, start = 0, end = bytes.length): string {
+export function hexId(bytes: Uint8Array, start: number, end: number): string {
   for (let at = start; at < end; at++) if (bytes[at] !== 0) return toHex(bytes, start, end);
   return "";
 }

@@ -51,13 +51,18 @@ export function outlineNeedOf({ scan }: MetricWork): OutlineNeed | undefined {
 }
 
 /** What all lines that count have in their text. */
-export function needlesOfWork({ scan: { reads } }: MetricWork): Needles[] {
-  return reads.length === 1 ? needlesOf(reads[0]!.aggregation.range.log.stages) : [];
+export function needlesOfWork(work: MetricWork): Needles[] {
+  return needlesOf(stagesOfAll(work));
 }
 
 /** The same for their metadata. */
-export function pairsOfWork({ scan: { reads } }: MetricWork): Labels[] {
-  return reads.length === 1 ? neededPairsOf(reads[0]!.aggregation.range.log.stages) : [];
+export function pairsOfWork(work: MetricWork): Labels[] {
+  return neededPairsOf(stagesOfAll(work));
+}
+
+/** Those that every line has to pass: none where a scan has several reads. */
+function stagesOfAll({ scan: { reads } }: MetricWork): readonly Stage[] {
+  return reads.length === 1 ? reads[0]!.aggregation.range.log.stages : [];
 }
 
 /** Labels that matter to the samples. */

@@ -1,13 +1,12 @@
 /** Which of several buckets holds a key, and how their listings become one. */
+import { fnv1a } from "../bytes/fnv1.ts";
 import { compareText, utf8 } from "../bytes/text.ts";
 import type { ObjectInfo } from "../ports/object-store.ts";
 
 /** FNV-1a of 32 bits over the key's bytes, modulo the number of buckets, as in Loki. */
 export function bucketOf(key: string, buckets: readonly string[]): string {
   if (buckets.length === 1) return buckets[0]!;
-  let hash = 0x811c9dc5;
-  for (const byte of utf8(key)) hash = Math.imul(hash ^ byte, 0x01000193);
-  return buckets[(hash >>> 0) % buckets.length]!;
+  return buckets[fnv1a(utf8(key)) % buckets.length]!;
 }
 
 /** Listings in key order become one in key order. */

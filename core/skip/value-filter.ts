@@ -2,6 +2,7 @@
  * Which values a chunk may have under the names of metadata that have no column, such as trace ids: a Bloom filter, whose hash is
  * part of the format (FORMAT.md). Of the chunks that lack a value one in a hundred is read all the same.
  */
+import { hashText } from "../logql/stages/text.ts";
 import type { Block, MetadataColumn } from "../model/block.ts";
 
 const BITS_A_VALUE = 10;
@@ -33,7 +34,7 @@ export function valueFilterOf(blocks: readonly Block[], names: readonly string[]
 
 /** Of a filter that has bytes. */
 export function mayHaveValue(filter: Uint8Array, value: string): boolean {
-  const hash = hashOf(value);
+  const hash = hashText(value);
   for (let probe = 0; probe < PROBES; probe++) {
     const bit = bitOf(hash, probe, filter.length);
     if ((filter[bit >>> 3]! & (1 << (bit & 7))) === 0) return false;
@@ -58,15 +59,8 @@ function addHashes(
       marks[name]! |= IS_LOOKED_UP | (wanted.has(symbols[name]!) ? IS_WANTED : 0);
     if ((marks[name]! & IS_WANTED) === 0 || (marks[value]! & IS_HASHED) !== 0) continue;
     marks[value]! |= IS_HASHED;
-    hashes.push(hashOf(symbols[value]!));
+    hashes.push(hashText(symbols[value]!));
   }
-}
-
-function hashOf(value: string): number {
-  let hash = 0x811c9dc5 | 0;
-  for (let at = 0; at < value.length; at++)
-    hash = Math.imul(hash ^ value.charCodeAt(at), 0x01000193);
-  return hash;
 }
 
 function bitOf(hash: number, probe: number, bytes: number): number {

@@ -9,15 +9,9 @@ export function anyOf(tests: readonly LineTest[]): LineTest {
   const exact = tests.filter((test) => test instanceof ContainsTest);
   const folded = tests.filter((test) => test instanceof FoldedTest);
   const all = [
-    ...(exact.length < EXACT_MIN ? exact : [new SeveralTest(exact.map(needleOf), false, exact)]),
-    ...(folded.length < FOLDED_MIN
-      ? folded
-      : [new SeveralTest(folded.map(needleOf), true, folded)]),
+    ...(exact.length < EXACT_MIN ? exact : [new SeveralTest(exact)]),
+    ...(folded.length < FOLDED_MIN ? folded : [new SeveralTest(folded)]),
     ...tests.filter((test) => !(test instanceof ContainsTest || test instanceof FoldedTest)),
   ];
   return all.length === 1 ? all[0]! : new AnyTest(all);
-}
-
-function needleOf({ needle }: ContainsTest | FoldedTest): Uint8Array {
-  return needle;
 }

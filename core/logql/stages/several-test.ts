@@ -4,7 +4,7 @@
  */
 import type { Block } from "../../model/block.ts";
 import { FOLD } from "./bytes-find.ts";
-import { AnyTest, type LineTest, markEach } from "./line-test.ts";
+import { AnyTest, type ContainsTest, FoldedTest, type LineTest, markEach } from "./line-test.ts";
 
 const SAME = Uint8Array.from({ length: 256 }, (_, byte) => byte);
 const HASH_BITS = 16;
@@ -22,11 +22,11 @@ export class SeveralTest implements LineTest {
   readonly #each: LineTest;
   #compared = 0;
 
-  /** No text is empty. With `isFolded` they are ASCII in lower case. `each` are the tests of the same, one by one. */
-  constructor(texts: readonly Uint8Array[], isFolded: boolean, each: readonly LineTest[]) {
-    this.#fold = isFolded ? FOLD : SAME;
+  /** In place of these, of which none looks for an empty text. */
+  constructor(each: readonly ContainsTest[] | readonly FoldedTest[]) {
+    this.#fold = each[0] instanceof FoldedTest ? FOLD : SAME;
     this.#each = new AnyTest(each);
-    for (const needle of texts.toSorted(compareBytes)) {
+    for (const needle of each.map(({ needle }) => needle).sort(compareBytes)) {
       const last = this.#needles.at(-1);
       if (last === undefined || this.#compare(last, needle, 0, needle.length) !== 0)
         this.#needles.push(needle);
