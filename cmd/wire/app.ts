@@ -82,6 +82,7 @@ export async function startApp(settings: AppSettings): Promise<App> {
         place: () => cluster.it.rings.place("ingester"),
       })
     : undefined;
+  const forQueries = queryMemory(config, metrics);
   const { promise: asked, resolve: askToStop } = Promise.withResolvers<void>();
 
   const wal = opened({
@@ -130,7 +131,7 @@ export async function startApp(settings: AppSettings): Promise<App> {
         search,
         clock,
         workers: runtime.workers,
-        memory: queryMemory(config, metrics),
+        memory: forQueries,
         fetch: fetchBounds(config),
       });
     },
@@ -203,7 +204,7 @@ export async function startApp(settings: AppSettings): Promise<App> {
     open: () =>
       cluster.it.serve({
         ...httpCalls(server.it.answer),
-        ...(memory && ingesterCalls(memory, limits)),
+        ...(memory && ingesterCalls(memory, { limits, memory: forQueries })),
         ...(isA("query-frontend") && frontend.it?.handlers),
         ...(serves("query-scheduler") && scheduler.it.handlers()),
         ...(serves("index-gateway") && serveIndex(buckets.source, { limits })),

@@ -2,6 +2,7 @@
 import type { LimitsOf } from "../../core/model/limits.ts";
 import type { LogSource } from "../../core/ports/log-source.ts";
 import type { RpcHandlers } from "../../core/ports/rpc.ts";
+import type { QueryMemory } from "../../core/querier/query-memory.ts";
 import type { Follow } from "../../core/querier/tail.ts";
 import { followIngesters } from "../../core/roles/follow-ingesters.ts";
 import { serveIngester } from "../../core/roles/ingester-service.ts";
@@ -10,16 +11,18 @@ import { IngestersWithin } from "../../core/roles/ingesters-within.ts";
 import type { ReadFrom } from "../../core/settings/querier-sources.ts";
 import type { Buckets } from "../../core/store/buckets.ts";
 import { NamedChunks } from "../../core/store/named-chunks.ts";
+import { VERSION } from "../common/version.ts";
 import type { Cluster } from "./cluster.ts";
 import type { IngesterParts } from "./ingester.ts";
 import { runtime } from "./runtime.ts";
 
 export function ingesterCalls(
   { ingester, source, uploaded }: IngesterParts,
-  limits: LimitsOf,
+  { limits, memory }: { readonly limits: LimitsOf; readonly memory: QueryMemory },
 ): RpcHandlers {
-  const { search, clock } = runtime;
-  return serveIngester(ingester, { source, limits, search, clock, uploaded });
+  const { search, clock, codecs, workers } = runtime;
+  const snapshots = { release: VERSION, codecs, workers, memory };
+  return serveIngester(ingester, { source, limits, search, clock, uploaded }, snapshots);
 }
 
 interface StoredLines {
@@ -40,7 +43,7 @@ export function sourcesOf(
 ): ReadFrom {
   const store = index;
   const ring = rings.ring("ingester");
-  const asked = new IngestersSource({ ring, peers, clock: runtime.clock });
+  const asked = new IngestersSource({ ring, peers, clock: runtime.clock, release: VERSION });
   const all = new IngestersWithin(asked, { withinMs, clock: runtime.clock });
   const named = new NamedChunks({ buckets, index, names: (select) => all.chunkNames(select) });
   if (memory === undefined) return { ingester: all, store, named };

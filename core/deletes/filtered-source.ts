@@ -103,7 +103,7 @@ export class StreamView {
     if (effect === "none") return span;
     const open = async () => (await span.open()).flatMap((handle) => this.#handle(handle) ?? []);
     // Which lines go is in their text.
-    const { outline: _, data: whole, ...rest } = span;
+    const { outline: _, remote: _remote, data: whole, ...rest } = span;
     if (whole === undefined) return { ...rest, open };
     const data = async () => {
       const found = await whole();

@@ -41,6 +41,7 @@ export class IngesterSource implements LogSource {
     for (const stream of [...this.#matching(select)]) {
       const turn = pacer.step();
       if (turn !== undefined) await turn;
+      if (select.wants?.(stream) === false) continue;
       const spans = stream.chunks.flatMap((chunk) => {
         if (!isIn(chunk, select)) return [];
         if (makeFilter !== undefined) chunk.builder.makeFilter = makeFilter;

@@ -31,3 +31,22 @@ export function digestOf(
   const [from, end] = [placeOf(fromMs), placeOf(endMs)];
   return { a: (sums[end]! - sums[from]!) | 0, b: (sums[end + 1]! - sums[from + 1]!) | 0 };
 }
+
+/** Of the entries of all, in the widest cells that one of them has. */
+export function joinDigests(all: readonly Digests[]): Digests {
+  if (all.length === 1) return all[0]!;
+  const widthMs = Math.max(...all.map((one) => one.widthMs));
+  const times = all.map(timeOf);
+  const firstCell = Math.floor(Math.min(...times.map(({ fromMs }) => fromMs)) / widthMs);
+  const endCell = Math.ceil(Math.max(...times.map(({ endMs }) => endMs)) / widthMs);
+  const sums = new Int32Array(2 * (endCell - firstCell + 1));
+  for (const own of all) {
+    for (let at = 2; at < own.sums.length; at++) {
+      const fromMs = (own.firstCell + (at >> 1) - 1) * own.widthMs;
+      const cell = Math.floor(fromMs / widthMs) - firstCell;
+      sums[2 * cell + 2 + (at & 1)]! += own.sums[at]! - own.sums[at - 2]!;
+    }
+  }
+  for (let at = 2; at < sums.length; at++) sums[at]! += sums[at - 2]!;
+  return { widthMs, firstCell, sums };
+}

@@ -64,6 +64,9 @@ export class MemoryShort extends Unavailable {
   }
 }
 
+/** Another process has not done its part of a query. The lines are still to be had, from whoever has a copy. */
+export class ReaderLost extends Unavailable {}
+
 /** A store that answers nobody now. What is known without it can be told. */
 export class Away extends Unavailable {}
 

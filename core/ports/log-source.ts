@@ -41,6 +41,10 @@ export interface Select {
   readonly isCounting?: boolean;
   /** Other streams are of no use: a source may leave them out. */
   readonly wants?: (stream: StreamId) => boolean;
+  /** The same as text, for another process: store/shard.ts reads it. */
+  readonly shards?: readonly string[];
+  /** Spans may be `remote`. Who says so starts over without it after ReaderLost, and aborts the signal in the end. */
+  readonly mayDelegate?: boolean;
   /** Streams are read one after the other, not side by side in the order of time. */
   readonly byStream?: boolean;
   /** Blocks are void when it has ended. Without one they stay for good. */
@@ -105,6 +109,23 @@ export interface Span {
   readonly outline?: (need: OutlineNeed) => Promise<Outline | undefined>;
   /** What tells whether other spans have the same entries. Undefined when that is not at hand. */
   readonly digests?: () => Promise<Digests | undefined>;
+  /** Who has the lines, and reads them for a metric query without sending them; by which number it knows their stream. */
+  readonly remote?: { readonly reader: RemoteReader; readonly stream: number };
+}
+
+/** Another process, with its lines as they were when it named their spans. Where it fails, that is ReaderLost. */
+export interface RemoteReader {
+  /** What its lines in these windows come to. Work and result are plain data, as querier/delegate.ts encodes it. */
+  collect(work: Uint8Array, windows: readonly StreamWindow[]): Promise<Uint8Array>;
+  /** All its lines in a window, which have about so many bytes. */
+  spanOf(window: StreamWindow, bytes: number): Span;
+}
+
+/** Unix nanoseconds, both inclusive. */
+export interface StreamWindow {
+  readonly stream: number;
+  readonly minTime: bigint;
+  readonly maxTime: bigint;
 }
 
 /** What a span holds: values that `structuredClone` takes. */

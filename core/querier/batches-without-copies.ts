@@ -42,6 +42,8 @@ function doubtfulOf(spans: readonly OrderedSpan[]): readonly OrderedSpan[] {
   // Fast path: of very many streams most have one chunk.
   if (stored.length < 2) return [];
   const alone = new Set(mostlyAlone(stored));
-  // The last of three replicas may have half of its time alone, and the first half in common with the others.
-  return stored.filter((one, index) => !alone.has(one) || !alone.has(stored[index - 1] ?? one));
+  // One replica of three may have half of its time alone, and the other half in common with the others.
+  return stored.filter((one, index) =>
+    [stored[index - 1], one, stored[index + 1]].some((near) => near && !alone.has(near)),
+  );
 }

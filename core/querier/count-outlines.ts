@@ -8,7 +8,7 @@ import type { Outline, OutlineNeed } from "../model/outline.ts";
 import type { ScanStats } from "../model/stats.ts";
 import { msCeilOf, msOf, NS_PER_MS, nsOf } from "../model/time.ts";
 import type { SpansInOrder } from "./pieces.ts";
-import { byLow, type OrderedSpan } from "./scan-order.ts";
+import { byLow, cutTo, type OrderedSpan } from "./scan-order.ts";
 
 /** Outlines that are fetched at once. */
 const AHEAD = 32;
@@ -92,9 +92,9 @@ function windowBetween(
 
 function outside(span: OrderedSpan, { afterMs, lastMs }: MsWindow): OrderedSpan[] {
   return [
-    ...(Number.isFinite(afterMs) ? [{ ...span, high: nsOf(afterMs) }] : []),
-    ...(Number.isFinite(lastMs) ? [{ ...span, low: nsOf(lastMs) + 1n }] : []),
-  ].filter(({ low, high }) => low <= high);
+    ...(Number.isFinite(afterMs) ? cutTo(span, { low: span.low, high: nsOf(afterMs) }) : []),
+    ...(Number.isFinite(lastMs) ? cutTo(span, { low: nsOf(lastMs) + 1n, high: span.high }) : []),
+  ];
 }
 
 /** Those that share no more than half of their time with others, or a millisecond at each end. */

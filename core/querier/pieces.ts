@@ -1,6 +1,6 @@
 /** Cuts the spans of a metric query into parts of some megabytes that can be read apart: by stream, then by time. */
 import type { StreamId } from "../model/block.ts";
-import type { OrderedSpan } from "./scan-order.ts";
+import { byLow, cutTo, inWholeMs, type OrderedSpan, type ScanWindow } from "./scan-order.ts";
 
 /** Objects that a part waits for. */
 const PART_SPANS = 32;
@@ -11,6 +11,20 @@ const HELD_SPAN_BYTES = 8 << 10;
 export interface SpansInOrder {
   readonly stream: StreamId;
   readonly spans: readonly OrderedSpan[];
+}
+
+/** Without what lies outside of the time that is asked for: a frontend asks for half an hour of chunks that cover hours. */
+export function cutToWindow(
+  streams: readonly SpansInOrder[],
+  { from, through }: ScanWindow,
+): SpansInOrder[] {
+  const bounds = inWholeMs({ low: from, high: through - 1n });
+  const isInside = ({ low, high }: OrderedSpan) => low >= bounds.low && high <= bounds.high;
+  return streams.map((one) =>
+    one.spans.every(isInside)
+      ? one
+      : { stream: one.stream, spans: one.spans.flatMap((span) => cutTo(span, bounds)).sort(byLow) },
+  );
 }
 
 /** Lines that belong together: what two spans may both hold is only told apart by whoever has both. */

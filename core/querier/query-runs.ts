@@ -4,6 +4,7 @@ import type { Gather, QueryContext } from "../logql/exec/context.ts";
 import { runPlan } from "../logql/exec/engine.ts";
 import type { Scanner } from "../logql/exec/scanner.ts";
 import type { LogExpr } from "../logql/syntax/ast.ts";
+import { ReaderLost } from "../model/errors.ts";
 import { newScanStats, type ScanStats } from "../model/stats.ts";
 import type { ByteSearch } from "../ports/byte-search.ts";
 import type { Clock } from "../ports/clock.ts";
@@ -36,6 +37,12 @@ interface RunManner {
   readonly whole?: Asked | undefined;
 }
 
+interface RunState {
+  readonly stats: ScanStats;
+  readonly memory: MemoryShare | undefined;
+  readonly mayDelegate?: boolean;
+}
+
 type RunLines = (signal: AbortSignal, memory?: MemoryShare) => LinesAnswer;
 
 export class QueryRuns {
@@ -58,7 +65,7 @@ export class QueryRuns {
   contextOf(
     scope: Scope,
     { signal }: TimeLimit,
-    { stats, memory }: { stats: ScanStats; memory: MemoryShare | undefined },
+    { stats, memory, mayDelegate = false }: RunState,
   ): QueryContext {
     const { search, clock, workers, partBytes, reader } = this.#parts;
     const { scanner, tenant, sources, limits } = scope;
@@ -71,14 +78,35 @@ export class QueryRuns {
     const bytes = partBytes === undefined ? {} : { partBytes };
     return {
       ...context,
-      gather: gatherOver({ tenant, sources, workers, memoryBytesMax, places, ...bytes }),
+      gather: gatherOver({
+        tenant,
+        sources,
+        workers,
+        memoryBytesMax,
+        places,
+        mayDelegate,
+        ...bytes,
+      }),
     };
   }
 
-  async run(
+  /**
+   * Whatever keeps an ingester from doing its part, be it a crash, its memory or a line that fails in a stage: the query starts over
+   * and reads all lines itself, of whoever has them, and so has the answer or error that it would have had without that.
+   */
+  async run(asked: Asked, signal: AbortSignal, manner: RunManner = {}): Promise<QueryAnswer> {
+    try {
+      return await this.#runOnce(asked, signal, { ...manner, mayDelegate: true });
+    } catch (error) {
+      if (!(error instanceof ReaderLost)) throw error;
+      return await this.#runOnce(asked, signal, { ...manner, mayDelegate: false });
+    }
+  }
+
+  async #runOnce(
     asked: Asked,
     signal: AbortSignal,
-    { partialSeries = false, whole = asked }: RunManner = {},
+    { partialSeries = false, whole = asked, mayDelegate }: RunManner & { mayDelegate: boolean },
   ): Promise<QueryAnswer> {
     const { clock } = this.#parts;
     if (asked.outside) return await answerOf(clock, async () => nothingOf(asked));
@@ -92,8 +120,8 @@ export class QueryRuns {
           const weighed =
             whole === asked ? plan : planWithin(whole.expr, whole.params, clock.now());
           await checkBytesRead(readingsOf(weighed), params.limits, parts);
-          const context = { ...this.contextOf(scope, limit, { stats, memory }), partialSeries };
-          return await runPlan(plan, params.limits, context);
+          const context = this.contextOf(scope, limit, { stats, memory, mayDelegate });
+          return await runPlan(plan, params.limits, { ...context, partialSeries });
         }),
       );
     });

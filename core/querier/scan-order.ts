@@ -10,6 +10,7 @@ import type { Pacer } from "../concurrency/pacer.ts";
 import { sameLabels } from "../labels/labels.ts";
 import type { Block, StreamId } from "../model/block.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
+import { msCeilOf, msOf, nsOf } from "../model/time.ts";
 import type { BlockHandle, Span, StreamSpans } from "../ports/log-source.ts";
 import { handleOf } from "../store/open-span.ts";
 
@@ -182,6 +183,19 @@ function areMixed(handles: readonly BlockHandle[], { isFilling = false }: Span):
     const before = handles[index - 1];
     return before !== undefined && minTime < before.maxTime + (isFilling ? 1n : 0n);
   });
+}
+
+/** What a span has within other bounds: itself, less or nothing. */
+export function cutTo(span: OrderedSpan, bounds: ScanBounds): OrderedSpan[] {
+  if (bounds.low <= span.low && bounds.high >= span.high) return [span];
+  const low = bounds.low > span.low ? bounds.low : span.low;
+  const high = bounds.high < span.high ? bounds.high : span.high;
+  return low <= high ? [{ ...span, low, high }] : [];
+}
+
+/** Of a forward scan. Outlines know no less: bounds within a millisecond would have a block decoded for the rest of it. */
+export function inWholeMs({ low, high }: ScanBounds): ScanBounds {
+  return { low: nsOf(msOf(low - 1n)) + 1n, high: nsOf(msCeilOf(high)) };
 }
 
 export function byLow(a: ScanBounds, b: ScanBounds): number {

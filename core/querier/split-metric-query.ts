@@ -10,30 +10,34 @@ import type { Gather, GatherContext } from "../logql/exec/context.ts";
 import type { LeafRun } from "../logql/exec/leaf.ts";
 import type { MetricPart, MetricWork } from "../logql/exec/metric-work.ts";
 import { RowCounter } from "../logql/exec/row-counter.ts";
-import { Corrupt } from "../model/errors.ts";
-import type { Loan } from "../model/loan.ts";
-import { addStats, addWarning, type ScanStats } from "../model/stats.ts";
+import { addStats } from "../model/stats.ts";
 import type { Tenant } from "../model/tenant.ts";
-import type { HeldBlock, Span, SpanData } from "../ports/log-source.ts";
 import { batchesWithoutCopies } from "./batches-without-copies.ts";
 import { countOutlines } from "./count-outlines.ts";
+import { Delegation } from "./delegate.ts";
+import { partFetcher } from "./fetch-part.ts";
 import { needlesOfWork, outlineNeedOf, pairsOfWork } from "./outline-need.ts";
 import {
+  cutToWindow,
   inReadingOrder,
   lineBytesOf,
   type Part,
-  type Piece,
   partsOf,
   type SpansInOrder,
 } from "./pieces.ts";
 import type { LineSource } from "./scan.ts";
-import { joinStreams, type OrderedSpan } from "./scan-order.ts";
-import { type MetricResult, PART_BYTES, type PartSpan, type PartWorkers } from "./tasks.ts";
+import { joinStreams } from "./scan-order.ts";
+import { type MetricResult, PART_BYTES, type PartWorkers } from "./tasks.ts";
 
-export interface GatherParts {
+export interface GatherParts extends ReadingParts {
   readonly tenant: Tenant;
   /** In the order in which data moves: an ingester before its store. */
   readonly sources: readonly LineSource[];
+  /** Whether other processes may read the lines that they have. Then a query may end in ReaderLost. */
+  readonly mayDelegate?: boolean;
+}
+
+interface ReadingParts {
   readonly workers: PartWorkers;
   readonly memoryBytesMax: number;
   /** Bounds the parts of all queries that are under way. */
@@ -49,51 +53,55 @@ const HELD_SHARE = 1 / 4;
 /** A part that fetches less waits for no place. */
 const PLACED_BYTES = 256 << 10;
 
+/** The lines of the sources. */
 export function gatherOver(parts: GatherParts): Gather {
+  const { tenant, sources, mayDelegate = false } = parts;
   return async function* (work, context, leaves) {
-    const loan = new BufferLoan();
+    const { stats, clock } = context;
+    const [loan, ended] = [new BufferLoan(), new AbortController()];
+    const signal = AbortSignal.any([ended.signal, ...(context.signal ? [context.signal] : [])]);
+    const window = { ...work.scan, direction: "forward" } as const;
+    const select = {
+      ...{ tenant, ...window, stats, signal, loan, byStream: true, mayDelegate },
+      ...{ needles: needlesOfWork(work), pairs: pairsOfWork(work) },
+      isCounting: outlineNeedOf(work) !== undefined,
+    };
     try {
-      yield* gather(work, { ...context, loan }, leaves, parts);
+      const answers = [];
+      for (const source of sources) answers.push(await source.streams(select));
+      const streams = await joinStreams(answers, window, new Pacer(clock, signal, POST_MS));
+      const gathering = { ...parts, work, leaves, context: { ...context, signal } };
+      yield* gatherSpans(cutToWindow(streams, window), gathering);
     } finally {
+      // After a failure nobody wants the other parts.
+      ended.abort();
       loan.end();
     }
   };
 }
 
-async function* gather(
-  work: MetricWork,
-  { stats, signal: asked, search, clock, memory, loan }: GatherContext & { loan: Loan },
-  leaves: readonly LeafRun[],
-  { tenant, sources, workers, memoryBytesMax, places, partBytes = PART_BYTES }: GatherParts,
+export interface Gathering extends ReadingParts {
+  readonly work: MetricWork;
+  /** What is counted on this thread goes straight into them. */
+  readonly leaves: readonly LeafRun[];
+  /** Parts are under way until its signal is aborted, also after a failure. */
+  readonly context: GatherContext & { readonly signal: AbortSignal };
+}
+
+/** The lines of these spans, each within its bounds. */
+export async function* gatherSpans(
+  all: readonly SpansInOrder[],
+  gathering: Gathering,
 ): AsyncGenerator<MetricPart> {
-  const left = new AbortController();
-  const signal = AbortSignal.any(asked === undefined ? [left.signal] : [asked, left.signal]);
-  const window = { ...work.scan, direction: "forward" } as const;
-  const answers = [];
-  const need = outlineNeedOf(work);
-  const manner = {
-    needles: needlesOfWork(work),
-    pairs: pairsOfWork(work),
-    byStream: true,
-    isCounting: need !== undefined,
-  };
-  for (const source of sources)
-    answers.push(await source.streams({ tenant, ...window, stats, signal, loan, ...manner }));
-  const dataOf = spanReader(stats);
+  const { work, context, workers, memoryBytesMax, places, partBytes = PART_BYTES } = gathering;
+  const { stats, signal, clock, memory } = context;
+  const fetchPart = partFetcher(stats);
   const run = async (part: Part): Promise<MetricResult> => {
-    const { pieces, lineBytes } = part;
     const packed = packedBytes(part);
     memory?.hold(packed);
-    const streams = await Promise.all(
-      pieces.map(async ({ stream: { labels, fingerprint }, spans, ...bounds }) => ({
-        stream: { labels, fingerprint },
-        spans: (
-          await Promise.all(inAge(spans).map((span) => fetched(span, bounds, dataOf)))
-        ).flat(),
-      })),
-    );
+    const lines = { streams: await fetchPart(part), lineBytes: part.lineBytes };
     const claim = memory && { claim: memory.claim };
-    const task = { kind: "metric", work, streams, lineBytes, memoryBytesMax, ...claim } as const;
+    const task = { kind: "metric", work, ...lines, memoryBytesMax, ...claim } as const;
     const result = (await workers.run(task, signal)) as MetricResult;
     memory?.release(packed);
     return result;
@@ -103,89 +111,56 @@ async function* gather(
     addStats(stats, result.stats);
     return result.part;
   };
-  const running: Promise<MetricResult>[] = [];
   const pacer = new Pacer(clock, signal, POST_MS);
-  try {
-    const all = await joinStreams(answers, window, pacer);
-    const counting = need && {
-      need,
-      counter: new RowCounter(work, need, { search, clock, leaves }),
-      stats,
-      pacer: new Pacer(clock, signal),
-    };
-    const unread: (readonly SpansInOrder[])[] = [];
-    for await (const batch of batchesWithoutCopies(all, pacer))
-      unread.push(counting === undefined ? batch : await countOutlines(batch, counting));
-    const streams = unread.flat();
-    const bounds = {
-      bytes: lineBytesOf(streams),
-      width: workers.width,
-      bytesMax: partBytes,
-      heldMax: HELD_SHARE * partBytes,
-    };
-    for (const part of partsOf(inReadingOrder(streams, partBytes), bounds)) {
-      // One more than there are workers: its bytes are fetched while they work.
-      if (running.length > workers.width) yield await take(running.shift()!);
-      await pacer.step();
-      const isFree = places === undefined || packedBytes(part) < PLACED_BYTES;
-      const next = isFree ? run(part) : places.through(() => run(part), signal);
-      // Whoever takes it sees the failure; until then it must not count as unhandled.
-      next.catch(() => {});
-      running.push(next);
-    }
-    while (running.length > 0) yield await take(running.shift()!);
-  } finally {
-    // After a failure nobody wants the others.
-    left.abort();
+  const delegation = new Delegation();
+  const streams = await toBeRead(all, gathering, delegation);
+  const elsewhere = delegation.start(work).map(unheeded);
+  const bounds = {
+    bytes: lineBytesOf(streams),
+    width: workers.width,
+    bytesMax: partBytes,
+    heldMax: HELD_SHARE * partBytes,
+  };
+  const running: Promise<MetricResult>[] = [];
+  for (const part of partsOf(inReadingOrder(streams, partBytes), bounds)) {
+    // One more than there are workers: its bytes are fetched while they work.
+    if (running.length > workers.width) yield await take(running.shift()!);
+    await pacer.step();
+    const isFree = places === undefined || packedBytes(part) < PLACED_BYTES;
+    running.push(unheeded(isFree ? run(part) : places.through(() => run(part), signal)));
   }
+  running.push(...elsewhere.splice(0));
+  while (running.length > 0) yield await take(running.shift()!);
+}
+
+/** What is no copy, is not left to another process, and cannot be counted without its text. The rest of that is counted. */
+async function toBeRead(
+  all: readonly SpansInOrder[],
+  { work, leaves, context: { stats, signal, search, clock } }: Gathering,
+  delegation: Delegation,
+): Promise<SpansInOrder[]> {
+  const need = outlineNeedOf(work);
+  const pacer = new Pacer(clock, signal);
+  const counter = need && new RowCounter(work, need, { search, clock, leaves });
+  const unread: (readonly SpansInOrder[])[] = [];
+  for await (const batch of batchesWithoutCopies(all, pacer)) {
+    const own: SpansInOrder[] = [];
+    for (const stream of batch) {
+      const left = delegation.take(stream);
+      if (left !== stream) await pacer.step();
+      if (left.spans.length > 0) own.push(left);
+    }
+    unread.push(counter ? await countOutlines(own, { need, counter, stats, pacer }) : own);
+  }
+  return unread.flat();
+}
+
+/** Whoever takes it sees the failure; until then it must not count as unhandled. */
+function unheeded<T>(running: Promise<T>): Promise<T> {
+  running.catch(() => {});
+  return running;
 }
 
 function packedBytes({ pieces }: Part): number {
   return pieces.flatMap(({ spans }) => spans).reduce((sum, { span }) => sum + span.bytes, 0);
-}
-
-function inAge(spans: readonly OrderedSpan[]): OrderedSpan[] {
-  return spans.toSorted((a, b) => a.age - b.age);
-}
-
-/** `goesOn`: the next piece of its stream has the span too. */
-type DataOf = (span: Span, goesOn: boolean) => Promise<SpanData | undefined>;
-
-/** Fetches each span once, however many pieces it reaches into. */
-function spanReader(stats: ScanStats): DataOf {
-  const kept = new Map<Span, ReturnType<DataOf>>();
-  return (span, goesOn) => {
-    const data = kept.get(span) ?? span.data?.() ?? readHere(span, stats);
-    if (goesOn) kept.set(span, data);
-    else kept.delete(span);
-    return data;
-  };
-}
-
-async function fetched(
-  { span, low, high }: OrderedSpan,
-  piece: Pick<Piece, "minTime" | "maxTime">,
-  dataOf: DataOf,
-): Promise<PartSpan[]> {
-  const data = await dataOf(span, piece.maxTime !== undefined && piece.maxTime < high);
-  let [minTime, maxTime] = [low, high];
-  if (piece.minTime !== undefined && piece.minTime > minTime) minTime = piece.minTime;
-  if (piece.maxTime !== undefined && piece.maxTime < maxTime) maxTime = piece.maxTime;
-  if (data === undefined || minTime > maxTime) return [];
-  const isCut = minTime !== span.minTime || maxTime !== span.maxTime;
-  return [{ minTime, maxTime, isFilling: span.isFilling ?? false, isCut, data }];
-}
-
-/** The rows of a source that has no other form of them. */
-async function readHere(span: Span, stats: ScanStats): Promise<SpanData> {
-  const blocks: HeldBlock[] = [];
-  for (const { minTime, maxTime, rows, bytes, read } of await span.open()) {
-    try {
-      blocks.push({ minTime, maxTime, rows, bytes, content: await read() });
-    } catch (error) {
-      if (!(error instanceof Corrupt)) throw error;
-      addWarning(stats, error.message);
-    }
-  }
-  return { kind: "held", blocks };
 }

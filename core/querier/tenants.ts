@@ -35,10 +35,9 @@ export class TenantSource implements LogSource {
       need: test.need,
       wanted: (stream: StreamId, outline: Outline) => test.wanted(this.#named(stream), outline),
     };
-    return (await this.#source.streams({ ...own, test: named })).map(({ stream, spans }) => ({
-      stream: this.#named(stream),
-      spans,
-    }));
+    // Another process would make series without that label.
+    const found = await this.#source.streams({ ...own, test: named, mayDelegate: false });
+    return found.map(({ stream, spans }) => ({ stream: this.#named(stream), spans }));
   }
 
   async labelNames(select: Select): Promise<string[]> {

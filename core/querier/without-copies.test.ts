@@ -71,8 +71,7 @@ async function stored(replicas: readonly { entries: TestEntry[]; chunkRows: numb
   return new Querier({ sources: [bucket.source], limits, clock, search, workers, partBytes: 9000 });
 }
 
-async function counted(querier: Querier, query: string) {
-  const time = EPOCH + 60n * SECOND;
+async function counted(querier: Querier, query: string, time = EPOCH + 60n * SECOND) {
   const request = { kind: "instant", query, time, limit: 1, direction: "forward" } as const;
   const run = querier.prepare([SINGLE_TENANT], request);
   const { result, stats } = await run.run(new AbortController().signal);
@@ -86,6 +85,18 @@ test("three replicas are counted without their text, and scanned once", async ()
   assert.deepEqual([count.count, scan.count], [3000, 3000]);
   assert.ok(count.decompressedBytes < scan.decompressedBytes / 5, `${count.blocksRead} blocks`);
   assert.ok(scan.decompressedLines < 4000, `${scan.decompressedLines} lines`);
+});
+
+test("a short time within chunks has no text read for their ends, which lie outside", async () => {
+  const entries = entriesOf(new Random(1), 3000);
+  const querier = await stored([2500, 2700].map((chunkRows) => ({ entries, chunkRows })));
+  const time = entries[1500]!.time - (entries[1500]!.time % 1_000_000n);
+  const within = entries.filter((entry) => entry.time > time - SECOND && entry.time <= time);
+  const found = await counted(querier, 'sum(count_over_time({app="x"}[1s]))', time);
+  assert.deepEqual(
+    [found.count, found.decompressedLines, found.chunksDownloaded],
+    [within.length, within.length, 0],
+  );
 });
 
 test("entries that differ in a nanosecond, a byte or a pair of metadata are not taken for copies", async () => {
@@ -121,6 +132,8 @@ test("whatever replicas lack, repeat or have in another order, answers are those
       own.splice(random.int(0, own.length), 0, ...late, ...again);
       return { entries: own, chunkRows: random.pick([90, 300, 310, 700, 1200]) };
     });
+    const start = EPOCH + BigInt(random.pick([0, random.int(0, 2e9)]));
+    const times = { start, end: start + BigInt(random.pick([5, 61])) * SECOND };
     const [whole, copies] = [await querierOf(all, MEMORY), await stored(replicas)];
     for (const query of [
       'sum by (side) (bytes_over_time({app="x"}[2s]))',
@@ -129,7 +142,7 @@ test("whatever replicas lack, repeat or have in another order, answers are those
       SCAN,
     ])
       assert.ok(
-        isSameMatrix(await ask(copies, query), await ask(whole, query)),
+        isSameMatrix(await ask(copies, query, times), await ask(whole, query, times)),
         `${seed}: ${query}`,
       );
   }

@@ -9,8 +9,8 @@
  */
 import type { Pacer } from "../concurrency/pacer.ts";
 import { type Digest, type Digests, digestOf, timeOf } from "../model/digests.ts";
-import { nsOf } from "../model/time.ts";
-import { byLow, type OrderedSpan } from "./scan-order.ts";
+import { msCeilOf, nsOf } from "../model/time.ts";
+import { byLow, cutTo, type OrderedSpan } from "./scan-order.ts";
 
 /** Of more spans than these in some time, its halves are looked at. */
 const COMPARED_MAX = 8;
@@ -25,13 +25,18 @@ interface Time {
 interface Copy extends Time {
   readonly span: OrderedSpan;
   readonly digests: Digests;
+  /** The bounds of the span. */
+  readonly wanted: Time;
   /** Spans that follow one another have one lane, mostly those of a replica. The first lanes stay, so that few are fetched. */
   readonly lane: number;
   /** In order. */
   readonly dropped: Time[];
 }
 
-/** The spans, by where they begin, some with narrower bounds or in several pieces. */
+/**
+ * The spans, by where they begin, some with narrower bounds or in several pieces. Where they are cut already, all are cut alike: one
+ * stands in for another with all that its digests have.
+ */
 export async function withoutCopies(
   spans: readonly OrderedSpan[],
   found: ReadonlyMap<OrderedSpan, Digests | undefined>,
@@ -68,26 +73,31 @@ function copiesOf(
     const free = laneEnds.findIndex((end) => end <= begun);
     const lane = free >= 0 ? free : Math.min(laneEnds.length, COMPARED_MAX);
     laneEnds[lane] = span.high;
-    return [{ span, digests, lane, dropped: [], ...timeOf(digests) }];
+    const wanted = { fromMs: msCeilOf(span.low), endMs: msCeilOf(span.high) + 1 };
+    return [{ span, digests, wanted, lane, dropped: [], ...timeOf(digests) }];
   });
 }
 
-/** The later one first. */
+/** The later one first. A half of which nothing is wanted is left out. */
 function halvesOf({ fromMs, endMs }: Time, copies: readonly Copy[]): [Time, readonly Copy[]][] {
   const middleMs = (fromMs + endMs) / 2;
-  return [
-    [{ fromMs: middleMs, endMs }, copies],
-    [{ fromMs, endMs: middleMs }, copies],
+  const halves = [
+    { fromMs: middleMs, endMs },
+    { fromMs, endMs: middleMs },
   ];
+  return halves
+    .filter((half) => copies.some(({ wanted }) => overlap(half, wanted)))
+    .map((half) => [half, copies]);
+}
+
+function overlap(a: Time, b: Time): boolean {
+  return a.fromMs < b.endMs && a.endMs > b.fromMs;
 }
 
 /** Gives those that stay, which have all that is dropped. `time` is a power of two long, and begins at a multiple of that. */
 function dropIn(time: Time, all: readonly Copy[]): readonly Copy[] {
   const widthMs = time.endMs - time.fromMs;
-  let copies = all.filter(
-    ({ fromMs, endMs, digests }) =>
-      fromMs < time.endMs && endMs > time.fromMs && digests.widthMs <= widthMs,
-  );
+  let copies = all.filter((copy) => overlap(copy, time) && copy.digests.widthMs <= widthMs);
   while (copies.length >= 2 && copies.length <= COMPARED_MAX) {
     const spare = spareOf(copies, time);
     if (spare === undefined) break;
@@ -142,9 +152,9 @@ function leftOf({ span, dropped, fromMs, endMs }: Copy): OrderedSpan[] {
     if (!longest.has(gap)) continue;
     // A moment within a millisecond counts as its end.
     const high = nsOf(gap.fromMs - 1);
-    if (gap.fromMs > fromMs) left.push({ ...span, low, high: high < span.high ? high : span.high });
+    if (gap.fromMs > fromMs) left.push(...cutTo(span, { low, high }));
     if (gap.endMs >= endMs) return left;
     low = nsOf(gap.endMs - 1) + 1n;
   }
-  return [...left, { ...span, low }];
+  return [...left, ...cutTo(span, { low, high: span.high })];
 }

@@ -19,12 +19,11 @@ import type { LogSource, Select } from "../ports/log-source.ts";
 import type { ServedCall } from "../ports/rpc.ts";
 import type { QUERY_REQUEST } from "../rpc/logproto.ts";
 import type { MessageOf } from "../rpc/message.ts";
+import { MESSAGE_BYTES } from "../rpc/snapshot.ts";
 import { tenantOfCall } from "./caller.ts";
 import { type MemoryParts, scopeOfRequest } from "./ingester-scope.ts";
 import { AS_PUSHED } from "./sent-streams.ts";
 
-/** Far below what servers may send at once. */
-const MESSAGE_BYTES = 256 << 10;
 /** What an entry, and a pair of its metadata, take beside their texts. */
 const [ENTRY_BYTES, PAIR_BYTES] = [20, 6];
 
@@ -58,7 +57,7 @@ export async function* rowsOf(
     for (let first = 0, end = 0; first < rows.length; first = end) {
       const labelText = printLabels(labels) + AS_PUSHED;
       bytes += labelText.length;
-      do bytes += sizeOf(block, rows[end++]!);
+      do bytes += sizeOfRow(block, rows[end++]!);
       while (end < rows.length && bytes < MESSAGE_BYTES);
       waiting.push({ labels, labelText, rows: pickRows(block, rows.subarray(first, end)) });
       if (bytes < MESSAGE_BYTES) continue;
@@ -84,7 +83,8 @@ async function* blocksOf(
   }
 }
 
-function sizeOf({ starts, ends, metadata }: Block, row: number): number {
+/** About what it takes of a message. */
+export function sizeOfRow({ starts, ends, metadata }: Block, row: number): number {
   let bytes = ENTRY_BYTES + ends[row]! - starts[row]!;
   if (metadata === undefined) return bytes;
   const { symbols, firsts, pairs } = metadata;

@@ -52,6 +52,8 @@ export interface SliceParts {
   /** Puts a question to as many ingesters as have everything among them. */
   ask<T>(question: (peer: RpcPeer, options: CallOptions) => Promise<T>): Promise<T[]>;
   series(): Promise<readonly StreamId[]>;
+  /** Spans whose lines stay where they are; undefined where that cannot be had. */
+  remote(): Promise<StreamSpans[] | undefined>;
 }
 
 /** By the text of their labels. */
@@ -76,9 +78,8 @@ export class Slices {
     const { sliceBytes: bytesMax, series } = this.#parts;
     const bytes = await this.#weigh(this.#select);
     if (bytes === undefined) return [];
-    const few = await this.#fewLines(bytes);
-    if (few)
-      return Array.from(few.values(), ({ stream, block }) => ({ stream, spans: [spanOf(block)] }));
+    const atOnce = await this.#withoutSlices(bytes);
+    if (atOnce) return atOnce;
     const whole = { matchers, from, through, bytes, streams: (await series()).filter(wants) };
     if (whole.streams.length === 0) return [];
     const fits = (it: SliceBounds) => utf8Size(this.#queryOf(it)) < QUERY_BYTES_END;
@@ -96,17 +97,26 @@ export class Slices {
     return Array.from(spans, ([stream, own]) => ({ stream, spans: own }));
   }
 
-  /** All in one call, where that is no more than a slice. How many lines pass a filter is only known by trying. */
-  async #fewLines(bytes: number): Promise<Fetched | undefined> {
-    const { sliceBytes } = this.#parts;
-    const little = LITTLE_SHARE * sliceBytes;
-    if (bytes <= little) return await this.#fetch(this.#select);
-    if (bytes <= sliceBytes) return await this.#inTurn(() => this.#fetch(this.#select));
+  /** Where that is no more than a slice, or the lines can stay where they are. */
+  async #withoutSlices(bytes: number): Promise<StreamSpans[] | undefined> {
+    const { sliceBytes, remote } = this.#parts;
+    const all = async () => spansOf(await this.#fetch(this.#select));
+    if (bytes <= LITTLE_SHARE * sliceBytes) return await all();
+    const sent = () => (bytes <= sliceBytes ? this.#inTurn(all) : this.#fewLines());
+    // Lines that are sent have no digests: stored chunks of their time could not be counted without their text.
+    if (this.#select.isCounting || this.#filters === "") return (await remote()) ?? (await sent());
+    return (await sent()) ?? (await remote());
+  }
+
+  /** How many lines pass a filter is only known by trying. */
+  async #fewLines(): Promise<StreamSpans[] | undefined> {
     if (this.#filters === "") return undefined;
-    return await this.#fetch(this.#select, little).catch((error) => {
+    try {
+      return spansOf(await this.#fetch(this.#select, LITTLE_SHARE * this.#parts.sliceBytes));
+    } catch (error) {
       if (error === NOT_FEW) return undefined;
       throw error;
-    });
+    }
   }
 
   #fetchLater(slice: Slice): Promise<Fetched> {
@@ -119,7 +129,7 @@ export class Slices {
     return selectorOf(bounds) + this.#filters;
   }
 
-  #inTurn(fetch: () => Promise<Fetched>): Promise<Fetched> {
+  #inTurn<T>(fetch: () => Promise<T>): Promise<T> {
     return this.#parts.places.through(fetch, this.#select.signal);
   }
 
@@ -195,6 +205,10 @@ function lazySpans(
     };
     return { minTime: from, maxTime: through - 1n, bytes, slice, isFilling: true, open };
   };
+}
+
+function spansOf(fetched: Fetched): StreamSpans[] {
+  return Array.from(fetched.values(), ({ stream, block }) => ({ stream, spans: [spanOf(block)] }));
 }
 
 function spanOf(block: Block): Span {

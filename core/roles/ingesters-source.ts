@@ -1,6 +1,6 @@
 /**
  * The ingesters of a ring as one source of lines. They are asked by Loki's own calls, so it does not matter whose they
- * are; as many have to answer as have everything among them.
+ * are, but for the much that a metric query may read. As many have to answer as have everything among them.
  */
 import { Places } from "../concurrency/places.ts";
 import { uniteTexts } from "../index/texts.ts";
@@ -17,12 +17,15 @@ import type { CallOptions, RpcPeer } from "../ports/rpc.ts";
 import { ask } from "../rpc/call.ts";
 import { QUERIER } from "../rpc/methods.ts";
 import type { PeerPool } from "../rpc/peer-pool.ts";
+import { isUnknownCall } from "../rpc/status.ts";
 import { indexedSelectorOf, selectorOf } from "./asked-of-peers.ts";
 import { asTenant, MERGING, OUR_QUERIER } from "./caller.ts";
 import { SLICE_BYTES, Slices } from "./ingester-slices.ts";
 import { KnownStreams } from "./known-streams.ts";
 import { volumesOf } from "./peer-volumes.ts";
 import { type AskMember, askQuorum } from "./quorum.ts";
+import { SnapshotCall } from "./snapshot-call.ts";
+import { SnapshotReader } from "./snapshot-reader.ts";
 
 export interface IngestersParts {
   readonly ring: Ring;
@@ -30,6 +33,8 @@ export interface IngestersParts {
   readonly clock: Clock;
   /** What a slice of lines should weigh, all copies together; SLICE_BYTES when left out. */
   readonly sliceBytes?: number;
+  /** Ingesters of this release read their lines for metric queries themselves; without it none do. */
+  readonly release?: string | undefined;
 }
 
 /** One thread takes them apart: more would only wait in memory. */
@@ -57,8 +62,33 @@ export class IngestersSource implements LogSource {
       places: this.#places,
       ask: (question) => this.#ask(select, question, quick),
       series: () => this.series(select),
+      remote: () => this.#remoteSpans(select, quick),
     });
     return await slices.streams();
+  }
+
+  /** Undefined where one of those that are needed is Loki's, of another release, or fails: then all are asked for their lines. */
+  async #remoteSpans(select: Select, quick: Set<string>): Promise<StreamSpans[] | undefined> {
+    const { release, clock } = this.#parts;
+    const { mayDelegate, signal, from, through, shards = [], isCounting = false } = select;
+    if (release === undefined || !mayDelegate || signal === undefined) return undefined;
+    const opening = { release, selector: selectorOf(select), from, through, shards, isCounting };
+    const failed = new AbortController();
+    const wanted = AbortSignal.any([signal, failed.signal]);
+    const open: AskPeer<StreamSpans[]> = (peer, options) =>
+      new SnapshotReader(new SnapshotCall(peer, { ...options, signal: wanted }, clock))
+        .streams(opening, { known: this.#known, signal: options.signal! })
+        .catch((error) => {
+          // To ask it again would be to wait for one that hangs.
+          throw isUnknownCall(error) ? new BadRequest(error.message) : error;
+        });
+    try {
+      return (await this.#ask(select, open, quick)).flat();
+    } catch (error) {
+      failed.abort(error);
+      signal.throwIfAborted();
+      return undefined;
+    }
   }
 
   async labelNames(select: Select): Promise<string[]> {

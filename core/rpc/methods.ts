@@ -11,6 +11,7 @@ import { type MessageKind, message } from "./message.ts";
 import * as queue from "./queue.ts";
 import { RULES_REQUEST, RULES_RESPONSE } from "./ruler.ts";
 import { string, uint } from "./scalars.ts";
+import { SNAPSHOT_ANSWER, SNAPSHOT_QUESTION } from "./snapshot.ts";
 
 /** `Q` and `A` are what is received, `SQ` and `SA` what is sent. */
 export interface Method<Q, SQ, A, SA> {
@@ -66,6 +67,9 @@ export const QUERIER = {
     logs.LABEL_TO_VALUES_RESPONSE,
   ),
 };
+
+/** Streams both ways. Loki's ingesters do not have it. */
+export const SNAPSHOT = method("/lokits.Ingester/Snapshot", SNAPSHOT_QUESTION, SNAPSHOT_ANSWER);
 
 const onIndex = "/indexgatewaypb.IndexGateway";
 

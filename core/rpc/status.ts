@@ -33,6 +33,12 @@ export function errorOf(error: unknown): unknown {
   return new Unavailable(shown(error), { cause: error });
 }
 
+/** Whether an error of `errorOf` says that the peer does not have a method. */
+export function isUnknownCall(error: unknown): error is Unavailable {
+  const failure = error instanceof Unavailable ? error.cause : undefined;
+  return failure instanceof RpcFailure && failure.code === RPC_CODES.unimplemented;
+}
+
 /** The status of HTTP that a failure has; 500 where it has none. */
 function statusOf({ code, details }: RpcFailure): number {
   const detail = details.find(({ type }: RpcDetail) => type === HTTP_DETAIL);

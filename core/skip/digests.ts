@@ -14,13 +14,13 @@ const CELL_ROWS = 64;
 const SHIFT_MAX = 40;
 
 /** `all` are the rows in time order, each entry once; there is one at least. */
-export function encodeDigests(all: readonly Block[], { startMs, times }: RowTimes): Uint8Array {
+export function digestsOf(all: readonly Block[], { startMs, times }: RowTimes): Digests {
   let shift = 0;
   while (times.at(-1)! / 2 ** shift > Math.max(1, times.length / CELL_ROWS)) shift++;
   const widthMs = 2 ** shift;
   const firstCell = Math.floor(startMs / widthMs);
   const offsetMs = startMs - firstCell * widthMs;
-  const sums = new Int32Array(2 * (Math.floor((offsetMs + times.at(-1)!) / widthMs) + 1));
+  const sums = new Int32Array(2 * (Math.floor((offsetMs + times.at(-1)!) / widthMs) + 2));
   const pairs = new PairHashes();
   let at = 0;
   for (const { rows, times: own, text, starts, ends, metadata } of all) {
@@ -32,14 +32,19 @@ export function encodeDigests(all: readonly Block[], { startMs, times }: RowTime
       if (metadata !== undefined) pairs.add(metadata, row);
       mixIn(view, starts[row]!, ends[row]!);
       const cell = Math.floor((offsetMs + times[at++]!) / widthMs);
-      sums[2 * cell]! += hash[0]!;
-      sums[2 * cell + 1]! += hash[1]!;
+      sums[2 * cell + 2]! += hash[0]!;
+      sums[2 * cell + 3]! += hash[1]!;
     }
   }
+  for (let at = 2; at < sums.length; at++) sums[at]! += sums[at - 2]!;
+  return { widthMs, firstCell, sums };
+}
+
+export function encodeDigests({ widthMs, firstCell, sums }: Digests): Uint8Array {
   const out = new ByteWriter(16 + 4 * sums.length);
-  out.u8(shift);
+  out.u8(Math.round(Math.log2(widthMs)));
   out.varint64(BigInt(firstCell));
-  for (const sum of sums) out.u32(sum >>> 0);
+  for (let at = 2; at < sums.length; at++) out.u32((sums[at]! - sums[at - 2]!) >>> 0);
   return out.view();
 }
 

@@ -7,7 +7,7 @@ import type { Block } from "../model/block.ts";
 import type { ByteSearch } from "../ports/byte-search.ts";
 import type { Codecs } from "../ports/codecs.ts";
 import type { Filters } from "./block-filters.ts";
-import { encodeDigests } from "./digests.ts";
+import { digestsOf, encodeDigests } from "./digests.ts";
 import { writeFieldTable } from "./field-tables.ts";
 import { encodeFields, fieldsOf } from "./fields.ts";
 import { encodeOutline, inTimeOrder } from "./outline.ts";
@@ -74,8 +74,8 @@ export async function skipFileOf(
     out.uvarint(filter.length);
     out.raw(filter);
   }
-  const digests = hasDigests ? outline.times && encodeDigests(all, outline.times) : undefined;
-  await writePacked(out, digests, codecs);
+  const digests = hasDigests ? outline.times && digestsOf(all, outline.times) : undefined;
+  await writePacked(out, digests && encodeDigests(digests), codecs);
   const slots = slotsOf(all);
   await writeFieldTable(out, slots && { ...slots, head: encodeSlots(slots) }, codecs);
   const values = valueFilterOf(all, outline.missing);

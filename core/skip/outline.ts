@@ -76,7 +76,7 @@ export function inTimeOrder(all: readonly Block[]): readonly Block[] {
 }
 
 /** Undefined when they lie too far apart. */
-function timesOf(blocks: readonly Block[], count: number): RowTimes | undefined {
+export function timesOf(blocks: readonly Block[], count: number): RowTimes | undefined {
   const last = blocks.at(-1)!;
   const startMs = msCeilOf(blocks[0]!.times[0]!);
   if (msCeilOf(last.times[last.rows - 1]!) - startMs > NUMBER_MAX) return undefined;

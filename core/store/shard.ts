@@ -32,21 +32,24 @@ export function parseShard(text: string): Shard {
 
 /** Those streams of a source whose fingerprints are in one of the shards; all where there are none. */
 export function inShards(source: LogSource, texts: readonly string[]): LogSource {
-  return texts.length === 0 ? source : new ShardedSource(source, texts.map(parseShard));
+  return texts.length === 0 ? source : new ShardedSource(source, texts);
 }
 
 class ShardedSource implements LogSource {
   readonly #source: LogSource;
+  readonly #texts: readonly string[];
   readonly #shards: readonly Shard[];
 
-  constructor(source: LogSource, shards: readonly Shard[]) {
+  constructor(source: LogSource, texts: readonly string[]) {
     this.#source = source;
-    this.#shards = shards;
+    this.#texts = texts;
+    this.#shards = texts.map(parseShard);
   }
 
   async streams(select: Select): Promise<StreamSpans[]> {
     const wants = (stream: StreamId) => this.#has(stream);
-    return (await this.#source.streams({ ...select, wants })).filter(({ stream }) => wants(stream));
+    const found = await this.#source.streams({ ...select, wants, shards: this.#texts });
+    return found.filter(({ stream }) => wants(stream));
   }
 
   /** Names and values are not divided: nobody asks for parts of them. */

@@ -3,6 +3,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 const STREAMS = 6;
 const LINES_A_STREAM = 5;
+/** Soon there is more than a querier would fetch to count it: ingesters count, and are struck while they do. */
+const LINE_BYTES = 300;
 const PAGE = 5000;
 const SELECTOR = '{ledger=~".+"}';
 const [PUSH_PAUSE_MS, READ_PAUSE_MS, TIMEOUT_MS] = [300, 2000, 60_000];
@@ -29,7 +31,7 @@ export class Ledger {
   /** Ends when the signal is aborted and the last push is taken. */
   async write(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      const entry = () => [`${now() + BigInt(this.#sent)}`, `${this.#sent++}`];
+      const entry = () => [`${now() + BigInt(this.#sent)}`, `${this.#sent++}`.padEnd(LINE_BYTES)];
       const streams = Array.from({ length: STREAMS }, (_, at) => ({
         stream: { ledger: `${at}` },
         values: Array.from({ length: LINES_A_STREAM }, entry),

@@ -11,7 +11,7 @@ import { isClose } from "../../logql/exec/testing/close.ts";
 import { blockOf, type TestEntry } from "../../logql/exec/testing/memory-scanner.ts";
 import { DEFAULT_LIMITS } from "../../model/limits.ts";
 import type { QueryResult } from "../../model/result.ts";
-import { SINGLE_TENANT } from "../../model/tenant.ts";
+import { SINGLE_TENANT, type Tenant } from "../../model/tenant.ts";
 import { SILENT } from "../../ports/journal.ts";
 import { UNMETERED } from "../../ports/meter.ts";
 import { inlineWorkers } from "../../ports/workers.ts";
@@ -133,16 +133,20 @@ export function heldSkips(ingester: Ingester, bucket: Bucket): HeldSkipFiles {
 }
 
 /** Pushes lines in the order of time, so that those of one moment come in the order given. */
-async function push(ingester: Ingester, given: readonly TestEntry[], cut: Cut): Promise<void> {
+export async function push(
+  ingester: Ingester,
+  given: readonly TestEntry[],
+  { asGiven, tenant = SINGLE_TENANT }: Pick<Cut, "asGiven"> & { readonly tenant?: Tenant },
+): Promise<void> {
   const streams = new Map<string, TestEntry[]>();
   for (const entry of given) {
     const text = printLabels(entry.labels);
     streams.set(text, [...(streams.get(text) ?? []), entry]);
   }
   for (const [labelText, rows] of streams) {
-    if (!cut.asGiven) rows.sort((a, b) => Number(a.time - b.time));
+    if (!asGiven) rows.sort((a, b) => Number(a.time - b.time));
     const { labels } = rows[0]!;
-    await ingester.push(SINGLE_TENANT, [{ labels, labelText, rows: blockOf(rows) }]);
+    await ingester.push(tenant, [{ labels, labelText, rows: blockOf(rows) }]);
   }
 }
 

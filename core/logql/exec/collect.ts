@@ -47,6 +47,11 @@ export async function collectPart(
 ): Promise<MetricPart> {
   const runs = leaves.map((leaf) => new LeafRun(leaf, steps, hold));
   await collect(scan, runs, { context, pacer });
+  return partOf(scan, runs);
+}
+
+/** What the leaves of a scan have, of all of a plan. */
+export function partOf(scan: Scan, runs: readonly LeafRun[]): MetricPart {
   const wanted = new Set(scan.reads.flatMap((read) => read.leaves));
   return [...wanted].map((leaf) => [leaf, runs[leaf]!.part()] as const);
 }

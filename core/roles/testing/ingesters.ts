@@ -1,6 +1,7 @@
 /** Ingesters on a simulated network, with a ring that names them, for tests of whoever asks them. */
 import { portableSearch } from "../../bytes/search.ts";
 import { portableCodecs } from "../../compress/table.ts";
+import type { HeldSkipFiles } from "../../ingester/held-skip-files.ts";
 import { Ingester } from "../../ingester/ingester.ts";
 import { DEFAULT_INGESTER, type IngesterSettings } from "../../ingester/settings.ts";
 import { IngesterSource } from "../../ingester/source.ts";
@@ -9,6 +10,10 @@ import { DAY_MS, type Schema } from "../../model/schema.ts";
 import { SILENT } from "../../ports/journal.ts";
 import { UNMETERED } from "../../ports/meter.ts";
 import type { RingMembers } from "../../ports/ring.ts";
+import type { RpcPeer } from "../../ports/rpc.ts";
+import { inlineWorkers } from "../../ports/workers.ts";
+import { doPart } from "../../querier/part.ts";
+import type { PartWorkers } from "../../querier/tasks.ts";
 import { MemoryRingStore } from "../../ring/memory-store.ts";
 import { DEFAULT_RING, StoredRing } from "../../ring/ring.ts";
 import { answering, streaming } from "../../rpc/call.ts";
@@ -28,12 +33,19 @@ export const SCHEMA_V13: Schema = [
   },
 ];
 
-interface TestOptions {
+export const RELEASE = "1.2.3";
+
+export interface TestOptions {
   readonly now?: bigint;
   readonly sliceBytes?: number;
   /** They send lines one by one, as Loki's do. */
   readonly asLoki?: boolean;
   readonly settings?: Partial<IngesterSettings>;
+  /** Of a member, by its name; the querier's is RELEASE. */
+  readonly releaseOf?: (name: string) => string;
+  /** Changes how a member does parts of metric queries. */
+  readonly workersOf?: (name: string, own: PartWorkers) => PartWorkers;
+  readonly skipsOf?: (ingester: Ingester) => HeldSkipFiles;
   /** Where each member stores chunks. */
   readonly stored?: (clock: SimClock) => UploadedChunks;
 }
@@ -50,19 +62,25 @@ export class TestIngesters {
   readonly members: readonly Member[];
   /** By member, what its link does. */
   readonly links = new Map<string, LinkState>();
+  /** Of the querier's calls that are answered with streams: what has come, and how many are under way. */
+  readonly traffic = { bytes: 0, open: 0 };
   readonly ring: StoredRing;
   readonly source: IngestersSource;
   readonly limits: Limits = {
     ...DEFAULT_LIMITS,
     maxEntriesLimitPerQuery: 0,
     perStreamRateLimit: 0,
+    allowStructuredMetadata: true,
   };
 
   constructor(count: number, options: TestOptions = {}) {
     const { now, sliceBytes } = options;
     this.clock = new SimClock(now);
     const { clock } = this;
-    this.net = new SimRpc({ clock, link: (_, to) => this.links.get(to) ?? "open" });
+    this.net = new SimRpc({
+      clock,
+      link: (from, to) => this.links.get(to) ?? this.links.get(from) ?? "open",
+    });
     this.members = Array.from({ length: count }, (_, index) =>
       this.#member(`ingester-${index}`, options),
     );
@@ -80,15 +98,37 @@ export class TestIngesters {
     void store.update("ring", () => instances);
     const settings = { ...DEFAULT_RING, heartbeatTimeoutMs: 0 };
     this.ring = new StoredRing({ store, key: "ring", clock, settings });
-    const dialer = this.net.dialer("querier");
+    const dialer = {
+      connect: (to: string) => this.#watched(this.net.dialer("querier").connect(to)),
+    };
     const peers = new PeerPool({ dialer, clock, checkMs: 0, checkTimeoutMs: 0 });
     this.source = new IngestersSource({
-      ...{ ring: this.ring, peers, clock },
+      ...{ ring: this.ring, peers, clock, release: RELEASE },
       ...(sliceBytes !== undefined && { sliceBytes }),
     });
   }
 
-  #member(name: string, { settings = {}, stored: store, asLoki }: TestOptions): Member {
+  #watched(peer: RpcPeer): RpcPeer {
+    const { traffic } = this;
+    return {
+      unary: (...call) => peer.unary(...call),
+      close: () => peer.close(),
+      async *stream(...call) {
+        traffic.open++;
+        try {
+          for await (const message of peer.stream(...call)) {
+            traffic.bytes += message.length;
+            yield message;
+          }
+        } finally {
+          traffic.open--;
+        }
+      },
+    };
+  }
+
+  #member(name: string, options: TestOptions): Member {
+    const { settings = {}, stored: store, asLoki, releaseOf, workersOf, skipsOf } = options;
     const { clock } = this;
     const limits = { of: () => this.limits };
     const ingester = new Ingester({
@@ -96,13 +136,17 @@ export class TestIngesters {
       codecs: portableCodecs,
       ...{ clock, journal: SILENT, meter: UNMETERED },
     });
-    const source = new IngesterSource(ingester);
+    const source = new IngesterSource(ingester, skipsOf?.(ingester));
     const stored = store?.(clock);
     const uploaded = stored === undefined ? {} : { uploaded: stored };
     const parts = { source, limits, search: portableSearch, clock, ...uploaded };
+    const tools = { codecs: portableCodecs, search: portableSearch, clock };
+    const own: PartWorkers = inlineWorkers((task, signal) => doPart(task, tools, signal), 2);
+    const workers = workersOf?.(name, own) ?? own;
+    const snapshots = { release: releaseOf?.(name) ?? RELEASE, codecs: portableCodecs, workers };
     this.net.listen(name, {
       ...answering(HEALTH.check, async () => ({ status: 1 })),
-      ...serveIngester(ingester, parts),
+      ...serveIngester(ingester, parts, asLoki ? undefined : snapshots),
       ...(asLoki && streaming(QUERIER.query, (request, call) => linesOf(request, call, parts))),
     });
     return { name, ingester, stored };

@@ -1,0 +1,82 @@
+/** Three ingesters that have stored some of their lines in one bucket, and a querier over all that. */
+import { portableSearch as search } from "../../bytes/search.ts";
+import { portableCodecs as codecs } from "../../compress/table.ts";
+import { DeleteFilter } from "../../deletes/filter.ts";
+import { FilteredSource } from "../../deletes/filtered-source.ts";
+import { Flusher } from "../../ingester/flush.ts";
+import { labelsOf } from "../../labels/labels.ts";
+import type { TestEntry } from "../../logql/exec/testing/memory-scanner.ts";
+import type { DeleteRequest } from "../../model/delete-request.ts";
+import { DEFAULT_LIMITS, type Limits } from "../../model/limits.ts";
+import { SINGLE_TENANT, type Tenant } from "../../model/tenant.ts";
+import { SILENT } from "../../ports/journal.ts";
+import { Querier } from "../../querier/service.ts";
+import { SCHEMA_V13, TestIngesters, type TestOptions } from "../../roles/testing/ingesters.ts";
+import { SimClock } from "../../sim/clock.ts";
+import type { Random } from "../../sim/random.ts";
+import { MemoryObjectStore } from "../../sim/store.ts";
+import { makeSkipFile } from "../../skip/make-file.ts";
+import { Bucket } from "../../store/bucket.ts";
+import { EPOCH, elsewhere, heldSkips, push, SECOND } from "./kept-lines.ts";
+
+/** What an ingester is sent, in this order. After so many entries it stores all that it has. */
+export interface Replica {
+  readonly entries: readonly TestEntry[];
+  readonly flushes?: readonly number[];
+}
+
+export interface ReplicaOptions extends TestOptions {
+  readonly hasSkipFiles?: boolean;
+  readonly deletes?: readonly DeleteRequest[];
+  readonly limits?: Partial<Limits>;
+  readonly tenants?: readonly Tenant[];
+}
+
+/** Of four streams, within a minute, of which one is slow. Many lie on the edge of a millisecond, or just behind it. */
+export function replicaEntries(random: Random, count: number): TestEntry[] {
+  const gapsNs = [0, 1, 700_000, 1_000_000, (random.int(1, 200) * 1e9) / count];
+  let time = EPOCH + 1n;
+  return Array.from({ length: count }, (_, index) => {
+    const toEdge = 1e6 - Number(time % 1_000_000n) + (index % 2);
+    time += BigInt(Math.floor(random.pick([...gapsNs, toEdge])));
+    return {
+      labels: labelsOf({ app: "x", pod: index % 50 === 0 ? "slow" : `p${random.int(0, 3)}` }),
+      time,
+      line: `n=${index} level=${random.pick(["info", "warn", "error"])} said="${"so ".repeat(20)}"`,
+      metadata: index % 3 === 0 ? labelsOf({ side: `${index % 2}`, zone: "a" }) : [],
+    };
+  });
+}
+
+export async function clusterOf(replicas: readonly Replica[], options: ReplicaOptions = {}) {
+  const { hasSkipFiles = true, deletes = [], tenants = [SINGLE_TENANT] } = options;
+  const own = { ...DEFAULT_LIMITS, splitQueriesByIntervalMs: 0, ...options.limits };
+  const [limits, now] = [{ of: () => own }, EPOCH + 120n * SECOND];
+  const bucket = new Bucket({
+    ...{ schema: SCHEMA_V13, limits, codecs, clock: new SimClock(now), journal: SILENT },
+    ...{ objects: new MemoryObjectStore(), form: "plain", indexPrefix: "index/", uploader: "a" },
+    ...(hasSkipFiles && { makeSkipFile: (chunk) => makeSkipFile(chunk, { codecs, search }) }),
+  });
+  const ingesters = new TestIngesters(replicas.length, {
+    ...{ now, sliceBytes: 8000, ...options },
+    settings: { chunkBlockSize: 12_000, chunkEncoding: "none", ...options.settings },
+    ...(hasSkipFiles && { skipsOf: (ingester) => heldSkips(ingester, bucket) }),
+  });
+  for (const [index, { entries, flushes = [] }] of replicas.entries()) {
+    const { ingester } = ingesters.members[index]!;
+    let first = 0;
+    for (const end of [...flushes, entries.length]) {
+      if (first > 0) await new Flusher(ingester, bucket).sweep({ force: true });
+      for (const tenant of tenants)
+        await push(ingester, entries.slice(first, end), { asGiven: true, tenant });
+      first = end;
+    }
+  }
+  const { clock } = ingesters;
+  const filter = deletes.length > 0 ? new DeleteFilter(deletes, { search }) : undefined;
+  const filters = { of: async () => filter, problemsOf: async () => [] };
+  const sources = [ingesters.source, bucket.source].map((one) => new FilteredSource(one, filters));
+  const workers = elsewhere(clock);
+  const querier = new Querier({ sources, limits, clock, search, workers, partBytes: 30_000 });
+  return { ingesters, querier, bucket };
+}
