@@ -22,6 +22,23 @@ const EDGES = [
   -(2n ** 63n),
 ];
 
+test("uvarint64 has seven bits a byte at every size, and bits beyond 64 are dropped", () => {
+  for (let bits = 0n; bits <= 64n; bits++)
+    for (const value of [2n ** bits - 1n, 0xa5c3_96e1_7b2d_48f7n >> bits]) {
+      const wanted: number[] = [];
+      let left = value;
+      for (; left >= 128n; left >>= 7n) wanted.push(Number(left & 127n) | 128);
+      wanted.push(Number(left));
+      const out = new ByteWriter();
+      out.uvarint64(value);
+      assert.deepEqual([...out.view()], wanted);
+      assert.equal(new ByteCursor(out.view()).uvarint64(), value);
+    }
+  const full = new Uint8Array(10).fill(0xff);
+  assert.throws(() => new ByteCursor(full).uvarint64(), /longer than 10 bytes/);
+  assert.equal(new ByteCursor(full.with(9, 0x7f)).uvarint64(), 2n ** 64n - 1n);
+});
+
 test("varint64 round-trips by BigInt and by lanes", () => {
   const column = BigInt64Array.from(EDGES);
   const lanes = new Uint32Array(column.buffer);

@@ -98,11 +98,15 @@ export class ByteCursor {
 
   /** LEB128 of 64 bits, unsigned. */
   uvarint64(): bigint {
-    let value = 0n;
-    for (let shift = 0n; shift < 70n; shift += 7n) {
+    // Five bytes at a time as a number: each BigInt is an object.
+    let low = 0;
+    let high = 0;
+    for (let index = 0, unit = 1; index < 10; index++, unit = index === 5 ? 1 : 128 * unit) {
       const byte = this.u8();
-      value |= BigInt(byte & 0x7f) << shift;
-      if (byte < 0x80) return BigInt.asUintN(64, value);
+      if (index < 5) low += (byte & 0x7f) * unit;
+      else high += (byte & 0x7f) * unit;
+      if (byte >= 0x80) continue;
+      return high === 0 ? BigInt(low) : (BigInt(high % 2 ** 29) << 35n) | BigInt(low);
     }
     throw new Corrupt(`varint longer than 10 bytes at ${this.at}`);
   }

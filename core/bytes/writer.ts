@@ -71,16 +71,14 @@ export class ByteWriter {
 
   /** LEB128 of 64 bits, unsigned; a negative value counts as its two's complement. */
   uvarint64(value: bigint): void {
-    let left = BigInt.asUintN(64, value);
-    if (left <= EXACT_MAX) {
-      this.uvarint(Number(left));
+    const all = BigInt.asUintN(64, value);
+    if (all <= EXACT_MAX) {
+      this.uvarint(Number(all));
       return;
     }
-    while (left >= 0x80n) {
-      this.u8(Number(left & 0x7fn) | 0x80);
-      left >>= 7n;
-    }
-    this.u8(Number(left));
+    const low = Number(all & 0xfffffffn);
+    for (let shift = 0; shift < 28; shift += 7) this.u8(((low >> shift) & 0x7f) | 0x80);
+    this.uvarint(Number(all >> 28n));
   }
 
   /** Zigzag LEB128 of 64 bits, signed. */

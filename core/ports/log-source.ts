@@ -37,6 +37,8 @@ export interface Select {
   readonly pairs?: readonly Labels[];
   /** Tells of more lines that they are of no use, for a source that has outlines at hand. */
   readonly test?: RowTest | undefined;
+  /** The log query as plain data, for another process: a row that its stages drop is of no use. */
+  readonly encodedReader?: (() => Uint8Array) | undefined;
   /** Outlines will be asked for: a source that makes them only for those who do may begin. */
   readonly isCounting?: boolean;
   /** Other streams are of no use: a source may leave them out. */

@@ -3,6 +3,7 @@
  * is fetched ahead within a bound of bytes; blocks are decoded only when their turn comes, so a query
  * that has its limit stops before most of the work.
  */
+import { encodePlain } from "../bytes/plain-data.ts";
 import { uniteCopies } from "../chunk/copies.ts";
 import { Pacer } from "../concurrency/pacer.ts";
 import { rowTestOf } from "../logql/exec/row-test.ts";
@@ -103,6 +104,8 @@ export class SourceScanner implements Scanner {
     const stages = request.reader?.stages ?? [];
     const test = this.#search && rowTestOf(stages, this.#search);
     const pairs = neededPairsOf(stages);
+    const { reader } = request;
+    const encodedReader = reader && drops(reader) ? () => encodePlain(reader) : undefined;
     const answers = [];
     for (const source of this.#sources) {
       const found = await source.streams({
@@ -111,6 +114,7 @@ export class SourceScanner implements Scanner {
         needles,
         pairs,
         test,
+        encodedReader,
       });
       answers.push(
         filtering === undefined ? found : found.map((one) => filteredAhead(one, filtering)),

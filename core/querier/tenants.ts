@@ -35,8 +35,13 @@ export class TenantSource implements LogSource {
       need: test.need,
       wanted: (stream: StreamId, outline: Outline) => test.wanted(this.#named(stream), outline),
     };
-    // Another process would make series without that label.
-    const found = await this.#source.streams({ ...own, test: named, mayDelegate: false });
+    // Another process would run the stages without that label.
+    const found = await this.#source.streams({
+      ...own,
+      test: named,
+      mayDelegate: false,
+      encodedReader: undefined,
+    });
     return found.map(({ stream, spans }) => ({ stream: this.#named(stream), spans }));
   }
 

@@ -3,18 +3,21 @@
  * has them, and without a string being made. Loki's ingesters do not know the wish, and send the same lines one by one.
  */
 
+import { decodePlain } from "../bytes/plain-data.ts";
 import { rowsWithin } from "../chunk/merge.ts";
 import { pickRows } from "../chunk/sort.ts";
 import { Pacer } from "../concurrency/pacer.ts";
 import { encodePush } from "../distributor/encode-proto.ts";
 import { printLabels } from "../labels/labels.ts";
+import { rowTestOf } from "../logql/exec/row-test.ts";
+import { Stretches } from "../logql/exec/stretches.ts";
 import { neededPairsOf } from "../logql/stages/needed-pairs.ts";
 import { needlesOf } from "../logql/stages/needles.ts";
 import { compilePipeline } from "../logql/stages/pipeline.ts";
+import type { LogExpr } from "../logql/syntax/ast.ts";
 import { parseLogQuery } from "../logql/syntax/parse.ts";
 import type { Block, StreamBlock } from "../model/block.ts";
 import type { PushStream } from "../model/push.ts";
-import type { Clock } from "../ports/clock.ts";
 import type { LogSource, Select } from "../ports/log-source.ts";
 import type { ServedCall } from "../ports/rpc.ts";
 import type { QUERY_REQUEST } from "../rpc/logproto.ts";
@@ -31,28 +34,35 @@ const [ENTRY_BYTES, PAIR_BYTES] = [20, 6];
 export async function* rowsOf(
   request: MessageOf<typeof QUERY_REQUEST>,
   call: ServedCall,
-  parts: MemoryParts,
+  parts: MemoryParts & { readonly release: string | undefined },
 ): AsyncGenerator<Uint8Array> {
-  const expr = parseLogQuery(request.selector);
-  const pipeline = compilePipeline(expr, { search: parts.search });
+  const { search, clock } = parts;
+  const { selector, reader } = request;
+  const named = parseLogQuery(selector);
+  const isOurs = reader !== undefined && reader.release === parts.release;
+  const expr = isOurs ? (decodePlain(reader.log) as LogExpr) : named;
+  const pipeline = compilePipeline(expr, { search, now: () => clock.now() });
+  const pacer = new Pacer(clock, call.signal);
+  const stretches = new Stretches({ clock, pacer });
   const { start: from = 0n, end: through = 0n } = request;
   const { source } = scopeOfRequest(request, call, parts);
   const asked = {
     tenant: tenantOfCall(call),
-    matchers: expr.matchers,
+    matchers: named.matchers,
     from,
     through,
     signal: call.signal,
     needles: needlesOf(expr.stages),
     pairs: neededPairsOf(expr.stages),
+    test: rowTestOf(expr.stages, search),
   };
   let waiting: PushStream[] = [];
   let bytes = 0;
-  for await (const { stream, block } of blocksOf(source, asked, parts.clock)) {
-    const rows = pipeline
-      .forStream(stream)
-      .run(block, rowsWithin(block, from, through))
-      .rows.slice();
+  for await (const { stream, block } of blocksOf(source, asked, pacer)) {
+    const within = rowsWithin(block, from, through);
+    const rows = (
+      await stretches.survivors(pipeline.forStream(stream), block, within)
+    ).rows.slice();
     const { labels } = stream;
     for (let first = 0, end = 0; first < rows.length; first = end) {
       const labelText = printLabels(labels) + AS_PUSHED;
@@ -71,9 +81,8 @@ export async function* rowsOf(
 async function* blocksOf(
   source: LogSource,
   select: Select,
-  clock: Clock,
+  pacer: Pacer,
 ): AsyncGenerator<StreamBlock> {
-  const pacer = new Pacer(clock, select.signal);
   for (const { stream, spans } of await source.streams(select)) {
     for (const handle of (await Promise.all(spans.map((span) => span.open()))).flat()) {
       if (handle.maxTime < select.from || handle.minTime >= select.through) continue;

@@ -25,7 +25,9 @@ export function serveIngester(
   return {
     ...servePusher(ingester),
     ...streaming(QUERIER.query, (request, call) =>
-      (call.metadata[OUR_QUERIER] === MERGING ? rowsOf : linesOf)(request, call, parts),
+      call.metadata[OUR_QUERIER] === MERGING
+        ? rowsOf(request, call, { ...parts, release: snapshots?.release })
+        : linesOf(request, call, parts),
     ),
     ...streaming(QUERIER.samples, (request, call) => samplesOf(request, call, parts)),
     ...(snapshots &&

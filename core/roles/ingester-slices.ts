@@ -19,7 +19,8 @@ import type { Clock } from "../ports/clock.ts";
 import type { Select, Span, StreamSpans } from "../ports/log-source.ts";
 import type { CallOptions, RpcPeer } from "../ports/rpc.ts";
 import { ask, one } from "../rpc/call.ts";
-import { DIRECTIONS } from "../rpc/logproto.ts";
+import { DIRECTIONS, type QUERY_REQUEST } from "../rpc/logproto.ts";
+import type { DraftOf } from "../rpc/message.ts";
 import { QUERIER } from "../rpc/methods.ts";
 import { errorOf } from "../rpc/status.ts";
 import { LISTING_MS } from "../store/listings.ts";
@@ -47,6 +48,8 @@ export interface SliceParts {
   readonly known: KnownStreams;
   readonly clock: Clock;
   readonly sliceBytes: number;
+  /** Ingesters of this release apply all stages of a log query. */
+  readonly release: string | undefined;
   /** Bounds the slices of all queries that are on their way. */
   readonly places: Places;
   /** Puts a question to as many ingesters as have everything among them. */
@@ -64,12 +67,16 @@ export class Slices {
   readonly #parts: SliceParts;
   /** Those that lines must pass in any case. */
   readonly #filters: string;
+  readonly #reader: DraftOf<typeof QUERY_REQUEST>["reader"];
   readonly #startMs: number;
 
   constructor(select: Select, parts: SliceParts) {
     this.#select = select;
     this.#parts = parts;
     this.#filters = filtersOf(select);
+    const { release } = parts;
+    const log = release === undefined ? undefined : select.encodedReader?.();
+    this.#reader = log && { release: release!, log };
     this.#startMs = parts.clock.ticksMs();
   }
 
@@ -110,7 +117,7 @@ export class Slices {
 
   /** How many lines pass a filter is only known by trying. */
   async #fewLines(): Promise<StreamSpans[] | undefined> {
-    if (this.#filters === "") return undefined;
+    if (this.#filters === "" && this.#reader === undefined) return undefined;
     try {
       return spansOf(await this.#fetch(this.#select, LITTLE_SHARE * this.#parts.sliceBytes));
     } catch (error) {
@@ -149,7 +156,7 @@ export class Slices {
     const { path, request } = QUERIER.query;
     const question = request.encode({
       ...{ selector: this.#queryOf(bounds), start: bounds.from, end: bounds.through },
-      ...{ limit: ALL_ENTRIES, direction: DIRECTIONS.forward },
+      ...{ limit: ALL_ENTRIES, direction: DIRECTIONS.forward, reader: this.#reader },
     });
     const answers = await this.#parts.ask(async (peer, options) => {
       const pieces = new Map<StreamId, Block[]>();

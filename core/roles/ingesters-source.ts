@@ -25,7 +25,7 @@ import { KnownStreams } from "./known-streams.ts";
 import { volumesOf } from "./peer-volumes.ts";
 import { type AskMember, askQuorum } from "./quorum.ts";
 import { SnapshotCall } from "./snapshot-call.ts";
-import { SnapshotReader } from "./snapshot-reader.ts";
+import { type Described, SnapshotReader, withoutSame } from "./snapshot-reader.ts";
 
 export interface IngestersParts {
   readonly ring: Ring;
@@ -33,7 +33,7 @@ export interface IngestersParts {
   readonly clock: Clock;
   /** What a slice of lines should weigh, all copies together; SLICE_BYTES when left out. */
   readonly sliceBytes?: number;
-  /** Ingesters of this release read their lines for metric queries themselves; without it none do. */
+  /** Ingesters of this release run the stages of queries over their lines; without it none do. */
   readonly release?: string | undefined;
 }
 
@@ -59,6 +59,7 @@ export class IngestersSource implements LogSource {
       known: this.#known,
       sliceBytes: this.#parts.sliceBytes ?? SLICE_BYTES,
       clock: this.#parts.clock,
+      release: this.#parts.release,
       places: this.#places,
       ask: (question) => this.#ask(select, question, quick),
       series: () => this.series(select),
@@ -75,7 +76,7 @@ export class IngestersSource implements LogSource {
     const opening = { release, selector: selectorOf(select), from, through, shards, isCounting };
     const failed = new AbortController();
     const wanted = AbortSignal.any([signal, failed.signal]);
-    const open: AskPeer<StreamSpans[]> = (peer, options) =>
+    const open: AskPeer<Described[]> = (peer, options) =>
       new SnapshotReader(new SnapshotCall(peer, { ...options, signal: wanted }, clock))
         .streams(opening, { known: this.#known, signal: options.signal! })
         .catch((error) => {
@@ -83,7 +84,7 @@ export class IngestersSource implements LogSource {
           throw isUnknownCall(error) ? new BadRequest(error.message) : error;
         });
     try {
-      return (await this.#ask(select, open, quick)).flat();
+      return withoutSame(await this.#ask(select, open, quick));
     } catch (error) {
       failed.abort(error);
       signal.throwIfAborted();

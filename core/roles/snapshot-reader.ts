@@ -1,8 +1,10 @@
 /** An ingester that keeps its lines for a metric query, as spans that it reads by itself or sends when they are asked for. */
+
+import { sameBytes } from "../bytes/same.ts";
 import { ByteWriter } from "../bytes/writer.ts";
 import { trimmed } from "../chunk/copies.ts";
 import { decodeProto } from "../distributor/decode-proto.ts";
-import type { Block } from "../model/block.ts";
+import type { Block, StreamId } from "../model/block.ts";
 import type { RemoteReader, Span, StreamSpans, StreamWindow } from "../ports/log-source.ts";
 import type { MessageOf } from "../rpc/message.ts";
 import type { SNAPSHOT_SPAN } from "../rpc/snapshot.ts";
@@ -18,6 +20,26 @@ interface Batch {
   readonly blocks: Promise<Block[][]>;
 }
 
+export interface Described extends StreamSpans {
+  readonly said: readonly SpanMessage[];
+}
+
+type SpanMessage = MessageOf<typeof SNAPSHOT_SPAN>;
+
+/** Fast path of leaving out copies: of very many streams most have a few lines, the same on each replica. */
+export function withoutSame(answers: readonly (readonly Described[])[]): StreamSpans[] {
+  const first = new Map<StreamId, Described>();
+  return answers.flat().filter((one) => {
+    const known = first.get(one.stream)?.said;
+    if (known === undefined) first.set(one.stream, one);
+    return known?.length !== one.said.length || !known.every((it, at) => isSame(it, one.said[at]!));
+  });
+}
+
+function isSame(a: SpanMessage, b: SpanMessage): boolean {
+  return a.minTime === b.minTime && a.maxTime === b.maxTime && sameBytes(a.digests, b.digests);
+}
+
 export class SnapshotReader implements RemoteReader {
   readonly #call: SnapshotCall;
   /** That waits for its turn, and takes more. */
@@ -30,12 +52,13 @@ export class SnapshotReader implements RemoteReader {
   async streams(
     opening: Question["opening"],
     { known, signal }: { known: KnownStreams; signal: AbortSignal },
-  ): Promise<StreamSpans[]> {
-    const all: StreamSpans[] = [];
+  ): Promise<Described[]> {
+    const all: Described[] = [];
     await this.#call.open(opening, signal, ({ streams }) => {
       for (const one of streams) {
-        const spans = one!.spans.map((span) => this.#described(all.length, span!));
-        all.push({ stream: known.named(one!.labels), spans });
+        const { labels, spans: said } = one!;
+        const spans = said.map((span) => this.#described(all.length, span));
+        all.push({ stream: known.named(labels), spans, said });
       }
     });
     return all;
@@ -56,13 +79,12 @@ export class SnapshotReader implements RemoteReader {
     return { minTime, maxTime, bytes, isFilling: true, open };
   }
 
-  #described(stream: number, span: MessageOf<typeof SNAPSHOT_SPAN>): Span {
+  #described(stream: number, span: SpanMessage): Span {
     const { minTime, maxTime, lineBytes, storedAs: ref } = span;
-    const digests = decodeDigests(span.digests);
     return {
       ...this.spanOf({ stream, minTime, maxTime }, lineBytes),
       storedAs: ref && refOf({ fromMs: ref.from, throughMs: ref.through, checksum: ref.checksum }),
-      digests: async () => digests,
+      digests: async () => decodeDigests(span.digests),
       remote: { reader: this, stream },
     };
   }

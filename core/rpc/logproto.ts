@@ -71,6 +71,8 @@ export const QUERY_REQUEST = message({
   deletes: [8, repeated(DELETE)],
   plan: [9, PLAN],
   storeChunks: [10, CHUNK_REF_GROUP],
+  /** Ours, which Loki passes over: a log query as plain data of that release. Rows that it drops need not be sent. */
+  reader: [1000, message({ release: [1, string], log: [2, bytes] })],
 });
 
 export const QUERY_RESPONSE = message({
