@@ -2,8 +2,9 @@
  * Text that may hold bytes which are no UTF-8, and gives them back as they were: each such byte is a lone surrogate
  * from U+DC80 on, which no text has. Where such a text becomes JSON, `toWellFormed` makes them U+FFFD.
  */
+import { runeSize } from "./rune.ts";
+
 const DECODER = new TextDecoder("utf-8", { ignoreBOM: true });
-const STRICT = new TextDecoder("utf-8", { ignoreBOM: true, fatal: true });
 const ENCODER = new TextEncoder();
 const LONE = 0xdc00;
 
@@ -15,7 +16,7 @@ export function rawText(bytes: Uint8Array): string {
 function escaped(bytes: Uint8Array): string {
   let text = "";
   for (let at = 0; at < bytes.length; ) {
-    const size = runeAt(bytes, at);
+    const size = runeSize(bytes, at, bytes.length);
     text +=
       size === 0
         ? String.fromCharCode(LONE + bytes[at]!)
@@ -23,18 +24,6 @@ function escaped(bytes: Uint8Array): string {
     at += Math.max(1, size);
   }
   return text;
-}
-
-/** Bytes of the rune that begins there, 0 when none does. */
-function runeAt(bytes: Uint8Array, at: number): number {
-  const first = bytes[at]!;
-  if (first < 0x80) return 1;
-  const size = first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
-  try {
-    return STRICT.decode(bytes.subarray(at, at + size)).length > 0 ? size : 0;
-  } catch {
-    return 0;
-  }
 }
 
 /** The bytes of a text, those among them that are no UTF-8 too. */

@@ -4,6 +4,7 @@
  * program may be at; a table gives the next state for each class of runes. When the table reaches its
  * bound it is emptied and grows anew, so memory is bounded too.
  */
+import { decodeRune, runeSize } from "../bytes/rune.ts";
 import { Effort } from "./effort.ts";
 import { textOfUnits } from "./keys.ts";
 import { BEFORE, beforeOf, conditionsAt, LOOK_AROUND, LOOK_AROUND_SETS } from "./look-around.ts";
@@ -77,9 +78,9 @@ export class Dfa {
         id = ascii[byte]!;
         at += 1;
       } else {
-        const size = sequenceSize(text, at, end);
-        id = this.#classes.of(size === 1 ? 0xfffd : decode(text, at, size));
-        at += size;
+        const size = runeSize(text, at, end);
+        id = this.#classes.of(size === 0 ? 0xfffd : decodeRune(text, at, size));
+        at += Math.max(1, size);
       }
       let target = next[state + id]!;
       if (target <= match) {
@@ -247,28 +248,3 @@ function keyOf({ members, before }: State): string {
 
 /** Rows 0 to 2: no state, the dead state, the match. */
 const FIRST_ROWS = 3;
-
-/** Bytes of the UTF-8 sequence at an offset, 1 when it is none. */
-function sequenceSize(text: Uint8Array, at: number, end: number): number {
-  const lead = text[at]!;
-  const second = at + 1 < end ? text[at + 1]! : 0;
-  if (lead < 0xc2 || lead > 0xf4 || (second & 0xc0) !== 0x80) return 1;
-  if (lead < 0xe0) return 2;
-  if (at + 2 >= end || (text[at + 2]! & 0xc0) !== 0x80) return 1;
-  if (lead < 0xf0) {
-    const isBad = (lead === 0xe0 && second < 0xa0) || (lead === 0xed && second > 0x9f);
-    return isBad ? 1 : 3;
-  }
-  if (at + 3 >= end || (text[at + 3]! & 0xc0) !== 0x80) return 1;
-  const isBad = (lead === 0xf0 && second < 0x90) || (lead === 0xf4 && second > 0x8f);
-  return isBad ? 1 : 4;
-}
-
-function decode(text: Uint8Array, at: number, size: number): number {
-  const lead = text[at]!;
-  const second = text[at + 1]! & 0x3f;
-  if (size === 2) return ((lead & 0x1f) << 6) | second;
-  const third = text[at + 2]! & 0x3f;
-  if (size === 3) return ((lead & 0x0f) << 12) | (second << 6) | third;
-  return ((lead & 0x07) << 18) | (second << 12) | (third << 6) | (text[at + 3]! & 0x3f);
-}

@@ -4,6 +4,8 @@
  * bytes come together again, and those that still are no UTF-8 become U+FFFD.
  */
 
+import { runeSize } from "../../bytes/rune.ts";
+
 const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const LENIENT = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -53,25 +55,12 @@ export function fromBytes(bytes: Uint8Array): string {
 function fromBrokenBytes(bytes: Uint8Array): string {
   let out = "";
   for (let at = 0; at < bytes.length; ) {
-    const size = bytes[at]! < 0x80 ? 1 : sequenceSize(bytes, at);
+    const size = runeSize(bytes, at, bytes.length);
     if (size > 0) out += LENIENT.decode(bytes.subarray(at, at + size));
     else out += escapeByte(bytes[at]!);
     at += Math.max(size, 1);
   }
   return out;
-}
-
-/** Bytes of the rune at an offset, 0 when there is none. */
-function sequenceSize(bytes: Uint8Array, at: number): number {
-  for (const size of [2, 3, 4]) {
-    if (at + size > bytes.length) return 0;
-    const text = LENIENT.decode(bytes.subarray(at, at + size));
-    if (!text.includes("\ufffd")) return size;
-    if (size === 3 && bytes[at] === 0xef && bytes[at + 1] === 0xbf && bytes[at + 2] === 0xbd) {
-      return 3; // U+FFFD itself.
-    }
-  }
-  return 0;
 }
 
 /** The text with bytes that make a rune together as that rune. */

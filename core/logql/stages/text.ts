@@ -3,6 +3,8 @@
  * table without a new string being made; the same value is then mostly the same string object.
  */
 
+import { runeSize } from "../../bytes/rune.ts";
+
 const SEED = 0x811c9dc5 | 0;
 const PRIME = 0x01000193;
 
@@ -48,23 +50,6 @@ function decodeBroken(bytes: Uint8Array, start: number, end: number): string {
     plain = ++at;
   }
   return out + DECODER.decode(bytes.subarray(plain, end));
-}
-
-/** Bytes of the rune at `at`, 0 when there is no valid one (RFC 3629: no overlong forms, no surrogates). */
-function runeSize(bytes: Uint8Array, at: number, end: number): number {
-  const first = bytes[at]!;
-  if (first < 0x80) return 1;
-  if (first < 0xc2 || first > 0xf4) return 0;
-  const size = first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
-  if (at + size > end) return 0;
-  const second = bytes[at + 1]!;
-  const low = first === 0xe0 ? 0xa0 : first === 0xf0 ? 0x90 : 0x80;
-  const high = first === 0xed ? 0x9f : first === 0xf4 ? 0x8f : 0xbf;
-  if (second < low || second > high) return 0;
-  for (let index = 2; index < size; index++) {
-    if ((bytes[at + index]! & 0xc0) !== 0x80) return 0;
-  }
-  return size;
 }
 
 /** Writes the text at the start of `target`, which must have three bytes for each UTF-16 unit. */

@@ -1,0 +1,28 @@
+/** Runes of UTF-8 in bytes that need not be UTF-8, for who must know which bytes are none: a decoder only says U+FFFD. */
+
+/** Bytes of the rune at `at`, 0 when there is no valid one (RFC 3629: no overlong forms, no surrogates). */
+export function runeSize(bytes: Uint8Array, at: number, end: number): number {
+  const first = bytes[at]!;
+  if (first < 0x80) return 1;
+  if (first < 0xc2 || first > 0xf4) return 0;
+  const size = first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
+  if (at + size > end) return 0;
+  const second = bytes[at + 1]!;
+  const low = first === 0xe0 ? 0xa0 : first === 0xf0 ? 0x90 : 0x80;
+  const high = first === 0xed ? 0x9f : first === 0xf4 ? 0x8f : 0xbf;
+  if (second < low || second > high) return 0;
+  for (let index = 2; index < size; index++) {
+    if ((bytes[at + index]! & 0xc0) !== 0x80) return 0;
+  }
+  return size;
+}
+
+/** The code point of a rune of two bytes or more, whose size `runeSize` gave. */
+export function decodeRune(bytes: Uint8Array, at: number, size: number): number {
+  const lead = bytes[at]!;
+  const second = bytes[at + 1]! & 0x3f;
+  if (size === 2) return ((lead & 0x1f) << 6) | second;
+  const third = bytes[at + 2]! & 0x3f;
+  if (size === 3) return ((lead & 0x0f) << 12) | (second << 6) | third;
+  return ((lead & 0x07) << 18) | (second << 12) | (third << 6) | (bytes[at + 3]! & 0x3f);
+}
