@@ -3,7 +3,8 @@
 import { Outbox } from "../../core/concurrency/outbox.ts";
 import { readLabels } from "../../core/frontend/read-answer.ts";
 import { Unavailable } from "../../core/model/errors.ts";
-import type { QueryService, TailBatch, TailEntry } from "../../core/ports/query-service.ts";
+import type { QueryService } from "../../core/ports/query-service.ts";
+import type { TailBatch, TailEntry } from "../../core/ports/tail.ts";
 import { openWebSocket } from "../common/network.ts";
 
 type LabelObject = Readonly<Record<string, string>>;

@@ -18,10 +18,9 @@ import type {
   QueryService,
   SelectorRequest,
   SeriesRequest,
-  TailBatch,
-  TailRequest,
   VolumeRequest,
 } from "../ports/query-service.ts";
+import type { TailBatch, TailRequest } from "../ports/tail.ts";
 import { checkWhole, readingsOf } from "../querier/estimate.ts";
 import { kindOf } from "../querier/frontend-limits.ts";
 import { type Asked, askedOf, nothingOf } from "../querier/prepare-query.ts";

@@ -2,7 +2,7 @@
 
 import { jsonStreamLabels, jsonText } from "../golang/json-text.ts";
 import { printLabels } from "../labels/labels.ts";
-import type { TailEntry } from "../ports/query-service.ts";
+import type { TailEntry } from "../ports/tail.ts";
 import { type EncodeOptions, encodeEntry, streamLabels } from "./encode-json.ts";
 import { encodeLegacyEntry } from "./legacy-json.ts";
 import type { TailFrame } from "./tail-session.ts";

@@ -3,7 +3,7 @@ import { quote } from "../golang/quote.ts";
 import { BadRequest, LimitExceeded } from "../model/errors.ts";
 import type { Tenant } from "../model/tenant.ts";
 import { NS_PER_SECOND } from "../model/time.ts";
-import type { TailBatch, TailRequest } from "../ports/query-service.ts";
+import type { TailBatch, TailRequest } from "../ports/tail.ts";
 import type { AskContext } from "./asking.ts";
 import { type Form, readForm } from "./form.ts";
 import { parseLimit, parseTailDelay, parseTime } from "./params.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { labelsOf } from "../labels/labels.ts";
 import { BadRequest } from "../model/errors.ts";
-import type { TailBatch, TailEntry } from "../ports/query-service.ts";
+import type { TailBatch, TailEntry } from "../ports/tail.ts";
 import { SimClock, settle } from "../sim/clock.ts";
 import { encodeLegacyTailFrame, encodeTailFrame } from "./tail-json.ts";
 import { tailSession } from "./tail-session.ts";

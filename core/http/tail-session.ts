@@ -5,7 +5,7 @@
 
 import { Drops } from "../model/drops.ts";
 import type { Clock } from "../ports/clock.ts";
-import type { DroppedEntry, TailBatch, TailEntry } from "../ports/query-service.ts";
+import type { DroppedEntry, TailBatch, TailEntry } from "../ports/tail.ts";
 import { answerOf } from "./errors.ts";
 import type { TailSocket } from "./tail-socket.ts";
 

@@ -9,6 +9,7 @@ import type { Matcher } from "../model/matcher.ts";
 import type { QueryResult } from "../model/result.ts";
 import type { ScanStats } from "../model/stats.ts";
 import type { Tenant } from "../model/tenant.ts";
+import type { TailBatch, TailRequest } from "./tail.ts";
 
 export interface QueryService {
   /**
@@ -236,35 +237,4 @@ export interface VolumeRequest extends SelectorRequest {
   readonly aggregateBy: "series" | "labels";
   /** Asks for a matrix with a point at the start of each step. */
   readonly stepMs?: number;
-}
-
-export interface TailRequest {
-  readonly query: string;
-  /** First nanosecond of the past that is wanted. */
-  readonly start: bigint;
-  readonly limit: number;
-  readonly delayMs: number;
-}
-
-export interface TailBatch {
-  /** Oldest first. */
-  readonly entries: readonly TailEntry[];
-  /** Entries that a source had to drop before they reached us. */
-  readonly dropped?: readonly DroppedEntry[];
-  /** How many it dropped beside those. */
-  readonly droppedMore?: number;
-}
-
-export interface TailEntry {
-  /** Final labels, as in a query's answer. */
-  readonly labels: Labels;
-  readonly time: bigint;
-  readonly line: string;
-  readonly metadata?: Labels;
-  readonly parsed?: Labels;
-}
-
-export interface DroppedEntry {
-  readonly time: bigint;
-  readonly labels: Labels;
 }

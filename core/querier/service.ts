@@ -21,9 +21,8 @@ import type {
   QueryAnswer,
   QueryRequest,
   QueryService,
-  TailBatch,
-  TailRequest,
 } from "../ports/query-service.ts";
+import type { TailBatch, TailRequest } from "../ports/tail.ts";
 import { answerOf } from "./answer.ts";
 import { ContextRun } from "./context-of-line.ts";
 import { checkAround } from "./context-of-matches.ts";

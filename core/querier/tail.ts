@@ -13,7 +13,7 @@ import type { Tenant } from "../model/tenant.ts";
 import { NS_PER_MS } from "../model/time.ts";
 import type { ByteSearch } from "../ports/byte-search.ts";
 import type { Clock } from "../ports/clock.ts";
-import type { TailBatch, TailEntry, TailRequest } from "../ports/query-service.ts";
+import type { TailBatch, TailEntry, TailRequest } from "../ports/tail.ts";
 
 /** Somebody who hands out lines as they come in. */
 export type Follow = (tenant: Tenant, matchers: readonly Matcher[]) => Follower;

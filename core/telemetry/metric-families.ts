@@ -3,20 +3,10 @@
  * `initial` series are printed from the start: a rate of a counter that is not there yet is not zero.
  */
 import { ALONE } from "./metric-families-alone.ts";
-import type { FamilyInfo, Kind, MetricLabels } from "./metric-family.ts";
-
-type Row = readonly [name: string, kind: Kind, help: string, initial?: readonly MetricLabels[]];
-
-/** One series without labels. */
-const ONE: readonly MetricLabels[] = [{}];
-
-function each(label: string, values: readonly string[]): readonly MetricLabels[] {
-  return values.map((value) => ({ [label]: value }));
-}
+import { STORE } from "./metric-families-store.ts";
+import { each, type FamilyInfo, ONE, type Row } from "./metric-family.ts";
 
 const LEVELS = each("level", ["debug", "info", "warn", "error"]);
-
-const OUTCOMES = each("status", ["success", "failure"]);
 
 const SERVER: readonly Row[] = [
   ["loki_request_duration_seconds", "histogram", "Time spent on HTTP requests."],
@@ -215,115 +205,6 @@ const PROCESS: readonly Row[] = [
   ["go_memstats_heap_inuse_bytes", "gauge", "Bytes of the heap that are used."],
   ["go_memstats_heap_sys_bytes", "gauge", "Bytes of the heap."],
   ["go_goroutines", "gauge", "Threads of the process."],
-];
-
-/** Counted elsewhere, next to the work: here they have their texts. */
-const STORE: readonly Row[] = [
-  ["loki_tsdb_shipper_tables_upload_operation_total", "counter", "Uploads of index files."],
-  [
-    "loki_tsdb_shipper_tables_sync_operation_total",
-    "counter",
-    "Looks for new index files.",
-    OUTCOMES,
-  ],
-  ["loki_tsdb_build_index_attempts_total", "counter", "Times index files were built.", OUTCOMES],
-  ["loki_index_request_duration_seconds", "histogram", "Time of questions to the index."],
-  [
-    "loki_tsdb_shipper_tables_download_operation_duration_seconds",
-    "gauge",
-    "Time that the last look for index files took, 0 where they are not fetched.",
-    ONE,
-  ],
-  ["loki_boltdb_shipper_request_duration_seconds", "histogram", "Requests for the index."],
-  ["loki_s3_request_duration_seconds", "histogram", "Requests to S3, each try."],
-  ["loki_gcs_request_duration_seconds", "histogram", "Requests to Google Cloud Storage, each try."],
-  [
-    "loki_azure_blob_request_duration_seconds",
-    "histogram",
-    "Requests to Azure Blob Storage, each try.",
-  ],
-  ["loki_store_chunks_downloaded_total", "counter", "Chunks fetched from the store."],
-  ["loki_chunk_store_stored_chunks_total", "counter", "Chunks written to the store."],
-  ["loki_chunk_store_stored_chunk_bytes_total", "counter", "Bytes of chunks written to the store."],
-  ["loki_chunk_store_chunks_per_query", "histogram", "Chunks that the index gave to a question."],
-  [
-    "loki_chunk_store_index_lookups_per_query",
-    "histogram",
-    "Index files that a question looked at.",
-  ],
-  ["loki_chunk_store_index_entries_per_chunk", "histogram", "Index tables that name a chunk."],
-  [
-    "loki_chunk_store_deduped_chunks_total",
-    "counter",
-    "Chunks that a replica had stored already.",
-    ONE,
-  ],
-  [
-    "loki_tsdb_wal_truncation_attempts_total",
-    "counter",
-    "Times the index's own log was cut; chunks stay in the WAL until they are indexed, so it has none.",
-    OUTCOMES,
-  ],
-  ["loki_chunk_fetcher_fetched_size_bytes", "histogram", "Size of chunks fetched from the store."],
-  ["lokits_index_open_bytes", "gauge", "Index files that are kept open, decompressed."],
-  ["loki_boltdb_shipper_compactor_running", "gauge", "Whether this process compacts.", ONE],
-  [
-    "loki_boltdb_shipper_compact_tables_operation_total",
-    "counter",
-    "Compactions of all tables.",
-    OUTCOMES,
-  ],
-  [
-    "loki_boltdb_shipper_compact_tables_operation_duration_seconds",
-    "gauge",
-    "Time that the last compaction of all tables took.",
-    ONE,
-  ],
-  [
-    "loki_boltdb_shipper_compact_tables_operation_last_successful_run_timestamp_seconds",
-    "gauge",
-    "When all tables were last compacted, Unix seconds.",
-    ONE,
-  ],
-  [
-    "loki_boltdb_shipper_apply_retention_last_successful_run_timestamp_seconds",
-    "gauge",
-    "When retention was last applied, Unix seconds; the name of Loki 2.9.",
-    ONE,
-  ],
-  [
-    "loki_compactor_apply_retention_last_successful_run_timestamp_seconds",
-    "gauge",
-    "When retention was last applied, Unix seconds.",
-    ONE,
-  ],
-  [
-    "loki_compactor_apply_retention_operation_duration_seconds",
-    "gauge",
-    "Time that retention last took over all tables.",
-    ONE,
-  ],
-  [
-    "loki_compactor_apply_retention_operation_total",
-    "counter",
-    "Times retention was applied to all tables.",
-    OUTCOMES,
-  ],
-  [
-    "loki_boltdb_shipper_retention_sweeper_marker_files_current",
-    "gauge",
-    "Objects with marks that wait for their time.",
-    ONE,
-  ],
-  ["loki_compactor_delete_requests_received_total", "counter", "Delete requests taken."],
-  ["loki_compactor_delete_requests_processed_total", "counter", "Delete requests carried out."],
-  ["loki_compactor_deleted_lines", "counter", "Lines deleted by request."],
-  ["loki_compactor_pending_delete_requests_count", "gauge", "Delete requests that wait."],
-  [
-    "loki_compactor_oldest_pending_delete_request_age_seconds",
-    "gauge",
-    "Age of the oldest delete request that waits.",
-  ],
 ];
 
 const ROWS = [...SERVER, ...DISTRIBUTOR, ...INGESTER, ...QUERIES, ...PROCESS, ...STORE];
