@@ -115,3 +115,25 @@ test("what is damaged is told once and costs its own wish only", async () => {
   await later.list();
   assert.deepEqual(later.unread(), []);
 });
+
+test("list() reads the objects of many requests side by side, a bounded number at once, and each once", async () => {
+  const objects = new MemoryObjectStore();
+  const writer = homeOn(objects);
+  for (let id = 0; id < 100; id++) await writer.add(wish(`r${id}`));
+  await writer.process(TENANT, "r7", 0, RECEIPT);
+  await writer.cancel(TENANT, "r8");
+  const get = objects.get.bind(objects);
+  let [asked, open, most] = [0, 0, 0];
+  objects.get = async (key, options) => {
+    asked++;
+    most = Math.max(most, ++open);
+    const bytes = await get(key, options);
+    open--;
+    return bytes;
+  };
+  const reader = homeOn(objects);
+  const listed = await reader.list();
+  await reader.list();
+  assert.deepEqual({ asked, most }, { asked: 102, most: 16 });
+  assert.deepEqual(listed, await writer.list());
+});

@@ -2,6 +2,7 @@
  * Delete requests kept in the bucket: for nodes without a disk, and the copy that a lost node leaves.
  * Safe with several writers and when killed at any moment, since no object ever changes.
  */
+import { pooled } from "../concurrency/pooled.ts";
 import type { DeleteReceipt, DeleteRequest, UnreadRequest } from "../model/delete-request.ts";
 import { assert, BadRequest, Corrupt } from "../model/errors.ts";
 import type { Tenant } from "../model/tenant.ts";
@@ -51,6 +52,9 @@ interface FoundRequest {
   cancelledAt?: bigint | undefined;
   readonly done: Map<number, StoredReceipt | undefined>;
 }
+
+/** Each request is an object or several, and a new process reads all of them before its first answer. */
+const READS_AT_ONCE = 16;
 
 export class BucketDeleteRequests implements DeleteRequests {
   readonly #parts: BucketHomeParts;
@@ -114,6 +118,7 @@ export class BucketDeleteRequests implements DeleteRequests {
   async wishes(tenant?: Tenant, id?: string): Promise<KeptWish[]> {
     const below = tenant === undefined ? "" : `${tenant}/${id === undefined ? "" : `${id}/`}`;
     const found = new Map<string, FoundRequest>();
+    const listed: { one: FoundRequest; key: string; place: RequestPlace }[] = [];
     for await (const { key } of this.#parts.objects.list(DELETES_PREFIX + below)) {
       const place = placeOf(key);
       if (place === undefined) continue;
@@ -123,8 +128,9 @@ export class BucketDeleteRequests implements DeleteRequests {
         one = { tenant: place.tenant, id: place.id, done: new Map() };
         found.set(name, one);
       }
-      await this.#readInto(one, key, place);
+      listed.push({ one, key, place });
     }
+    await pooled(listed, READS_AT_ONCE, ({ one, key, place }) => this.#readInto(one, key, place));
     return Array.from(found.values(), keptOf);
   }
 
