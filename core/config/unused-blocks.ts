@@ -3,15 +3,8 @@
  * keys from this list: a test holds it against the readers of keys, so that none is without an effect in silence.
  */
 
-import { CLIENT_KEYS, MEMCACHED_KEYS, SHIPPERS, UNUSED_IN_CLUSTER } from "./unused-in-cluster.ts";
-
-export interface UnusedBlock {
-  /** Of these keys, or of all keys below them; with `*` at the end, of all keys that begin so. */
-  readonly paths: readonly string[];
-  /** Keys below these do have an effect. */
-  readonly except?: readonly string[];
-  readonly why: string;
-}
+import { CLIENT_KEYS, MEMCACHED_KEYS, SHIPPERS, type UnusedBlock } from "./unused-entry.ts";
+import { UNUSED_IN_CLUSTER } from "./unused-in-cluster.ts";
 
 export const UNUSED: readonly UnusedBlock[] = [
   {

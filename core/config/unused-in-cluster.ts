@@ -1,24 +1,12 @@
 /** The entries of unused-blocks.ts for rings, gossip, frontends and the calls between roles. */
 
-/** What is read of a gRPC client, and of a cache. */
-const TLS_KEYS = [
-  ...["tls_enabled", "tls_ca_path", "tls_cert_path", "tls_key_path", "tls_server_name"],
-  "tls_insecure_skip_verify",
-];
-export const CLIENT_KEYS = [
-  "max_recv_msg_size",
-  "max_send_msg_size",
-  "grpc_compression",
-  ...TLS_KEYS,
-];
-export const MEMCACHED_KEYS = [
-  "default_validity",
-  ...["memcached.batch_size", "memcached.expiration"],
-  ...["addresses", "host", "service", "timeout", "max_item_size", "update_interval"].map(
-    (key) => `memcached_client.${key}`,
-  ),
-  ...["consecutive_failures", "timeout"].map((key) => `memcached_client.circuit_breaker_${key}`),
-];
+import {
+  CLIENT_KEYS,
+  MEMCACHED_KEYS,
+  SHIPPERS,
+  TLS_KEYS,
+  type UnusedBlock,
+} from "./unused-entry.ts";
 
 const CACHE_KEYS = [...MEMCACHED_KEYS, "embedded_cache.max_size_mb", "embedded_cache.ttl"];
 const KVSTORE_KEYS = [
@@ -34,9 +22,7 @@ const RINGS = [
   ...["query_scheduler.scheduler_ring", "index_gateway.ring", "ruler.ring"],
 ];
 
-export const SHIPPERS = ["storage_config.tsdb_shipper", "storage_config.boltdb_shipper"];
-
-export const UNUSED_IN_CLUSTER = [
+export const UNUSED_IN_CLUSTER: readonly UnusedBlock[] = [
   {
     paths: RINGS.flatMap((ring) => [`${ring}.kvstore`, `${ring}.instance_enable_ipv6`]),
     except: RINGS.flatMap((ring) => KVSTORE_KEYS.map((key) => `${ring}.kvstore.${key}`)),

@@ -5,7 +5,8 @@
 import type { Config } from "./config.ts";
 import { KEYS } from "./keys.ts";
 import { asksForNothing, withoutEffect } from "./late.ts";
-import { UNUSED, type UnusedBlock } from "./unused-blocks.ts";
+import { UNUSED } from "./unused-blocks.ts";
+import type { UnusedBlock } from "./unused-entry.ts";
 import { type Layer, sameValue } from "./value.ts";
 
 /** Why a key has no effect here; undefined when it has one. */
