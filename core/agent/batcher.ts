@@ -2,10 +2,11 @@
  * Gathers entries into push requests of a bounded size, one for each tenant. Entries are encoded as they come, so that a
  * batch is held once, as the bytes that will be sent.
  */
+
+import { rawBytes } from "../bytes/raw-text.ts";
 import { utf8 } from "../bytes/text.ts";
 import { ByteWriter } from "../bytes/writer.ts";
 import { snappyEncodeBlock } from "../compress/snappy.ts";
-import { toBytes } from "../golang/template/byte-text.ts";
 import type { Entry } from "./entry.ts";
 import { EntryWriter, type Lines } from "./entry-writer.ts";
 import type { LabelSet } from "./label-set.ts";
@@ -63,7 +64,7 @@ export class Batcher {
 
   add({ labels, time, line, metadata }: Entry): void {
     this.#line.reset();
-    if (BROKEN.test(line)) this.#line.raw(toBytes(line));
+    if (BROKEN.test(line)) this.#line.raw(rawBytes(line));
     else this.#line.text(line);
     const text = this.#line.view();
     if (!this.#hasRoom(0, text.length)) this.#close();

@@ -1,9 +1,9 @@
 /** From lines to batches: their sizes, their times, the limits. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { rawBytes, rawText } from "../bytes/raw-text.ts";
 import { snappyDecodeBlock } from "../compress/snappy.ts";
 import { decodeProto } from "../distributor/decode-proto.ts";
-import { fromBytes, toBytes } from "../golang/template/byte-text.ts";
 import { LineBounds } from "../logfile/line-pieces.ts";
 import { Random } from "../sim/random.ts";
 import { Metrics } from "../telemetry/metrics.ts";
@@ -28,7 +28,7 @@ function intakeOf(client = "", limits = "") {
     put: async (batches) => bodies.push(...batches.map(({ body }) => body)) >= 0,
   });
   const take = (lines: string, name = "t") => {
-    const [text, bounds] = [toBytes(lines), new LineBounds()];
+    const [text, bounds] = [rawBytes(lines), new LineBounds()];
     bounds.split(text);
     return intake.takeLines([{ job, labels: LabelSet.of([["job", name]]) }], { text, ...bounds });
   };
@@ -39,7 +39,7 @@ function intakeOf(client = "", limits = "") {
         ({ rows: { times, text, starts, ends } }) =>
           Array.from(times, (time, row) => ({
             time,
-            line: fromBytes(text.subarray(starts[row], ends[row])),
+            line: rawText(text.subarray(starts[row], ends[row])),
           })),
       ),
     );

@@ -2,8 +2,9 @@
  * Where lines come in: they go through the pipeline of their job, are held against the limits, gathered, and put away
  * together with how far their sources were read.
  */
+
+import { rawText } from "../bytes/raw-text.ts";
 import { toHex } from "../bytes/text.ts";
-import { fromBytes } from "../golang/template/byte-text.ts";
 import type { Clock, Random } from "../ports/clock.ts";
 import type { Meter } from "../ports/meter.ts";
 import { type Batch, Batcher } from "./batcher.ts";
@@ -116,7 +117,7 @@ export class Intake {
       return count;
     }
     for (let row = 0; row < count; row++, time++) {
-      const line = fromBytes(text.subarray(starts[row], ends[row]));
+      const line = rawText(text.subarray(starts[row], ends[row]));
       let waits = false;
       for (const { job, labels } of all) {
         this.take(job, new Entry(labels, time, line, originOf?.(row)));

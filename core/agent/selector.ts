@@ -1,6 +1,6 @@
 /** The selector of `match`: a log query of LogQL, asked line by line. */
 
-import { toBytes } from "../golang/template/byte-text.ts";
+import { rawBytes } from "../bytes/raw-text.ts";
 import { labelsOf } from "../labels/labels.ts";
 import { type CompiledMatcher, compileMatcher } from "../labels/matcher.ts";
 import { compileLineFilter, type LineFilter } from "../logql/stages/line-filter.ts";
@@ -25,7 +25,7 @@ export function compileSelector(text: string, search: ByteSearch): Selects {
   }
   if (filters.length === 0) return (entry) => isOne(entry.labels);
   const tests = (filters as LineFilterStage[]).map((stage) => compileLineFilter(stage, search));
-  return (entry) => isOne(entry.labels) && passesAll(tests, toBytes(entry.line));
+  return (entry) => isOne(entry.labels) && passesAll(tests, rawBytes(entry.line));
 }
 
 function passesAll(filters: readonly LineFilter[], text: Uint8Array): boolean {
@@ -55,7 +55,7 @@ function pipelineTest(query: LogExpr, search: ByteSearch): Selects {
       stream = pipeline.forStream({ labels: labelsOf(labels.labels), fingerprint: 0n });
       streams.set(labels, stream);
     }
-    const text = toBytes(line);
+    const text = rawBytes(line);
     const [starts, ends] = [Uint32Array.of(0), Uint32Array.of(text.length)];
     const block = { rows: 1, times: BigInt64Array.of(time), text, starts, ends };
     return stream.run(block, { first: 0, end: 1 }).rows.length > 0;

@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { rawBytes, rawText } from "../bytes/raw-text.ts";
 import { portableSearch } from "../bytes/search.ts";
 import { fromBase64, toBase64 } from "../bytes/text.ts";
-import { fromBytes, toBytes } from "../golang/template/byte-text.ts";
 import { sprigFunctions } from "../golang/template/sprig/sprig.ts";
 import { SILENT } from "../ports/journal.ts";
 import { SimClock } from "../sim/clock.ts";
@@ -146,7 +146,7 @@ ${own.join("\n")}
 
 /** Whole lines only. */
 function linesOf({ lines, input_base64: input }: Recorded): string[] {
-  if (input !== undefined) return fromBytes(fromBase64(input)!).split("\n").slice(0, -1);
+  if (input !== undefined) return rawText(fromBase64(input)!).split("\n").slice(0, -1);
   const long = (_: string, char: string, count: string) => char.repeat(Number(count));
   return lines!.map((line) => line.replace(/\{\{(.)\*(\d+)\}\}/g, long));
 }
@@ -166,7 +166,7 @@ function streamsOf(entries: readonly Entry[], defaultTenant: string | undefined)
       );
     }
     const isNow = time >= NOW && time < NOW + HOUR;
-    const text = line.isWellFormed() ? line : { base64: toBase64(toBytes(line)) };
+    const text = line.isWellFormed() ? line : { base64: toBase64(rawBytes(line)) };
     const pairs = [...(metadata ?? [])].sort(([a], [b]) => (a < b ? -1 : 1));
     const shown = isNow ? "now" : `${time}`;
     stream.values.push(metadata ? [shown, text, pairs] : [shown, text]);

@@ -13,17 +13,24 @@ export function rawText(bytes: Uint8Array): string {
   return text.includes("\ufffd") ? escaped(bytes) : text;
 }
 
+/** What lies between two such bytes is decoded in one piece: a call for each rune takes many times as long. */
 function escaped(bytes: Uint8Array): string {
   let text = "";
+  let start = 0;
   for (let at = 0; at < bytes.length; ) {
     const size = runeSize(bytes, at, bytes.length);
-    text +=
-      size === 0
-        ? String.fromCharCode(LONE + bytes[at]!)
-        : DECODER.decode(bytes.subarray(at, at + size));
-    at += Math.max(1, size);
+    at += size;
+    if (size > 0) continue;
+    if (at > start) text += DECODER.decode(bytes.subarray(start, at));
+    text += escapeByte(bytes[at]!);
+    start = ++at;
   }
-  return text;
+  return text + DECODER.decode(bytes.subarray(start));
+}
+
+/** The text that stands for one byte from 128. */
+export function escapeByte(byte: number): string {
+  return String.fromCharCode(LONE + byte);
 }
 
 /** The bytes of a text, those among them that are no UTF-8 too. */

@@ -2,7 +2,7 @@
 import { writeSync } from "node:fs";
 import { isatty } from "node:tty";
 import { COLOURS, type Paint } from "../../../core/agent/inspect.ts";
-import { toBytes } from "../../../core/golang/template/byte-text.ts";
+import { rawBytes } from "../../../core/bytes/raw-text.ts";
 import { terminalText } from "../../common/terminal-text.ts";
 
 const HELD_CHARS = 1 << 16;
@@ -13,7 +13,7 @@ export function openTerminal(gone: () => void): { write: (text: string) => void;
   const hasColours = isTerminal && !process.env["NO_COLOR"];
   let held = "";
   const flush = () => {
-    let bytes = toBytes(isTerminal ? terminalText(held) : held);
+    let bytes = rawBytes(isTerminal ? terminalText(held) : held);
     held = "";
     while (bytes.length > 0) {
       try {

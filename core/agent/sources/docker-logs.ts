@@ -5,9 +5,10 @@
  *
  * Docker cuts lines at 16 KiB. Each part has a time in front, and only the last a newline.
  */
+
+import { rawText } from "../../bytes/raw-text.ts";
 import { ByteWriter } from "../../bytes/writer.ts";
 import { parseRfc3339 } from "../../golang/rfc3339.ts";
-import { fromBytes } from "../../golang/template/byte-text.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { Unread } from "./unread.ts";
 
@@ -58,7 +59,7 @@ export class DockerLogs {
       throw new Corrupt(`a frame of stream ${bytes[0]} with ${size} bytes is none of Docker's`);
     if (bytes.length < HEAD_BYTES + size) return undefined;
     const part = this.#unread.take(HEAD_BYTES + size).subarray(HEAD_BYTES);
-    if (bytes[0] === 3) throw new Corrupt(fromBytes(part).trim());
+    if (bytes[0] === 3) throw new Corrupt(rawText(part).trim());
     return part;
   }
 
@@ -71,7 +72,7 @@ export class DockerLogs {
 
   *#join(stream: DockerLine["stream"], part: Uint8Array): Generator<DockerLine> {
     const space = part.subarray(0, TIME_BYTES_MAX).indexOf(SPACE);
-    const time = space < 0 ? undefined : parseRfc3339(fromBytes(part.subarray(0, space)));
+    const time = space < 0 ? undefined : parseRfc3339(rawText(part.subarray(0, space)));
     const bytes = time === undefined ? part : part.subarray(space + 1);
     const isLast = bytes.at(-1) === NEWLINE;
     if (isLast && !this.#open.has(stream)) return yield lineOf(stream, time, bytes);
@@ -89,5 +90,5 @@ function lineOf(
   time: bigint | undefined,
   bytes: Uint8Array,
 ): DockerLine {
-  return { stream, time, text: fromBytes(bytes).replace(/\r?\n$/, "") };
+  return { stream, time, text: rawText(bytes).replace(/\r?\n$/, "") };
 }

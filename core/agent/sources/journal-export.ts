@@ -4,7 +4,7 @@
  *   NAME=text \n
  *   NAME \n size (u64, little-endian) bytes \n
  */
-import { fromBytes } from "../../golang/template/byte-text.ts";
+import { rawText } from "../../bytes/raw-text.ts";
 import type { Label } from "../../model/labels.ts";
 import { Unread } from "./unread.ts";
 
@@ -27,7 +27,7 @@ export class JournalExport {
       const { bytes } = unread;
       const end = bytes.indexOf(NEWLINE);
       if (end < 0) return;
-      const line = fromBytes(bytes.subarray(0, Math.min(end, FIELD_BYTES_MAX)));
+      const line = rawText(bytes.subarray(0, Math.min(end, FIELD_BYTES_MAX)));
       const equals = line.indexOf("=");
       if (equals >= 0) this.#fields.set(line.slice(0, equals), line.slice(equals + 1));
       else if (end > 0 && !this.#readBinary(line, bytes.subarray(end + 1))) return;
@@ -45,7 +45,7 @@ export class JournalExport {
     const size = Number(new DataView(bytes.buffer, bytes.byteOffset).getBigUint64(0, true));
     const end = 8 + Math.min(size, FIELD_BYTES_MAX);
     if (bytes.length < end) return false;
-    this.#fields.set(name, fromBytes(bytes.subarray(8, end)));
+    this.#fields.set(name, rawText(bytes.subarray(8, end)));
     this.#skipped = 8 + size + 1;
     return true;
   }

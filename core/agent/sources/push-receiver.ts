@@ -1,4 +1,6 @@
 /** `loki_push_api`: takes what would be sent to Loki, plain lines and OTLP. A push is answered when its lines are in the queue. */
+
+import { rawText } from "../../bytes/raw-text.ts";
 import { pairsOf, textsOf } from "../../chunk/same-entry.ts";
 import { decompressBody, type PushBody, readBody } from "../../distributor/body.ts";
 import { BATCH_HEADER, KnownBatches } from "../../distributor/known-batches.ts";
@@ -6,7 +8,6 @@ import { readOtlpBody } from "../../distributor/otlp-body.ts";
 import { otlpRulesOf } from "../../distributor/otlp-rules.ts";
 import { OtlpStreams } from "../../distributor/otlp-streams.ts";
 import { parseLabels } from "../../distributor/parse-labels.ts";
-import { fromBytes } from "../../golang/template/byte-text.ts";
 import { answerOf, textResponse } from "../../http/errors.ts";
 import { PushGate } from "../../http/push-gate.ts";
 import { withPush } from "../../http/read-push.ts";
@@ -100,7 +101,7 @@ function take({ labels: own, rows }: Received, { job, scrape, intake }: Receiver
   const times = settings["use_incoming_timestamp"] === true ? rows.times : [];
   const now = intake.stamp(rows.rows);
   for (let row = 0; row < rows.rows; row++) {
-    const line = fromBytes(rows.text.subarray(rows.starts[row], rows.ends[row]));
+    const line = rawText(rows.text.subarray(rows.starts[row], rows.ends[row]));
     const entry = new Entry(labels, times[row] ?? now + BigInt(row), line);
     const texts = textsOf(pairsOf(rows.metadata, row));
     if (texts.length > 0)

@@ -1,5 +1,5 @@
 /** Cuts a stream into messages of syslog (RFC 6587): each has its length in front, `11 <13>1 - - …`, or a newline behind. */
-import { fromBytes } from "../../golang/template/byte-text.ts";
+import { rawText } from "../../bytes/raw-text.ts";
 import { Unread } from "./unread.ts";
 
 const NEWLINE = 10;
@@ -74,5 +74,5 @@ function frontOf(bytes: Uint8Array, at: number): string {
 function textOf(bytes: Uint8Array): string[] {
   let end = bytes.length;
   while (end > 0 && [NEWLINE, 13, 0].includes(bytes[end - 1]!)) end--;
-  return end === 0 ? [] : [fromBytes(bytes.subarray(0, end))];
+  return end === 0 ? [] : [rawText(bytes.subarray(0, end))];
 }

@@ -1,5 +1,5 @@
 /** `cri` and `docker`: what container runtimes write around a line. */
-import { fromBytes, toBytes } from "../../golang/template/byte-text.ts";
+import { rawBytes, rawText } from "../../bytes/raw-text.ts";
 import type { Entry } from "../entry.ts";
 import type { Holding, Next, StageWorld, Step } from "../stage.ts";
 import { decodeStage, type Plain } from "../stage-config.ts";
@@ -91,8 +91,8 @@ export class CriStage implements Holding {
   #joined(before: string, line: string): string {
     const text = before + line;
     if (text.length * 3 <= this.#sizeMax) return text;
-    const bytes = toBytes(text);
-    return bytes.length <= this.#sizeMax ? text : fromBytes(bytes.subarray(0, this.#sizeMax));
+    const bytes = rawBytes(text);
+    return bytes.length <= this.#sizeMax ? text : rawText(bytes.subarray(0, this.#sizeMax));
   }
 }
 

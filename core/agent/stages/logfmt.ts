@@ -1,6 +1,7 @@
 /** `logfmt`: values by key. */
+
+import { rawBytes, rawText } from "../../bytes/raw-text.ts";
 import { GoError } from "../../golang/go-error.ts";
-import { fromBytes, toBytes } from "../../golang/template/byte-text.ts";
 import { LogfmtScan } from "../../logql/stages/logfmt-scan.ts";
 import type { StageWorld, Step } from "../stage.ts";
 import { decodeStage, type Plain } from "../stage-config.ts";
@@ -22,7 +23,7 @@ export function logfmtStage(config: Plain, { journal }: StageWorld): Step {
   return (entry) => {
     const text = textFrom(entry, source);
     if (text === undefined) return true;
-    const bytes = toBytes(text);
+    const bytes = rawBytes(text);
     scan.start(bytes, 0, bytes.length);
     while (scan.next()) {
       const wanted = scan.error === undefined ? names.get(textAt(scan.keyStart, scan.keyEnd)) : [];
@@ -37,7 +38,7 @@ export function logfmtStage(config: Plain, { journal }: StageWorld): Step {
     return true;
 
     function textAt(start: number, end: number): string {
-      return fromBytes(bytes.subarray(start, end));
+      return rawText(bytes.subarray(start, end));
     }
     function valueText(): string | undefined {
       return scan.escaped ? scan.unescape() : textAt(scan.valueStart, scan.valueEnd);

@@ -1,8 +1,9 @@
 /** Stages that make the line that is sent: `output`, `pack`, `decolorize`. */
+
+import { rawBytes, rawText } from "../../bytes/raw-text.ts";
 import { compareText } from "../../bytes/text.ts";
 import { GoError } from "../../golang/go-error.ts";
 import { jsonText } from "../../golang/json-text.ts";
-import { fromBytes, toBytes } from "../../golang/template/byte-text.ts";
 import { withoutEscapes } from "../../logql/stages/decolorize.ts";
 import { textOf } from "../entry.ts";
 import type { StageWorld, Step } from "../stage.ts";
@@ -45,8 +46,8 @@ const ESCAPE = /[\x1b\x9b]/;
 export function decolorizeStage(): Step {
   return (entry) => {
     if (!ESCAPE.test(entry.line)) return true;
-    const bytes = toBytes(entry.line);
-    const decode = (from: number, to: number) => fromBytes(bytes.subarray(from, to));
+    const bytes = rawBytes(entry.line);
+    const decode = (from: number, to: number) => rawText(bytes.subarray(from, to));
     entry.line = withoutEscapes(bytes, 0, bytes.length, decode) ?? entry.line;
     return true;
   };

@@ -1,21 +1,21 @@
 /** Standard base64 with padding, refused at the same byte as Go refuses it. */
-import { fromBytes, toBytes } from "./byte-text.ts";
+import { rawBytes, rawText } from "../../bytes/raw-text.ts";
 
 const ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
 export function encodeBase64(text: string): string {
   let binary = "";
-  for (const byte of toBytes(text)) binary += String.fromCharCode(byte);
+  for (const byte of rawBytes(text)) binary += String.fromCharCode(byte);
   return btoa(binary);
 }
 
 /** The decoded text; for what is no base64 the message of the error, which Loki gives as the value. */
 export function decodeBase64(text: string): string {
-  const bytes = toBytes(text);
+  const bytes = rawBytes(text);
   const bad = findBad(bytes);
   if (bad >= 0) return `illegal base64 data at input byte ${bad}`;
   const binary = atob(latin1(bytes).replace(/[\r\n]/g, ""));
-  return fromBytes(Uint8Array.from(binary, (char) => char.charCodeAt(0)));
+  return rawText(Uint8Array.from(binary, (char) => char.charCodeAt(0)));
 }
 
 function latin1(bytes: Uint8Array): string {

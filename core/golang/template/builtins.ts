@@ -1,6 +1,8 @@
 /** The functions that Go's text/template has by itself. `and` and `or` are the engine's: they stop early. */
+
+import { rawBytes } from "../../bytes/raw-text.ts";
 import { GoError } from "../go-error.ts";
-import { byteSize, sliceBytes, toBytes } from "./byte-text.ts";
+import { byteSize, sliceBytes } from "./byte-text.ts";
 import { COMPARISONS } from "./compare.ts";
 import { escapeHtml, escapeJs, escapeQuery } from "./escape.ts";
 import { define, defineVariadic, type FunctionTable } from "./functions.ts";
@@ -58,7 +60,7 @@ function elementOf(item: Value, index: Value): Value {
   if (typeof item !== "string" && !isArray(item)) {
     throw new GoError(`can't index item of type ${typeName(item)}`);
   }
-  const bytes = typeof item === "string" ? toBytes(item) : undefined;
+  const bytes = typeof item === "string" ? rawBytes(item) : undefined;
   const size = bytes?.length ?? item.length;
   const at = offsetOf(index, size);
   if (at === size) {

@@ -1,7 +1,8 @@
 /** Text made safe for HTML, JavaScript and URLs, byte for byte as Go does it. */
+
+import { rawBytes, rawText } from "../../bytes/raw-text.ts";
 import { GoError } from "../go-error.ts";
 import { quote } from "../quote.ts";
-import { fromBytes, toBytes } from "./byte-text.ts";
 
 const HTML: Readonly<Record<string, string>> = {
   "\0": "\ufffd",
@@ -38,7 +39,7 @@ export function escapeJs(text: string): string {
 /** url.QueryEscape: a space is +. */
 export function escapeQuery(text: string): string {
   let out = "";
-  for (const byte of toBytes(text)) {
+  for (const byte of rawBytes(text)) {
     const char = String.fromCharCode(byte);
     if (/[\w.~-]/.test(char)) out += char;
     else if (char === " ") out += "+";
@@ -55,7 +56,7 @@ export function unescapeQuery(text: string): string {
   const bytes: number[] = [];
   for (const part of text.replaceAll("+", " ").split(/(%[\da-fA-F]{2})/)) {
     if (part.startsWith("%")) bytes.push(Number.parseInt(part.slice(1), 16));
-    else for (const byte of toBytes(part)) bytes.push(byte);
+    else for (const byte of rawBytes(part)) bytes.push(byte);
   }
-  return fromBytes(Uint8Array.from(bytes));
+  return rawText(Uint8Array.from(bytes));
 }

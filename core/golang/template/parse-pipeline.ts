@@ -1,7 +1,9 @@
 /** Reads what stands within an action of a template: declarations, and commands with `|` between them. */
+
+import { escapeByte } from "../../bytes/raw-text.ts";
 import { quote } from "../quote.ts";
 import { unquoteString } from "../unquote.ts";
-import { escapeByte, joinBytes } from "./byte-text.ts";
+import { joinBytes } from "./byte-text.ts";
 import type { ItemReader } from "./item-reader.ts";
 import type { ItemKind } from "./items.ts";
 import {

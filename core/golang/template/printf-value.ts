@@ -1,7 +1,7 @@
 /** One value under one verb of Go's fmt. */
 
+import { rawBytes } from "../../bytes/raw-text.ts";
 import { quote } from "../quote.ts";
-import { toBytes } from "./byte-text.ts";
 import { checkSize } from "./limits.ts";
 import { floatText, POINT } from "./printf-float.ts";
 import {
@@ -83,7 +83,7 @@ function formatString(verb: string, text: string, arg: Value, spec: Spec): strin
       );
     case "x":
     case "X": {
-      const bytes = Array.from(toBytes(text).subarray(0, precision ?? undefined));
+      const bytes = Array.from(rawBytes(text).subarray(0, precision ?? undefined));
       const pairs = bytes.map((byte) => byte.toString(16).padStart(2, "0"));
       const prefix = flags.includes("#") && pairs.length > 0 ? "0x" : "";
       const hex = prefix + pairs.join(flags.includes(" ") ? ` ${prefix}` : "");

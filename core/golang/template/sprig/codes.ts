@@ -3,19 +3,20 @@
 import { sha1 } from "@noble/hashes/legacy.js";
 import { sha512 } from "@noble/hashes/sha2.js";
 import { sha3_256 } from "@noble/hashes/sha3.js";
+import { rawBytes, rawText } from "../../../bytes/raw-text.ts";
 import { sha256 } from "../../../bytes/sha256.ts";
 import { toHex } from "../../../bytes/text.ts";
-import { byteSize, fromBytes, toBytes } from "../byte-text.ts";
+import { byteSize } from "../byte-text.ts";
 import { define, type FunctionTable } from "../functions.ts";
 
 export const SPRIG_CODES: FunctionTable = {
-  Hash: define(["string", "string"], ([salt, s]) => toHex(sha3_256(toBytes(salt + s)))),
-  Sha2Hash: define(["string", "string"], ([salt, s]) => toHex(sha256(toBytes(salt + s)))),
-  sha1sum: define(["string"], ([s]) => toHex(sha1(toBytes(s)))),
-  sha256sum: define(["string"], ([s]) => toHex(sha256(toBytes(s)))),
-  sha512sum: define(["string"], ([s]) => toHex(sha512(toBytes(s)))),
-  adler32sum: define(["string"], ([s]) => `${adler32(toBytes(s))}`),
-  b32enc: define(["string"], ([s]) => encodeBase32(toBytes(s))),
+  Hash: define(["string", "string"], ([salt, s]) => toHex(sha3_256(rawBytes(salt + s)))),
+  Sha2Hash: define(["string", "string"], ([salt, s]) => toHex(sha256(rawBytes(salt + s)))),
+  sha1sum: define(["string"], ([s]) => toHex(sha1(rawBytes(s)))),
+  sha256sum: define(["string"], ([s]) => toHex(sha256(rawBytes(s)))),
+  sha512sum: define(["string"], ([s]) => toHex(sha512(rawBytes(s)))),
+  adler32sum: define(["string"], ([s]) => `${adler32(rawBytes(s))}`),
+  b32enc: define(["string"], ([s]) => encodeBase32(rawBytes(s))),
   b32dec: define(["string"], ([s]) => decodeBase32(s)),
 };
 
@@ -57,5 +58,5 @@ function decodeBase32(text: string): string {
     bits -= 8;
     out.push((held >> bits) & 0xff);
   }
-  return fromBytes(Uint8Array.from(out));
+  return rawText(Uint8Array.from(out));
 }
