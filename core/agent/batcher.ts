@@ -64,8 +64,8 @@ export class Batcher {
 
   add({ labels, time, line, metadata }: Entry): void {
     this.#line.reset();
-    if (BROKEN.test(line)) this.#line.raw(rawBytes(line));
-    else this.#line.text(line);
+    if (line.isWellFormed()) this.#line.text(line);
+    else this.#line.raw(rawBytes(line));
     const text = this.#line.view();
     if (!this.#hasRoom(0, text.length)) this.#close();
     const start = this.#writer.size;
@@ -159,6 +159,3 @@ export class Batcher {
     return { tenant, entries, lineBytes, body: snappyEncodeBlock(request.view()) };
   }
 }
-
-/** What may stand for a byte that is no UTF-8. */
-const BROKEN = /[\udc80-\udcff]/;

@@ -1,4 +1,5 @@
 /** What the literals of LogQL stand for (spec logql §2.5-2.7). */
+import { escapeByte, rawBytes } from "../../bytes/raw-text.ts";
 import { fromUtf8 } from "../../bytes/text.ts";
 import { parseByteSize } from "../../golang/bytes-size.ts";
 import { parseGoDuration, parsePromDuration } from "../../golang/duration.ts";
@@ -51,20 +52,18 @@ export function unquote(body: string): string | undefined {
   let hasBytes = false;
   const byteText = (byte: number) => {
     hasBytes = true;
-    return String.fromCharCode(BYTE_BASE + byte);
+    return escapeByte(byte);
   };
   const text = unquoteString(`"${body}"`, byteText, "\ufffd");
   return hasBytes ? text?.replace(BYTES, joinBytes) : text;
 }
 
 /** Escaped bytes above 0x7f wait here, as low surrogates that stand alone, until all of them are known. */
-const BYTE_BASE = 0xdc00;
 const BYTES = /(?:(?<![\ud800-\udbff])[\udc80-\udcff])+/g;
 
 /** Bytes that are no UTF-8 become U+FFFD: a string of ours cannot hold them. */
 function joinBytes(units: string): string {
-  const bytes = Uint8Array.from(units, (unit) => unit.charCodeAt(0) - BYTE_BASE);
-  return fromUtf8(bytes);
+  return fromUtf8(rawBytes(units));
 }
 
 function given<T>(read: () => T): T | undefined {
