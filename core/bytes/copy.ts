@@ -65,3 +65,12 @@ export function shortened<T extends Uint32Array | Float64Array>(all: T, count: n
   if (count === all.length) return all;
   return (count <= COPIED_MAX ? all.slice(0, count) : all.subarray(0, count)) as T;
 }
+
+type Numbers = Uint8Array | Int32Array | Uint32Array | Float64Array;
+
+/** A copy with room for `size` numbers, twice as many by default. */
+export function grown<T extends Numbers>(numbers: T, size = 2 * numbers.length): T {
+  const larger = new (numbers.constructor as new (size: number) => T)(size);
+  larger.set(numbers);
+  return larger;
+}

@@ -3,7 +3,7 @@
  * This is the second-hottest loop of a query, after decompression: it makes nothing per row and reads
  * the usual widths (a time of nine bytes, a length of one or two) without a loop.
  */
-import { viewOf } from "../bytes/copy.ts";
+import { grown, viewOf } from "../bytes/copy.ts";
 import { ByteCursor } from "../bytes/cursor.ts";
 import type { Block, MetadataColumn } from "../model/block.ts";
 import { Corrupt } from "../model/errors.ts";
@@ -169,9 +169,7 @@ class Pairs {
     this.#firsts ??= new Uint32Array(this.#rowsMax + 1);
     const size = 2 * (this.#count + count);
     if (size > this.#pairs.length) {
-      const larger = new Uint32Array(Math.max(size, 2 * this.#pairs.length, 4 * this.#rowsMax));
-      larger.set(this.#pairs);
-      this.#pairs = larger;
+      this.#pairs = grown(this.#pairs, Math.max(size, 2 * this.#pairs.length, 4 * this.#rowsMax));
     }
     for (let at = 2 * this.#count; at < size; at++) this.#pairs[at] = readIndex(cursor);
     this.#count += count;

@@ -2,6 +2,7 @@
  * Columns that a decoder fills row by row. All streams of a push share them: each takes its part as
  * views, so a push of a thousand streams makes no thousand buffers.
  */
+import { grown } from "../bytes/copy.ts";
 import type { Block, MetadataColumn } from "../model/block.ts";
 import { LimitExceeded } from "../model/errors.ts";
 import { metadataName } from "./metadata-name.ts";
@@ -174,10 +175,4 @@ export function tooMany(what: string, max: number): LimitExceeded {
     `push has more than ${max} ${what}, send it in parts`,
     { status: 413 },
   );
-}
-
-function grown(column: Uint32Array, size: number): Uint32Array {
-  const larger = new Uint32Array(size);
-  larger.set(column);
-  return larger;
 }

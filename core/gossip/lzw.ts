@@ -2,6 +2,7 @@
  * LZW as memberlist packs messages: codes from the lowest bit on, 9 to 12 bits wide, 256 starts the dictionary anew and
  * 257 ends the text (spec wire §8.3). The algorithm is that of GIF; the same input gives the same bytes as Go's.
  */
+import { grown } from "../bytes/copy.ts";
 import { ByteWriter } from "../bytes/writer.ts";
 import { Corrupt, TooLarge } from "../model/errors.ts";
 
@@ -73,7 +74,7 @@ export function lzwDecompress(bytes: Uint8Array, sizeMax: number): Uint8Array<Ar
     const start = size;
     size += code < CLEAR ? 1 : sizes[code]!;
     if (size > sizeMax) throw new TooLarge(`message unpacks to more than ${sizeMax} bytes`);
-    if (size > out.length) out = grown(out, size);
+    if (size > out.length) out = grown(out, Math.max(size, 2 * out.length));
     if (code < CLEAR) out[start] = code;
     // Byte by byte, since the text may reach into itself.
     else for (let at = start, from = starts[code]!; at < size; at++) out[at] = out[from++]!;
@@ -81,12 +82,6 @@ export function lzwDecompress(bytes: Uint8Array, sizeMax: number): Uint8Array<Ar
     // The writer is one code ahead.
     if (last + 1 >= 1 << width && width < WIDTH_MAX) width++;
   }
-}
-
-function grown(bytes: Uint8Array, size: number): Uint8Array<ArrayBuffer> {
-  const larger = new Uint8Array(Math.max(size, 2 * bytes.length));
-  larger.set(bytes);
-  return larger;
 }
 
 class BitWriter {

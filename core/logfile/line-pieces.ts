@@ -1,4 +1,5 @@
 /** Cuts a stream of bytes into pieces of whole lines, all in one buffer. */
+import { grown } from "../bytes/copy.ts";
 import type { ByteStream } from "../ports/log-file.ts";
 
 /** A longer line is given as several: it is searched whole, but for what lies across a cut. */
@@ -49,9 +50,7 @@ export class LinePieces {
           this.cutLines++;
           return this.#cutAt(this.#end);
         }
-        const larger = new Uint8Array(2 * this.#buffer.length);
-        larger.set(this.#buffer);
-        this.#buffer = larger;
+        this.#buffer = grown(this.#buffer);
       }
       const size = this.#stream.read(this.#buffer.subarray(this.#end));
       // Files answer at once: waiting for nothing costs more than a search.
@@ -106,8 +105,8 @@ export class LineBounds {
   /** The next line, up to its newline. */
   add(text: Uint8Array, start: number, stop: number): void {
     if (this.count === this.starts.length) {
-      this.starts = doubled(this.starts);
-      this.ends = doubled(this.ends);
+      this.starts = grown(this.starts);
+      this.ends = grown(this.ends);
     }
     this.starts[this.count] = start;
     this.ends[this.count++] = stop > start && text[stop - 1] === RETURN ? stop - 1 : stop;
@@ -115,9 +114,3 @@ export class LineBounds {
 }
 
 const RETURN = 13;
-
-function doubled(column: Uint32Array<ArrayBuffer>): Uint32Array<ArrayBuffer> {
-  const larger = new Uint32Array(2 * column.length);
-  larger.set(column);
-  return larger;
-}

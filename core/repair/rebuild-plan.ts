@@ -3,6 +3,7 @@
  * what that index leaves out. A chunk that no index names and no compactor has marked was lost by
  * whoever stored it; the others went on purpose.
  */
+import { grown } from "../bytes/copy.ts";
 import { type Table, tablesFor } from "../index/table.ts";
 import { Corrupt } from "../model/errors.ts";
 import { DAY_MS, type Schema } from "../model/schema.ts";
@@ -41,11 +42,7 @@ class ChunkList {
 
   add(id: ChunkId, naming: number, size: number): number {
     const row = this.#refs.add(id, { kb: 0, entries: 0 });
-    if (row >= this.#namings.length) {
-      const longer = new Uint8Array(2 * this.#namings.length);
-      longer.set(this.#namings);
-      this.#namings = longer;
-    }
+    if (row >= this.#namings.length) this.#namings = grown(this.#namings);
     this.#namings[row] = naming;
     this.bytes += size;
     return row;

@@ -2,6 +2,7 @@
  * References of chunks, each once, in columns: about 60 bytes a chunk, so that a bucket of ten million
  * takes some hundreds of megabytes. What an index names can so be held against what a listing finds.
  */
+import { grown } from "../bytes/copy.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
 
 /** What a chunk is known by: the parts of its key. */
@@ -118,9 +119,9 @@ export class RefTable {
 
   #grow(): void {
     const rows = 2 * this.#marks.length;
-    this.#words = longer(this.#words, new Uint32Array(WORDS * rows));
-    this.#times = longer(this.#times, new Float64Array(2 * rows));
-    this.#marks = longer(this.#marks, new Uint8Array(rows));
+    this.#words = grown(this.#words, WORDS * rows);
+    this.#times = grown(this.#times, 2 * rows);
+    this.#marks = grown(this.#marks, rows);
     this.#slots = new Uint32Array(2 * rows);
     for (let row = 0; row < this.#count; row++) {
       const at = WORDS * row;
@@ -143,9 +144,4 @@ function halves(value: bigint): { high: number; low: number } {
 function mix(hash: number): number {
   const half = Math.imul(hash ^ (hash >>> 16), 0xc2b2ae35);
   return (half ^ (half >>> 13)) >>> 0;
-}
-
-function longer<T extends { set(from: T): void }>(short: T, long: T): T {
-  long.set(short);
-  return long;
 }

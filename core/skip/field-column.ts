@@ -1,4 +1,5 @@
 /** Fills the column of one field: each value gets a number the first time that it comes. Values stay bytes. */
+import { grown } from "../bytes/copy.ts";
 import { fromUtf8 } from "../bytes/text.ts";
 import { ByteWriter } from "../bytes/writer.ts";
 import { writeNumbers } from "./value-column.ts";
@@ -75,11 +76,7 @@ export class FieldColumn {
     const number = this.#ends.length;
     if (number > (this.#areQuantities ? this.#quantitiesMax : FEW)) return 0;
     let own = this.#ends[number - 1]!;
-    if (own + 1 + VALUE_BYTES_MAX > this.#values.length) {
-      const larger = new Uint8Array(2 * this.#values.length);
-      larger.set(this.#values);
-      this.#values = larger;
-    }
+    if (own + 1 + VALUE_BYTES_MAX > this.#values.length) this.#values = grown(this.#values);
     this.#values[own++] = end - start;
     for (let at = start; at < end; at++) this.#values[own++] = text[at]!;
     this.#ends.push(own);

@@ -1,5 +1,6 @@
 /** Series on their way through a metric query: values at some of its steps. */
 
+import { grown } from "../../bytes/copy.ts";
 import type { Pacer } from "../../concurrency/pacer.ts";
 import { printLabels } from "../../labels/labels.ts";
 import type { Labels } from "../../model/labels.ts";
@@ -87,11 +88,8 @@ export class Points {
   }
 
   #grow(): void {
-    const [steps, values] = [this.#steps, this.#values];
-    this.#steps = new Uint32Array(2 * steps.length);
-    this.#steps.set(steps);
-    this.#values = new Float64Array(2 * values.length);
-    this.#values.set(values);
+    this.#steps = grown(this.#steps);
+    this.#values = grown(this.#values);
   }
 }
 

@@ -1,4 +1,5 @@
 /** States of many series, one after the other in two columns: plain data, of which each series has a stretch. */
+import { grown } from "../../bytes/copy.ts";
 
 /** What was collected, and the pane of each item; how many numbers an item has is the accumulator's own. */
 export interface States {
@@ -49,14 +50,10 @@ export class StateWriter {
     this.paneCount += paneCount;
     this.numberCount += numberCount;
     if (this.paneCount > this.#panes.length) {
-      const panes = new Int32Array(Math.max(this.paneCount, 2 * this.#panes.length));
-      panes.set(this.#panes);
-      this.#panes = panes;
+      this.#panes = grown(this.#panes, Math.max(this.paneCount, 2 * this.#panes.length));
     }
     if (this.numberCount > this.#numbers.length) {
-      const numbers = new Float64Array(Math.max(this.numberCount, 2 * this.#numbers.length));
-      numbers.set(this.#numbers);
-      this.#numbers = numbers;
+      this.#numbers = grown(this.#numbers, Math.max(this.numberCount, 2 * this.#numbers.length));
     }
   }
 }

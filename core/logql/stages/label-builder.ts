@@ -4,6 +4,7 @@
  * asks for them; most rows are dropped before that.
  */
 
+import { grown } from "../../bytes/copy.ts";
 import { PRESERVE } from "./error-labels.ts";
 import { unescapeText } from "./json-text.ts";
 import type { Names } from "./names.ts";
@@ -327,20 +328,15 @@ export class LabelBuilder {
   }
 
   #grow(): void {
-    this.#ids = larger(this.#ids, new Int32Array(2 * this.#ids.length));
-    this.#hashes = larger(this.#hashes, new Int32Array(2 * this.#hashes.length));
-    this.#starts = larger(this.#starts, new Int32Array(2 * this.#starts.length));
-    this.#ends = larger(this.#ends, new Int32Array(2 * this.#ends.length));
-    this.#forms = larger(this.#forms, new Uint8Array(2 * this.#forms.length));
-    this.#categories = larger(this.#categories, new Uint8Array(2 * this.#categories.length));
+    this.#ids = grown(this.#ids);
+    this.#hashes = grown(this.#hashes);
+    this.#starts = grown(this.#starts);
+    this.#ends = grown(this.#ends);
+    this.#forms = grown(this.#forms);
+    this.#categories = grown(this.#categories);
   }
 
   #growSlots(id: number): void {
-    this.#slots = larger(this.#slots, new Int32Array(2 * Math.max(id, this.#slots.length)));
+    this.#slots = grown(this.#slots, 2 * Math.max(id, this.#slots.length));
   }
-}
-
-function larger<T extends Int32Array | Uint8Array>(old: T, fresh: T): T {
-  fresh.set(old);
-  return fresh;
 }
