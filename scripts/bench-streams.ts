@@ -16,7 +16,7 @@ import { IngesterLife } from "../core/ingester/lifecycle.ts";
 import { DEFAULT_INGESTER } from "../core/ingester/settings.ts";
 import { IngesterSource } from "../core/ingester/source.ts";
 import { labelsOf, printLabels } from "../core/labels/labels.ts";
-import { DEFAULT_LIMITS } from "../core/model/limits.ts";
+import { DEFAULT_LIMITS } from "../core/model/default-limits.ts";
 import { DAY_MS, type Schema } from "../core/model/schema.ts";
 import { SINGLE_TENANT } from "../core/model/tenant.ts";
 import { SILENT } from "../core/ports/journal.ts";

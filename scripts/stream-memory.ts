@@ -8,7 +8,7 @@ import { portableCodecs } from "../core/compress/table.ts";
 import { Distributor } from "../core/distributor/distributor.ts";
 import { Ingester } from "../core/ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../core/ingester/settings.ts";
-import { DEFAULT_LIMITS } from "../core/model/limits.ts";
+import { DEFAULT_LIMITS } from "../core/model/default-limits.ts";
 import { DAY_MS } from "../core/model/schema.ts";
 import { SINGLE_TENANT } from "../core/model/tenant.ts";
 import { SILENT } from "../core/ports/journal.ts";

@@ -2,27 +2,25 @@
  * Delete requests in SQLite, on a node with a disk. One process writes; a commit is on disk before a
  * call resolves, so a kill at any moment loses nothing that was answered.
  */
-import { and, asc, count, eq, getTableColumns, getTableName, gte, isNull, sql } from "drizzle-orm";
+
+import { and, asc, count, eq, gte, isNull, sql } from "drizzle-orm";
 import type {
   DeleteReceipt,
   DeleteRequest,
   UnreadRequest,
 } from "../../core/model/delete-request.ts";
-import { assert, BadRequest, Corrupt, Unavailable } from "../../core/model/errors.ts";
+import { assert, BadRequest } from "../../core/model/errors.ts";
 import { literalTenant, type Tenant } from "../../core/model/tenant.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { DeleteRequests } from "../../core/ports/delete-requests.ts";
-import { openSqlite, type SqliteFile, type Tables, tablesOf } from "./file.ts";
+import type { SqliteFile, Tables } from "./file.ts";
 import { foreignParts } from "./foreign.ts";
-import { migrate } from "./migrations.ts";
+import { asking, openDatabase } from "./open.ts";
 import { cacheGen, parts, requests, shards } from "./tables.ts";
 
 export interface SqliteHomeOptions {
   readonly clock: Clock;
 }
-
-/** A writer that waits for another process's transaction gives up after this long. */
-const BUSY_MS = 5000;
 
 export class SqliteDeleteRequests implements DeleteRequests {
   readonly #file: SqliteFile;
@@ -35,20 +33,7 @@ export class SqliteDeleteRequests implements DeleteRequests {
    */
   constructor(path: string, { clock }: SqliteHomeOptions) {
     this.#clock = clock;
-    const opened = asking(() => {
-      const file = openSqlite(path);
-      try {
-        file.exec(`PRAGMA busy_timeout = ${BUSY_MS}`);
-        file.exec("PRAGMA journal_mode = WAL");
-        file.exec("PRAGMA synchronous = FULL");
-        migrate(file);
-        proveTables(file);
-        return { file, db: tablesOf(file) };
-      } catch (error) {
-        file.close();
-        throw error;
-      }
-    });
+    const opened = openDatabase(path);
     this.#file = opened.file;
     this.#db = opened.db;
   }
@@ -198,18 +183,6 @@ export class SqliteDeleteRequests implements DeleteRequests {
   }
 }
 
-/** SQLite takes the name of a column that is not there for a text, so the tables are held against ours. */
-function proveTables(file: SqliteFile): void {
-  for (const table of [requests, shards, cacheGen, parts]) {
-    const rows = file.query("SELECT name FROM pragma_table_info(?)").all(getTableName(table));
-    const there = new Set((rows as { name: string }[]).map(({ name }) => name));
-    const lacking = Object.values(getTableColumns(table)).find(({ name }) => !there.has(name));
-    if (lacking === undefined) continue;
-    const what = `${getTableName(table)} has no ${lacking.name}`;
-    throw new Corrupt(`the database of delete requests: ${what}`);
-  }
-}
-
 /** The database, or a transaction on it. */
 type Writer = Pick<Tables, "select" | "insert" | "update" | "delete">;
 
@@ -243,19 +216,4 @@ function requestOf(
     chunksRewritten: part.chunksRewritten ?? 0,
   };
   return { ...base, status: "processed", receipt };
-}
-
-/** Codes of a file that is no database, or a damaged one. */
-const DAMAGE = new Set(["SQLITE_NOTADB", "SQLITE_CORRUPT"]);
-
-/** What SQLite throws is the disk's or the world's failure, not ours and not the user's. */
-function asking<T>(work: () => T): T {
-  try {
-    return work();
-  } catch (error) {
-    if (!(error instanceof Error) || error.name !== "SQLiteError") throw error;
-    const message = `the database of delete requests: ${error.message}`;
-    const isDamaged = "code" in error && DAMAGE.has(String(error.code));
-    throw new (isDamaged ? Corrupt : Unavailable)(message, { cause: error });
-  }
 }

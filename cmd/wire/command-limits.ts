@@ -1,5 +1,7 @@
 /** The limits of commands that read a bucket or files without a server. */
-import { DEFAULT_LIMITS, type Limits, type LimitsOf } from "../../core/model/limits.ts";
+
+import { DEFAULT_LIMITS } from "../../core/model/default-limits.ts";
+import type { Limits, LimitsOf } from "../../core/model/limits.ts";
 
 /** The user's own machine and time: only memory and the number of points are bounded. */
 const LIMITS: Limits = {

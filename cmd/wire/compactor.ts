@@ -1,7 +1,7 @@
 /** The compactor of a configuration: its settings, its sites, and the one that a server starts. */
 import { hostname } from "node:os";
 import type { PackSettings } from "../../core/compactor/pack.ts";
-import type { Site } from "../../core/compactor/pass.ts";
+import type { Site } from "../../core/compactor/pass-options.ts";
 import { Compactor } from "../../core/compactor/service.ts";
 import type { Config } from "../../core/config/config.ts";
 import type { DeleteRequests } from "../../core/ports/delete-requests.ts";

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { Config } from "../../core/config/config.ts";
 import { DEFAULT_INGESTER } from "../../core/ingester/settings.ts";
-import { DEFAULT_LIMITS } from "../../core/model/limits.ts";
+import { DEFAULT_LIMITS } from "../../core/model/default-limits.ts";
 import { checkTenant } from "../../core/model/tenant.ts";
 import { SILENT } from "../../core/ports/journal.ts";
 import type { LogSource } from "../../core/ports/log-source.ts";

@@ -5,18 +5,16 @@
 
 import { release } from "../bytes/release.ts";
 import type { Block } from "../model/block.ts";
-import { assert } from "../model/errors.ts";
 import type { Loan } from "../model/loan.ts";
 import { ENCODINGS } from "../ports/codecs.ts";
 import type { BlockHandle } from "../ports/log-source.ts";
-import { decodeHead, encodeHead } from "./checkpoint.ts";
-import { type BlockForm, CutBlock } from "./cut-block.ts";
-import { blockBytes, readSymbols, readTable } from "./decode.ts";
-import { type PackedBlock, writeChunk } from "./encode.ts";
+import { type ChunkCheckpoint, encodeHead, readCheckpoint } from "./checkpoint.ts";
+import type { BlockForm, CutBlock } from "./cut-block.ts";
+import { CutBlocks, type MakeFilter } from "./cut-blocks.ts";
 import { FewRows } from "./few-rows.ts";
 import { HeadBlock } from "./head.ts";
 import { BLOCK_ROWS_MAX, BLOCKS_WITHOUT_TARGET } from "./layout.ts";
-import { mergeBlocks, overlappingRuns } from "./merge.ts";
+import { boundsOf, mergeBlocks, overlappingRuns } from "./merge.ts";
 import { metadataBytes } from "./metadata-bytes.ts";
 import { SymbolTable } from "./symbols.ts";
 
@@ -25,13 +23,6 @@ export interface ChunkOptions extends BlockForm {
   readonly blockSize: number;
   /** Compressed size at which the chunk is full; 0 for ten blocks. */
   readonly targetSize: number;
-}
-
-/** A chunk as a checkpoint holds it. */
-export interface ChunkCheckpoint {
-  /** The chunk of the cut blocks, its symbols not compressed. */
-  readonly data: Uint8Array;
-  readonly head: Uint8Array;
 }
 
 /** Gives a promise when others should have a turn. */
@@ -43,9 +34,6 @@ const MOMENT_BLOCKS_MAX = 4;
 /** Nothing is ever added to it. */
 const NO_SYMBOLS = new SymbolTable();
 
-/** Makes the filter of a block, whose text stays for so long; undefined when nobody wants one any more. */
-export type MakeFilter = (rows: Block) => Promise<Uint8Array> | undefined;
-
 export class ChunkBuilder {
   /** For the blocks that are cut from now on. */
   makeFilter: MakeFilter | undefined;
@@ -53,11 +41,7 @@ export class ChunkBuilder {
   /** Its own once there is a head or metadata: few of very many small chunks ever have one. */
   #symbols = NO_SYMBOLS;
   #head: HeadBlock | FewRows = FewRows.NONE;
-  #blocks: CutBlock[] = [];
-  /** Bytes of all blocks as they are packed; of those that are not yet, what they will about have. */
-  #packedSize = 0;
-  /** Of a byte so much was left when the last block was packed. */
-  #ratio = 1;
+  #blocks = new CutBlocks();
   /** The head has the size of a block: the next row of another moment cuts it. */
   #isFull = false;
   /** Size of the chunk as it was last written; undefined when it has grown since. */
@@ -69,20 +53,13 @@ export class ChunkBuilder {
 
   /** Restores what `toCheckpoint` gave. The chunk goes on in the format and encoding that it has. */
   static fromCheckpoint(
-    { data, head }: ChunkCheckpoint,
+    saved: ChunkCheckpoint,
     options: Omit<ChunkOptions, "format">,
   ): ChunkBuilder {
-    const table = readTable(data);
-    const format = table.format >= 4 ? 4 : 3;
-    const builder = new ChunkBuilder({ ...options, format, encoding: table.encoding });
-    const symbols = readSymbols(data, table, options.codecs, { plain: true });
-    assert(!(symbols instanceof Promise), "symbols of a checkpoint are not compressed");
+    const { form, symbols, blocks, open } = readCheckpoint(saved, options.codecs);
+    const builder = new ChunkBuilder({ ...options, ...form });
     builder.#symbols = new SymbolTable(symbols);
-    builder.#blocks = table.blocks.map(
-      (meta) => new CutBlock(meta, blockBytes(data, table, meta).slice(), builder.#options),
-    );
-    builder.#packedSize = table.blocks.reduce((sum, { size }) => sum + size, 0);
-    const open = decodeHead(head, symbols);
+    for (const block of blocks) builder.#blocks.add(block);
     for (let row = 0; row < (open?.rows ?? 0); row++) builder.#append(open!, row);
     builder.#measure();
     return builder;
@@ -97,22 +74,21 @@ export class ChunkBuilder {
 
   /** Those that are cut. The list only grows: a chunk that is put in order has another one. */
   get blocks(): readonly CutBlock[] {
-    return this.#blocks;
+    return this.#blocks.list;
   }
 
   get rows(): number {
-    return this.#blocks.reduce((sum, { rows }) => sum + rows, this.#head.rows);
+    return this.#blocks.rows + this.#head.rows;
   }
 
   /** Bytes of lines, and what symbols and pairs of structured metadata count. */
   get uncompressedSize(): number {
-    const blocks = this.#blocks.reduce((sum, { uncompressedSize }) => sum + uncompressedSize, 0);
-    return this.#head.size + blocks + this.#symbols.size;
+    return this.#head.size + this.#blocks.uncompressedSize + this.#symbols.size;
   }
 
   /** Bytes of the chunk; of one that is still open, with the head as it is. */
   get compressedSize(): number {
-    return this.#closedSize ?? this.#head.size + this.#packedSize + this.#symbols.size;
+    return this.#closedSize ?? this.#head.size + this.#blocks.packedSize + this.#symbols.size;
   }
 
   /** How full the chunk is, 1 for full. */
@@ -124,33 +100,20 @@ export class ChunkBuilder {
 
   /** Bytes of memory held. */
   get memoryBytes(): number {
-    const filters = this.#blocks.reduce((sum, { filter }) => sum + (filter?.length ?? 0), 0);
-    return this.#head.memoryBytes + this.#packedSize + filters + 2 * this.#symbols.size;
+    return this.#head.memoryBytes + this.#blocks.memoryBytes + 2 * this.#symbols.size;
   }
 
   /** First and last time, both inclusive. Only of a chunk with rows. */
   bounds(): { minTime: bigint; maxTime: bigint } {
-    // Fast path: of very many streams most have a few lines each.
-    if (this.#blocks.length === 0 && this.#head.rows > 0) {
-      return { minTime: this.#head.minTime, maxTime: this.#head.maxTime };
-    }
-    const parts: { minTime: bigint; maxTime: bigint }[] = [...this.#blocks];
-    if (this.#head.rows > 0) parts.push(this.#head);
-    assert(parts.length > 0, "a chunk without rows has no bounds");
-    let { minTime, maxTime } = parts[0]!;
-    for (const part of parts) {
-      if (part.minTime < minTime) minTime = part.minTime;
-      if (part.maxTime > maxTime) maxTime = part.maxTime;
-    }
-    return { minTime, maxTime };
+    return boundsOf(this.#blocks.list, this.#head.rows > 0 ? this.#head : undefined);
   }
 
   /** Whether the chunk takes this row, or is full and wants a next one to follow it. */
   spaceFor(rows: Block, row: number): boolean {
     const { format, targetSize } = this.#options;
     if (this.#isFull) this.#cutBefore(rows, row);
-    if (targetSize <= 0) return this.#blocks.length < BLOCKS_WITHOUT_TARGET;
-    let size = this.#packedSize + this.#head.size + rows.ends[row]! - rows.starts[row]!;
+    if (targetSize <= 0) return this.#blocks.list.length < BLOCKS_WITHOUT_TARGET;
+    let size = this.#blocks.packedSize + this.#head.size + rows.ends[row]! - rows.starts[row]!;
     if (format >= 4)
       size += this.#symbols.size + (rows.metadata ? metadataBytes(rows.metadata, row) : 0);
     return size < targetSize;
@@ -204,27 +167,7 @@ export class ChunkBuilder {
     this.#isFull = false;
     const head = this.#head;
     if (head.rows === 0) return;
-    const payload = head.payload();
-    const countedSize = Math.ceil(this.#ratio * payload.length);
-    const { rows, minTime, maxTime, size: uncompressedSize } = head;
-    const block = new CutBlock(
-      { rows, minTime, maxTime, uncompressedSize },
-      payload,
-      this.#options,
-      {
-        head: head instanceof HeadBlock ? head : undefined,
-        done: (size) => {
-          this.#packedSize += size - countedSize;
-          this.#ratio = size / payload.length;
-          // Not at the cut: a push that has its blocks packed beside it leaves their filters for later too.
-          return head instanceof HeadBlock
-            ? this.makeFilter && head.shown(this.makeFilter)
-            : undefined;
-        },
-      },
-    );
-    this.#blocks.push(block);
-    this.#packedSize += countedSize;
+    const block = this.#blocks.cut(head, this.#options, this);
     const room = head instanceof HeadBlock ? head.nextRoom : undefined;
     this.#head = new HeadBlock(this.#options.format, this.#ownSymbols(), room);
     block.pack();
@@ -238,15 +181,13 @@ export class ChunkBuilder {
   close(turn?: Turn): Uint8Array | Promise<Uint8Array> {
     this.cut();
     // Fast path: nothing to wait for and nothing to put in order.
-    if (this.#blocks.every(({ isPacked }) => isPacked) && this.#isOrdered()) return this.#write();
+    if (this.#blocks.arePacked && this.#isOrdered()) return this.#write();
     return this.#closeLater(turn);
   }
 
   /** Resolves when no block is being compressed any more. */
-  async settle(): Promise<void> {
-    for (const block of this.#blocks) {
-      if (!block.isPacked) await block.pack();
-    }
+  settle(): Promise<void> {
+    return this.#blocks.settle();
   }
 
   /** The blocks in the order they were cut, and the head, for queries while the chunk is in memory. */
@@ -265,16 +206,13 @@ export class ChunkBuilder {
 
   /** The same without the head. */
   cutHandles(): BlockHandle[] {
-    return this.#blocks.map((block) => block.handle(this.#symbols.list));
+    return this.#blocks.list.map((block) => block.handle(this.#symbols.list));
   }
 
   /** The chunk and its head as a checkpoint has them. Where the codec is asynchronous, `settle` comes before. */
   toCheckpoint(): ChunkCheckpoint {
-    const { format, encoding } = this.#options;
-    const head = encodeHead(this.#head, format);
-    const symbols = { count: this.#symbols.list.length, packed: this.#symbols.encode() };
-    const data = writeChunk({ format, encoding, symbols, blocks: this.#packedBlocks() });
-    return { data, head };
+    const head = encodeHead(this.#head, this.#options.format);
+    return { data: this.#blocks.writePlain(this.#symbols, this.#options), head };
   }
 
   async #closeLater(turn?: Turn): Promise<Uint8Array> {
@@ -293,13 +231,12 @@ export class ChunkBuilder {
     const fresh = new ChunkBuilder(this.#options);
     fresh.makeFilter = this.makeFilter;
     const { targetSize } = this.#options;
-    const isLarge = targetSize > 0 && 2 * this.#packedSize > targetSize;
+    const isLarge = targetSize > 0 && 2 * this.#blocks.packedSize > targetSize;
     if (isLarge) fresh.#symbols = this.#symbols;
-    for (const run of overlappingRuns(this.#blocks)) {
+    for (const run of overlappingRuns(this.#blocks.list)) {
       if (isLarge && run.length === 1) {
         fresh.cut();
-        fresh.#blocks.push(run[0]!);
-        fresh.#packedSize += run[0]!.packed().packed.length;
+        fresh.#blocks.add(run[0]!);
         continue;
       }
       const blocks: Block[] = [];
@@ -321,37 +258,20 @@ export class ChunkBuilder {
     this.#symbols = fresh.#symbols;
     this.#head = fresh.#head;
     this.#blocks = fresh.#blocks;
-    this.#packedSize = fresh.#packedSize;
   }
 
   #write(): Uint8Array | Promise<Uint8Array> {
-    const { format, encoding, codecs } = this.#options;
-    const blocks = this.#packedBlocks();
-    const count = this.#symbols.list.length;
-    const finish = (packed: Uint8Array) => {
-      const chunk = writeChunk({ format, encoding, symbols: { count, packed }, blocks });
+    const closed = (chunk: Uint8Array) => {
       this.#closedSize = chunk.length;
       return chunk;
     };
-    if (format < 4) return finish(new Uint8Array(0));
-    const packed = codecs.compress(encoding, this.#symbols.encode());
-    return packed instanceof Promise ? packed.then(finish) : finish(packed);
+    const chunk = this.#blocks.write(this.#symbols, this.#options);
+    return chunk instanceof Promise ? chunk.then(closed) : closed(chunk);
   }
 
-  /**
-   * Whether blocks follow one another and hold each entry once. Blocks that touch may have one twice, unless the
-   * caller made them.
-   */
+  /** Blocks that the caller has cut may touch. */
   #isOrdered(): boolean {
-    const isOurs = Number.isFinite(this.#options.blockSize);
-    return this.#blocks.every(({ minTime }, index) => {
-      const before = this.#blocks[index - 1];
-      return before === undefined || before.maxTime < minTime + (isOurs ? 0n : 1n);
-    });
-  }
-
-  #packedBlocks(): PackedBlock[] {
-    return this.#blocks.map((block) => block.packed());
+    return this.#blocks.areOrdered(!Number.isFinite(this.#options.blockSize));
   }
 }
 

@@ -1,9 +1,13 @@
-/** The open block as it lies in a checkpoint, beside its chunk. The bytes are drawn in FORMAT.md. */
+/** A chunk and its open block as they lie in a checkpoint. The bytes are drawn in FORMAT.md. */
+
 import { ByteCursor } from "../bytes/cursor.ts";
 import { lanesOf } from "../bytes/lanes.ts";
 import { ByteWriter } from "../bytes/writer.ts";
 import type { Block } from "../model/block.ts";
-import { Corrupt } from "../model/errors.ts";
+import { assert, Corrupt } from "../model/errors.ts";
+import type { Codecs } from "../ports/codecs.ts";
+import { type BlockForm, CutBlock } from "./cut-block.ts";
+import { blockBytes, readSymbols, readTable } from "./decode.ts";
 import type { FewRows } from "./few-rows.ts";
 import type { HeadBlock } from "./head.ts";
 import {
@@ -13,6 +17,28 @@ import {
   type WrittenFormat,
 } from "./layout.ts";
 import { splitRows } from "./rows.ts";
+
+/** A chunk as a checkpoint holds it. */
+export interface ChunkCheckpoint {
+  /** The chunk of the cut blocks, its symbols not compressed. */
+  readonly data: Uint8Array;
+  readonly head: Uint8Array;
+}
+
+/** The chunk's cut blocks, in the format and encoding that it has, and the rows of its head. */
+export function readCheckpoint(
+  { data, head }: ChunkCheckpoint,
+  codecs: Codecs,
+): { form: BlockForm; symbols: readonly string[]; blocks: CutBlock[]; open: Block | undefined } {
+  const table = readTable(data);
+  const form: BlockForm = { format: table.format >= 4 ? 4 : 3, encoding: table.encoding, codecs };
+  const symbols = readSymbols(data, table, codecs, { plain: true });
+  assert(!(symbols instanceof Promise), "symbols of a checkpoint are not compressed");
+  const blocks = table.blocks.map(
+    (meta) => new CutBlock(meta, blockBytes(data, table, meta).slice(), form),
+  );
+  return { form, symbols, blocks, open: decodeHead(head, symbols) };
+}
 
 export function encodeHead(head: HeadBlock | FewRows, format: WrittenFormat): Uint8Array {
   const out = new ByteWriter(head.size + 16 * head.rows + 16);

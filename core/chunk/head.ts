@@ -10,9 +10,10 @@
 import { copyBytes, viewOf } from "../bytes/copy.ts";
 import { compareTimes, lanesOf } from "../bytes/lanes.ts";
 import { returnBuffer, takeBuffer } from "../bytes/spare.ts";
-import { uvarintSize, writeUvarint, writeVarint64 } from "../bytes/varint.ts";
+import { writeUvarint, writeVarint64 } from "../bytes/varint.ts";
 import type { Block } from "../model/block.ts";
 import type { Loan } from "../model/loan.ts";
+import { HeadPairs, pairsBytesMax, writePairs } from "./head-pairs.ts";
 import { PAIR_SIZE, type WrittenFormat } from "./layout.ts";
 import { Repeats } from "./repeats.ts";
 import { NO_PAIRS, type Pairs } from "./same-entry.ts";
@@ -50,10 +51,8 @@ export class HeadBlock {
   #lanes = NO_NUMBERS;
   #starts = NO_NUMBERS;
   #ends = NO_NUMBERS;
-  /** Of format 4: as in MetadataColumn. Empty until a row has metadata. */
-  #firsts = NO_NUMBERS;
-  #pairs = NO_NUMBERS;
-  #pairCount = 0;
+  /** Undefined until a row has metadata. */
+  #pairs: HeadPairs | undefined;
 
   /** Rows of the first and the last time. */
   #earliest = 0;
@@ -81,13 +80,17 @@ export class HeadBlock {
   /** Bytes of the buffers. */
   get memoryBytes(): number {
     const columns = this.#starts.byteLength + this.#ends.byteLength + this.#times.byteLength;
-    return this.#text.length + columns + this.#firsts.byteLength + this.#pairs.byteLength;
+    return this.#text.length + columns + (this.#pairs?.memoryBytes ?? 0);
   }
 
   /** A stream that filled one block most often fills the next with about as much. */
   get nextRoom(): Room {
     const more = (count: number) => Math.ceil(1.1 * count);
-    return { textSize: more(this.#textSize), rows: more(this.#rows), pairs: more(this.#pairCount) };
+    return {
+      textSize: more(this.#textSize),
+      rows: more(this.#rows),
+      pairs: more(this.#pairs?.count ?? 0),
+    };
   }
 
   /** First time, Unix nanoseconds. Only of a head with rows. */
@@ -141,7 +144,7 @@ export class HeadBlock {
   /** The bytes of a block of these rows, before compression. A view, unless rows came out of order. */
   payload(): Uint8Array {
     if (this.#ascending) return this.#text.subarray(0, this.#textSize);
-    const room = { textSize: this.#text.length, rows: this.#rows, pairs: this.#pairCount };
+    const room = { textSize: this.#text.length, rows: this.#rows, pairs: this.#pairs?.count ?? 0 };
     const sorted = new HeadBlock(this.#format, this.#symbols, room);
     // Not `block`, which would keep the text from being released.
     const block = sortedByTime(this.#arrived());
@@ -173,16 +176,12 @@ export class HeadBlock {
   #isDuplicate(row: number, order: number, interned: Uint32Array): boolean {
     const rows = { columns: this.#columns(), pairsOf: (other: number) => this.#pairsOf(other) };
     this.#repeats ??= new Repeats();
-    return this.#repeats.has(rows, row, this.#pairsIn(interned, 0, interned.length), order === 0);
+    const own = { symbols: this.#symbols.list, pairs: interned, start: 0, end: interned.length };
+    return this.#repeats.has(rows, row, own, order === 0);
   }
 
   #pairsOf(row: number): Pairs {
-    if (this.#firsts.length === 0) return NO_PAIRS;
-    return this.#pairsIn(this.#pairs, 2 * this.#firsts[row]!, 2 * this.#firsts[row + 1]!);
-  }
-
-  #pairsIn(pairs: Uint32Array, start: number, end: number): Pairs {
-    return { symbols: this.#symbols.list, pairs, start, end };
+    return this.#pairs?.of(row) ?? NO_PAIRS;
   }
 
   #columns() {
@@ -192,14 +191,7 @@ export class HeadBlock {
   /** The rows as they came. */
   #arrived(): Block {
     const rows = this.#rows;
-    const metadata =
-      this.#firsts.length === 0
-        ? undefined
-        : {
-            symbols: this.#symbols.list,
-            firsts: this.#firsts.subarray(0, rows + 1),
-            pairs: this.#pairs.subarray(0, 2 * this.#pairCount),
-          };
+    const metadata = this.#pairs?.column(rows);
     return {
       rows,
       times: this.#times.subarray(0, rows),
@@ -230,26 +222,11 @@ export class HeadBlock {
   }
 
   #writePairs(row: number, pairs: Uint32Array): void {
-    const count = pairs.length >> 1;
-    let at = this.#reserve(16 + 5 * pairs.length);
-    let size = uvarintSize(count);
-    for (let index = 0; index < pairs.length; index++) size += uvarintSize(pairs[index]!);
-    at = writeUvarint(this.#text, at, size);
-    at = writeUvarint(this.#text, at, count);
-    for (let index = 0; index < pairs.length; index++)
-      at = writeUvarint(this.#text, at, pairs[index]!);
-    this.#textSize = at;
-
-    if (count > 0) {
-      if (this.#firsts.length === 0) this.#firsts = new Uint32Array(this.#times.length + 1);
-      const needed = 2 * this.#pairCount + pairs.length;
-      if (needed > this.#pairs.length)
-        this.#pairs = longer(this.#pairs, Math.max(needed, 2 * this.room.pairs));
-      for (let index = 0; index < pairs.length; index++)
-        this.#pairs[2 * this.#pairCount + index] = pairs[index]!;
-      this.#pairCount += count;
-    }
-    if (this.#firsts.length > 0) this.#firsts[row + 1] = this.#pairCount;
+    const at = this.#reserve(pairsBytesMax(pairs));
+    this.#textSize = writePairs(this.#text, at, pairs);
+    if (pairs.length > 0)
+      this.#pairs ??= new HeadPairs(this.#symbols, { ...this.room, rows: this.#times.length });
+    this.#pairs?.add(row, pairs);
   }
 
   /** Makes room for `size` bytes of text; gives where they go. */
@@ -278,7 +255,6 @@ export class HeadBlock {
     this.#lanes = all.subarray(0, 2 * rows);
     this.#starts = all.subarray(2 * rows, 3 * rows);
     this.#ends = all.subarray(3 * rows);
-    if (this.#firsts.length > 0) this.#firsts = longer(this.#firsts, rows + 1);
   }
 }
 
@@ -290,10 +266,4 @@ function columnsOf({ times, text }: Block): { lanes: Uint32Array; text: DataView
     last = { times, bytes: text, lanes: lanesOf(times), text: viewOf(text) };
   }
   return last;
-}
-
-function longer(column: Uint32Array, size: number): Uint32Array {
-  const larger = new Uint32Array(Math.max(size, 2 * column.length));
-  larger.set(column);
-  return larger;
 }

@@ -2,6 +2,7 @@
 
 import { firstRowAt, lanesOf, timeOrder } from "../bytes/lanes.ts";
 import type { Block, MetadataColumn } from "../model/block.ts";
+import { assert } from "../model/errors.ts";
 import { hashEntry, RowIndex } from "./row-index.ts";
 import { type Pairs, pairsOf, samePairs, sameTimeAndLine, type TimedLines } from "./same-entry.ts";
 import { ascending, pickRows } from "./sort.ts";
@@ -23,9 +24,7 @@ export function mergeBlocks(blocks: readonly Block[]): { block: Block; duplicate
 }
 
 /** The blocks in their order, in runs: each run ends before all later blocks begin, so it can be merged by itself. */
-export function overlappingRuns<T extends { minTime: bigint; maxTime: bigint }>(
-  blocks: readonly T[],
-): T[][] {
+export function overlappingRuns<T extends Bounds>(blocks: readonly T[]): T[][] {
   const runs: { first: number; maxTime: bigint }[] = [];
   blocks.forEach(({ minTime, maxTime }, index) => {
     const run = { first: index, maxTime };
@@ -37,6 +36,20 @@ export function overlappingRuns<T extends { minTime: bigint; maxTime: bigint }>(
     runs.push(run);
   });
   return runs.map(({ first }, index) => blocks.slice(first, runs[index + 1]?.first));
+}
+
+type Bounds = { minTime: bigint; maxTime: bigint };
+
+/** First and last time of blocks and a head, of which there is one at least. */
+export function boundsOf(blocks: readonly Bounds[], head: Bounds | undefined): Bounds {
+  const first = head ?? blocks[0];
+  assert(first !== undefined, "a chunk without rows has no bounds");
+  let { minTime, maxTime } = first;
+  for (const block of blocks) {
+    if (block.minTime < minTime) minTime = block.minTime;
+    if (block.maxTime > maxTime) maxTime = block.maxTime;
+  }
+  return { minTime, maxTime };
 }
 
 /** The rows of a block from `from` on and before `through`: [first, end). */

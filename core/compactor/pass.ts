@@ -3,75 +3,23 @@
  * sweep of what was marked long ago. Delete requests are done when every table of every store was
  * visited, and not before.
  */
+
 import { UnknownVersion } from "../bytes/own-json.ts";
-import type { LimitsOf } from "../model/limits.ts";
 import type { Schema } from "../model/schema.ts";
 import type { Tenant } from "../model/tenant.ts";
-import type { ByteSearch } from "../ports/byte-search.ts";
-import type { Clock, Random } from "../ports/clock.ts";
-import type { Codecs } from "../ports/codecs.ts";
-import type { DeleteRequests } from "../ports/delete-requests.ts";
-import type { Journal } from "../ports/journal.ts";
-import type { Meter } from "../ports/meter.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
-import type { ChunkStore } from "../store/chunks.ts";
-import { DeleteRun, type DeleteSettings, type FinishedRequest } from "./delete-run.ts";
+import { DeleteRun, type FinishedRequest } from "./delete-run.ts";
 import { isFull } from "./full-store.ts";
 import type { IndexParts } from "./index-set.ts";
 import { Losses } from "./losses.ts";
-import { type PackReport, type PackSettings, packCold } from "./pack.ts";
+import { type PackReport, packCold } from "./pack.ts";
+import type { PassOptions, Site } from "./pass-options.ts";
 import { proveUnknown } from "./prove.ts";
 import { applyRetention, type RetentionReport } from "./retention.ts";
-import type { RetentionOptions, RetentionSettings } from "./retention-options.ts";
-import {
-  type CompactAllReport,
-  compactAll,
-  type OnTable,
-  sumReports,
-  type TableChoice,
-  tablesOf,
-} from "./run.ts";
+import { type CompactAllReport, compactAll, sumReports, tablesOf } from "./run.ts";
 import { type MadeSkipFiles, MissingSkipFiles } from "./skip-files.ts";
 import { type SweepOptions, type SweepReport, sweep } from "./sweep.ts";
 import { tellOfFinished, tellOfRetention } from "./tell.ts";
-
-/** One of the stores of a schema. Two may share their objects and keep their tables in different folders. */
-export interface Site {
-  /** Where the index lies: with the chunks, or in a store of its own. */
-  readonly store: ObjectStore;
-  readonly prefix: string;
-  readonly objects: ObjectStore;
-  readonly chunks: ChunkStore;
-}
-
-export interface PassOptions {
-  /** At least one; that of the oldest period first. */
-  readonly sites: readonly Site[];
-  readonly schema: Schema;
-  readonly codecs: Codecs;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly journal: Journal;
-  readonly meter: Meter;
-  readonly tenantLimits: LimitsOf;
-  readonly choice: TableChoice;
-  readonly retention: RetentionSettings;
-  readonly sweeping: { readonly delayMs: number; readonly workers: number };
-  readonly packing?: PackSettings;
-  /** False leaves chunks of merged tables without skip files where they have none. */
-  readonly makesSkipFiles?: boolean;
-  readonly deletes?: { readonly requests: DeleteRequests; readonly settings: DeleteSettings };
-  readonly search?: ByteSearch;
-  /** Says what would be done and changes nothing. */
-  readonly dryRun?: boolean;
-  readonly preview?: RetentionOptions["preview"];
-  /** Reads index files too that need no merging, to know that they are sound. */
-  readonly provesAll?: boolean;
-  readonly onTable?: OnTable;
-  /** Told of tables that had files to merge, and of the place of their site in the list. */
-  readonly onMerged?: (site: number, table: string) => void;
-  readonly signal?: AbortSignal;
-}
 
 export interface PassReport {
   readonly compaction: CompactAllReport;

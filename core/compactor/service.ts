@@ -8,15 +8,14 @@ import { takeOnFull } from "./full-store.ts";
 import { type HeldBy, Lease } from "./lease.ts";
 import type { LeaseParts } from "./lease-terms.ts";
 import {
-  type PassOptions,
   runCompaction,
   runPacking,
   runRetention,
   runSweep,
-  type Site,
   sweepOf,
   sweptWhenFull,
 } from "./pass.ts";
+import type { PassOptions, Site } from "./pass-options.ts";
 import { MissingSkipFiles } from "./skip-files.ts";
 import { isSweepDue } from "./sweep.ts";
 

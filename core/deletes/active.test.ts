@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch } from "../bytes/search.ts";
+import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import type { DeleteRequest, UnreadRequest } from "../model/delete-request.ts";
 import { Unavailable } from "../model/errors.ts";
-import { DEFAULT_LIMITS } from "../model/limits.ts";
 import type { Tenant } from "../model/tenant.ts";
 import { SILENT } from "../ports/journal.ts";
 import { UNMETERED } from "../ports/meter.ts";

@@ -4,7 +4,7 @@ import { ProtoWriter } from "../bytes/proto.ts";
 import { fromUtf8, utf8 } from "../bytes/text.ts";
 import { snappyEncodeBlock } from "../compress/snappy.ts";
 import { portableCodecs } from "../compress/table.ts";
-import { DEFAULT_LIMITS } from "../model/limits.ts";
+import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import type { PushStream } from "../model/push.ts";
 import { SINGLE_TENANT } from "../model/tenant.ts";
 import { SILENT } from "../ports/journal.ts";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../bytes/text.ts";
+import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import { LEVEL_NAMES } from "../model/levels.ts";
-import { DEFAULT_LIMITS } from "../model/limits.ts";
 import { Random } from "../sim/random.ts";
 import { detectLevel } from "./detect-level.ts";
 import { plainLevel } from "./plain-level.ts";

@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { givenRows, pushStream } from "../../fixtures/push/rows.ts";
-import { DEFAULT_LIMITS, type Limits } from "../model/limits.ts";
+import { DEFAULT_LIMITS } from "../model/default-limits.ts";
+import type { Limits } from "../model/limits.ts";
 import type { PushStream } from "../model/push.ts";
 import type { Tenant } from "../model/tenant.ts";
 import { type Meter, UNMETERED } from "../ports/meter.ts";

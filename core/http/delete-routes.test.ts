@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { ask, DATA, TEXT } from "../../fixtures/http/asking.ts";
 import { testServices } from "../../fixtures/http/fakes.ts";
 import { BucketDeleteRequests } from "../deletes/bucket-home.ts";
-import { DEFAULT_LIMITS } from "../model/limits.ts";
+import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import type { Tenant } from "../model/tenant.ts";
 import { SILENT } from "../ports/journal.ts";
 import { SimClock } from "../sim/clock.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { entriesOf } from "../../fixtures/api/pushed.ts";
 import { Served } from "../../fixtures/http/served.ts";
-import { DEFAULT_LIMITS, OTLP_INDEX_LABELS } from "../model/limits.ts";
+import { DEFAULT_LIMITS, OTLP_INDEX_LABELS } from "../model/default-limits.ts";
 
 const text = (key: string, value: string) => ({ key, value: { stringValue: value } });
 

@@ -3,13 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BadRequest } from "../model/errors.ts";
 import { Form } from "./form.ts";
-import {
-  instantRequest,
-  parseTailDelay,
-  parseTime,
-  parseVolumeLimit,
-  rangeRequest,
-} from "./params.ts";
+import { parseTime } from "./param-values.ts";
+import { instantRequest, parseTailDelay, parseVolumeLimit, rangeRequest } from "./params.ts";
 
 const SECOND = 1_000_000_000n;
 const NOW = 1_700_000_000n * SECOND;

@@ -2,10 +2,8 @@
  * Loki's parameters: their forms, defaults and the words that refuse them (spec query-evaluation §1).
  * Times become Unix nanoseconds within 64 bits.
  */
+
 import { parsePromDuration } from "../golang/duration.ts";
-import { parseGoFloat } from "../golang/float.ts";
-import { quote } from "../golang/quote.ts";
-import { parseRfc3339 } from "../golang/rfc3339.ts";
 import { BadRequest } from "../model/errors.ts";
 import { NS_PER_MS, NS_PER_SECOND } from "../model/time.ts";
 import type {
@@ -16,9 +14,9 @@ import type {
   RangeRequest,
 } from "../ports/query-service.ts";
 import type { Form } from "./form.ts";
+import { parseInteger, parseTime, secondsOrDuration } from "./param-values.ts";
 
 const HOUR = 3600n * NS_PER_SECOND;
-const INT64_MAX = 2n ** 63n - 1n;
 const LIMIT_DEFAULT = 100;
 const POINTS_MAX = 11_000n;
 /** Points that a default step aims at. */
@@ -166,66 +164,8 @@ export function parseTailDelay(text: string): number {
   return Math.max(0, seconds) * 1000;
 }
 
-/** A moment: seconds with a fraction, whole seconds or nanoseconds by their length, or RFC 3339. Undefined for "". */
-export function parseTime(text: string): bigint | undefined {
-  if (text === "") return undefined;
-  if (text.includes(".")) {
-    const seconds = parseGoFloat(text);
-    if (seconds !== undefined) return fromSeconds(seconds);
-  }
-  if (/^[+-]?\d+$/.test(text)) {
-    const value = parseInteger(text, "ParseInt");
-    return text.length <= 10 ? clamp(value * NS_PER_SECOND) : value;
-  }
-  const moment = parseRfc3339(text);
-  if (moment === undefined) parseInteger(text, "ParseInt");
-  return moment;
-}
-
-/** The fraction of float seconds counts in milliseconds. */
-function fromSeconds(seconds: number): bigint {
-  if (!Number.isFinite(seconds)) return seconds > 0 ? INT64_MAX : -INT64_MAX;
-  const whole = Math.trunc(seconds);
-  return clamp(
-    BigInt(whole) * NS_PER_SECOND + BigInt(Math.round((seconds - whole) * 1000)) * NS_PER_MS,
-  );
-}
-
-function clamp(value: bigint): bigint {
-  if (value > INT64_MAX) return INT64_MAX;
-  return value < -INT64_MAX ? -INT64_MAX : value;
-}
-
 function parseSince(text: string): bigint {
   return text === "" ? HOUR : parsePromDuration(text);
-}
-
-/** Nanoseconds of float seconds or of a Prometheus duration. Undefined for "". */
-function secondsOrDuration(text: string): bigint | undefined {
-  if (text === "") return undefined;
-  const seconds = parseGoFloat(text);
-  if (seconds !== undefined) {
-    const ns = seconds * 1e9;
-    if (Math.abs(ns) < 2 ** 63) return BigInt(Math.trunc(ns));
-    throw new BadRequest(`cannot parse ${quote(text)} to a valid duration. It overflows int64`);
-  }
-  try {
-    return parsePromDuration(text);
-  } catch (error) {
-    throw new BadRequest(`cannot parse ${quote(text)} to a valid duration`, { cause: error });
-  }
-}
-
-/** Go's strconv of base 10, up to 64 bits. */
-function parseInteger(text: string, go: "Atoi" | "ParseInt"): bigint {
-  if (!/^[+-]?\d+$/.test(text)) {
-    throw new BadRequest(`strconv.${go}: parsing ${quote(text)}: invalid syntax`);
-  }
-  const value = BigInt(text.replace("+", ""));
-  if (value > INT64_MAX || value < -INT64_MAX - 1n) {
-    throw new BadRequest(`strconv.${go}: parsing ${quote(text)}: value out of range`);
-  }
-  return value;
 }
 
 function stepNotPositive(): BadRequest {

@@ -10,7 +10,7 @@ import { ProtoWriter } from "../bytes/proto.ts";
 import { fromUtf8, utf8 } from "../bytes/text.ts";
 import { lz4Frame } from "../compress/lz4.ts";
 import { snappyEncodeBlock } from "../compress/snappy.ts";
-import { DEFAULT_LIMITS } from "../model/limits.ts";
+import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import type { PushStream } from "../model/push.ts";
 import { makeApp } from "./app.ts";
 import { DEFAULT_HTTP_SETTINGS } from "./services.ts";

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { everyApp } from "../../fixtures/http/routes.ts";
 import { grantsOf } from "../auth/grants.ts";
 import type { SignIn } from "../auth/sign-in.ts";
-import { DEFAULT_LIMITS } from "../model/limits.ts";
+import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import { makeGate } from "./gate.ts";
 
 const PATH = "/loki/api/v1/session";

@@ -5,7 +5,7 @@ import { portableSearch } from "../bytes/search.ts";
 import { utf8 } from "../bytes/text.ts";
 import { portableCodecs } from "../compress/table.ts";
 import { labelsOf, printLabels } from "../labels/labels.ts";
-import { DEFAULT_LIMITS } from "../model/limits.ts";
+import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import type { PushStream } from "../model/push.ts";
 import { checkTenant, type Tenant } from "../model/tenant.ts";
 import { nsOf } from "../model/time.ts";

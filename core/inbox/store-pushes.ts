@@ -5,8 +5,9 @@
 import { Flusher } from "../ingester/flush.ts";
 import { Ingester } from "../ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../ingester/settings.ts";
+import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import { BadRequest, Corrupt } from "../model/errors.ts";
-import { DEFAULT_LIMITS, type LimitsOf } from "../model/limits.ts";
+import type { LimitsOf } from "../model/limits.ts";
 import type { Schema } from "../model/schema.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Codecs, EncodingName } from "../ports/codecs.ts";

@@ -1,31 +1,9 @@
-/** Writes the sections of an index file, each in the order of the file. FORMAT.md draws them. */
-import { crc32c } from "../bytes/crc32c.ts";
+/** Writes the sections around the series of an index file, in the order of the file. FORMAT.md draws them. */
+
 import { ByteWriter } from "../bytes/writer.ts";
-import type { ChunkRef } from "../model/chunk-ref.ts";
-import { ChunkColumns } from "./chunk-columns.ts";
-import { ChunkListWriter } from "./chunk-list.ts";
-import {
-  FINGERPRINT_STEP,
-  LABEL_INDEX_KEYS,
-  LIST_ALIGN,
-  POSTINGS_KEYS,
-  SERIES_ALIGN,
-} from "./layout.ts";
+import { FINGERPRINT_STEP, LABEL_INDEX_KEYS, LIST_ALIGN, POSTINGS_KEYS } from "./layout.ts";
 import { pad, writeSection } from "./section.ts";
-
-/** A series to be written. Its pairs are numbered: while collected as they came, when written by rank. */
-export interface OpenSeries {
-  readonly pairs: Uint32Array;
-  readonly fingerprint: bigint;
-  /** The upper 53 bits of the fingerprint as a double, which decides nearly every comparison. */
-  readonly rank: number;
-}
-
-/** A label pair by its symbols. Its rank is its place among all pairs, ordered by name and value. */
-export interface RankedPair {
-  readonly nameSymbol: number;
-  readonly valueSymbol: number;
-}
+import type { OpenSeries, RankedPair } from "./series-writer.ts";
 
 /** Symbols as they are written, with their lengths: symbol s is `bytes[starts[s], starts[s + 1])`. */
 export interface EncodedSymbols {
@@ -54,77 +32,6 @@ export function writeSymbols(out: ByteWriter, symbols: EncodedSymbols): void {
 
 function writeSymbol(out: ByteWriter, { bytes, starts }: EncodedSymbols, symbol: number): void {
   out.slice(bytes, starts[symbol]!, starts[symbol + 1]!);
-}
-
-/** Bounds of chunks as Loki keeps them: 0 stands for none yet. */
-export interface ChunkBounds {
-  fromMs: number;
-  throughMs: number;
-}
-
-/** Writes series one after the other, each where the one before it ends. */
-export class SeriesWriter {
-  readonly bounds: ChunkBounds = { fromMs: 0, throughMs: 0 };
-  readonly #pairs: readonly RankedPair[];
-  readonly #lists: ChunkListWriter;
-  readonly #body = new ByteWriter(4096);
-
-  constructor(version: 2 | 3, pairs: readonly RankedPair[]) {
-    this.#pairs = pairs;
-    this.#lists = new ChunkListWriter(version);
-  }
-
-  /** Takes ordered chunks. `out` is aligned; what was written before it is in it or was. */
-  write(
-    out: ByteWriter,
-    { fingerprint, pairs }: Pick<OpenSeries, "fingerprint" | "pairs">,
-    chunks: ChunkColumns,
-  ): void {
-    const body = this.#body;
-    body.reset();
-    body.u64(fingerprint);
-    body.uvarint(pairs.length);
-    for (const pair of pairs) {
-      body.uvarint(this.#pairs[pair]!.nameSymbol);
-      body.uvarint(this.#pairs[pair]!.valueSymbol);
-    }
-    this.#lists.write(body, chunks);
-    this.#widen(chunks);
-    const bytes = body.view();
-    out.uvarint(bytes.length);
-    out.raw(bytes);
-    out.u32(crc32c(bytes));
-  }
-
-  #widen({ fromMs, throughMs, count }: ChunkColumns): void {
-    const { bounds } = this;
-    for (let index = 0; index < count; index++) {
-      const from = fromMs[index]!;
-      const through = throughMs[index]!;
-      if (bounds.fromMs === 0 || from < bounds.fromMs) bounds.fromMs = from;
-      if (bounds.throughMs === 0 || through > bounds.throughMs) bounds.throughMs = through;
-    }
-  }
-}
-
-export function writeSeries(
-  out: ByteWriter,
-  version: 2 | 3,
-  series: readonly (OpenSeries & { readonly chunks: readonly ChunkRef[] })[],
-  pairs: readonly RankedPair[],
-): ChunkBounds & { refs: Uint32Array } {
-  const refs = new Uint32Array(series.length);
-  const writer = new SeriesWriter(version, pairs);
-  const columns = new ChunkColumns();
-  series.forEach((each, ordinal) => {
-    columns.clear();
-    columns.addAll(each.chunks);
-    columns.order();
-    pad(out, SERIES_ALIGN);
-    refs[ordinal] = out.size / SERIES_ALIGN;
-    writer.write(out, each, columns);
-  });
-  return { refs, ...writer.bounds };
 }
 
 /** The pairs of a name: `first` up to, not including, `end`. */

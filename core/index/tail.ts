@@ -3,14 +3,13 @@ import type { ByteWriter } from "../bytes/writer.ts";
 import {
   type EncodedSymbols,
   namesOf,
-  type OpenSeries,
-  type RankedPair,
   writeFingerprints,
   writeLabelIndices,
   writeLabelIndicesTable,
   writePostings,
   writePostingsTable,
 } from "./sections.ts";
+import type { OpenSeries, RankedPair } from "./series-writer.ts";
 import { writeToc } from "./toc.ts";
 
 export interface TailContent {

@@ -7,13 +7,8 @@ import { ChunkColumns } from "./chunk-columns.ts";
 import { MAGIC, SERIES_ALIGN } from "./layout.ts";
 import type { MergedTenant } from "./merged-tenant.ts";
 import { pad } from "./section.ts";
-import {
-  encodeSymbols,
-  type OpenSeries,
-  type RankedPair,
-  SeriesWriter,
-  writeSymbols,
-} from "./sections.ts";
+import { encodeSymbols, writeSymbols } from "./sections.ts";
+import { type OpenSeries, type RankedPair, SeriesWriter } from "./series-writer.ts";
 import { writeTail } from "./tail.ts";
 import { sortTexts } from "./texts.ts";
 import { compareSeries } from "./writer.ts";

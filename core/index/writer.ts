@@ -8,13 +8,8 @@ import type { ChunkRef } from "../model/chunk-ref.ts";
 import { assert } from "../model/errors.ts";
 import type { Labels } from "../model/labels.ts";
 import { MAGIC } from "./layout.ts";
-import {
-  encodeSymbols,
-  type OpenSeries,
-  type RankedPair,
-  writeSeries,
-  writeSymbols,
-} from "./sections.ts";
+import { encodeSymbols, writeSymbols } from "./sections.ts";
+import { type OpenSeries, type RankedPair, writeSeries } from "./series-writer.ts";
 import { writeTail } from "./tail.ts";
 import { sortTexts } from "./texts.ts";
 

@@ -5,7 +5,7 @@ import { portableCodecs as codecs } from "../compress/table.ts";
 import { EPOCH, elsewhere, SECOND } from "../http/testing/kept-lines.ts";
 import { labelsOf, printLabels } from "../labels/labels.ts";
 import { blockOf } from "../logql/exec/testing/memory-scanner.ts";
-import { DEFAULT_LIMITS } from "../model/limits.ts";
+import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import { SINGLE_TENANT } from "../model/tenant.ts";
 import { SILENT } from "../ports/journal.ts";
 import { UNMETERED } from "../ports/meter.ts";

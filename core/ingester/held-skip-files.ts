@@ -5,8 +5,9 @@
  *     chunk   [ block block block | block | block block ][ head ]
  *               run                 run     not yet
  */
-import type { MakeFilter } from "../chunk/builder.ts";
+
 import type { CutBlock } from "../chunk/cut-block.ts";
+import type { MakeFilter } from "../chunk/cut-blocks.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type { HeldBlock } from "../ports/log-source.ts";

@@ -9,7 +9,7 @@ import { SymbolTable } from "../chunk/symbols.ts";
 import { portableCodecs as codecs } from "../compress/table.ts";
 import { EPOCH, elsewhere, SECOND } from "../http/testing/kept-lines.ts";
 import { labelsOf, printLabels } from "../labels/labels.ts";
-import { DEFAULT_LIMITS } from "../model/limits.ts";
+import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import { SINGLE_TENANT } from "../model/tenant.ts";
 import { SILENT } from "../ports/journal.ts";
 import type { Select } from "../ports/log-source.ts";

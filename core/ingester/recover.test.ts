@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { utf8 } from "../bytes/text.ts";
 import { portableCodecs } from "../compress/table.ts";
 import { labelsOf, printLabels } from "../labels/labels.ts";
-import { DEFAULT_LIMITS } from "../model/limits.ts";
+import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import { SINGLE_TENANT } from "../model/tenant.ts";
 import { SILENT } from "../ports/journal.ts";
 import { type Meter, UNMETERED } from "../ports/meter.ts";

@@ -6,7 +6,7 @@ import fc from "fast-check";
 import { utf8 } from "../bytes/text.ts";
 import { portableCodecs } from "../compress/table.ts";
 import { labelsOf, labelValue, printLabels } from "../labels/labels.ts";
-import { DEFAULT_LIMITS } from "../model/limits.ts";
+import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import { SINGLE_TENANT } from "../model/tenant.ts";
 import { SILENT } from "../ports/journal.ts";
 import { UNMETERED } from "../ports/meter.ts";

@@ -7,7 +7,7 @@ import { utf8 } from "../bytes/text.ts";
 import type { Pacer } from "../concurrency/pacer.ts";
 import { ERROR } from "../logql/stages/error-labels.ts";
 import { compilePipeline, type Pipeline } from "../logql/stages/pipeline.ts";
-import type { Stage } from "../logql/syntax/ast.ts";
+import type { Stage } from "../logql/syntax/ast-stages.ts";
 import type { Block, StreamId } from "../model/block.ts";
 import type { Labels } from "../model/labels.ts";
 import type { ResultEntry, ResultStream } from "../model/result.ts";

@@ -6,7 +6,7 @@ import { utf8 } from "../bytes/text.ts";
 import type { LineBounds } from "../logfile/line-pieces.ts";
 import { type Needles, needlesOf } from "../logql/stages/needles.ts";
 import { isBeyond, type LokiStage, reorder } from "../logql/stages/reorder.ts";
-import type { LineFilterStage, Stage } from "../logql/syntax/ast.ts";
+import type { LineFilterStage, Stage } from "../logql/syntax/ast-stages.ts";
 import type { ByteSearch } from "../ports/byte-search.ts";
 import type { Clock } from "../ports/clock.ts";
 import { type BytePattern, bytePattern } from "../regex/byte-pattern.ts";

@@ -8,7 +8,8 @@ import { metricHints } from "../logql/stages/hints.ts";
 import { neededPairsOf } from "../logql/stages/needed-pairs.ts";
 import { type Needles, needlesOf } from "../logql/stages/needles.ts";
 import { templateFields } from "../logql/stages/template.ts";
-import type { RangeAggregation, RangeOp, Stage } from "../logql/syntax/ast.ts";
+import type { RangeAggregation, RangeOp } from "../logql/syntax/ast.ts";
+import type { Stage } from "../logql/syntax/ast-stages.ts";
 import type { Labels } from "../model/labels.ts";
 import type { FieldsNeed, OutlineNeed } from "../model/outline.ts";
 

@@ -18,7 +18,7 @@ import { Ingester } from "../ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../ingester/settings.ts";
 import { labelsOf, printLabels } from "../labels/labels.ts";
 import { blockOf, type TestEntry } from "../logql/exec/testing/memory-scanner.ts";
-import { DEFAULT_LIMITS } from "../model/limits.ts";
+import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import { SINGLE_TENANT } from "../model/tenant.ts";
 import { SILENT } from "../ports/journal.ts";
 import { UNMETERED } from "../ports/meter.ts";

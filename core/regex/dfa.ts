@@ -4,7 +4,10 @@
  * program may be at; a table gives the next state for each class of runes. When the table reaches its
  * bound it is emptied and grows anew, so memory is bounded too.
  */
+
+import { grown } from "../bytes/copy.ts";
 import { decodeRune, runeSize } from "../bytes/rune.ts";
+import { Closure } from "./closure.ts";
 import { Effort } from "./effort.ts";
 import { textOfUnits } from "./keys.ts";
 import { BEFORE, beforeOf, conditionsAt, LOOK_AROUND, LOOK_AROUND_SETS } from "./look-around.ts";
@@ -41,9 +44,7 @@ export class Dfa {
   #offsets = new Map<string, number>();
   #members = 0;
   #start = 0;
-  /** Marks of the instructions that the walk in hand has seen. */
-  readonly #seen: Uint32Array;
-  #walk = 0;
+  readonly #closure: Closure;
 
   /** `pattern` is what errors show. An anchored automaton looks at the start of the text only. */
   constructor(program: Program, options: { pattern: string; anchored: boolean }) {
@@ -58,7 +59,7 @@ export class Dfa {
     this.#dead = this.#width;
     this.#match = 2 * this.#width;
     this.#befores = Uint8Array.from({ length: this.#width }, (_, id) => this.#beforeOf(id));
-    this.#seen = new Uint32Array(program.ops.length);
+    this.#closure = new Closure(program);
     this.#next = new Int32Array(16 * this.#width);
     this.#reset();
   }
@@ -165,8 +166,7 @@ export class Dfa {
       if (ops[member] === OP.assert) asserts.push(member);
       else if (!isEnd && this.#accepts[args[member]!]!.has(id)) targets.push(outs[member]!);
     }
-    this.#walk += 1;
-    for (const pc of this.#walkFrom(asserts, conditions)) {
+    for (const pc of this.#closure.of(asserts, conditions)) {
       if (ops[pc] === OP.match) return undefined;
       if (ops[pc] !== OP.rune || isEnd) continue;
       if (this.#accepts[args[pc]!]!.has(id)) targets.push(outs[pc]!);
@@ -177,9 +177,8 @@ export class Dfa {
   /** The instructions reached without reading, as a state; undefined when the match is among them. */
   #close(from: readonly number[], before: number): State | undefined {
     const { ops, args, conditions } = this.#program;
-    this.#walk += 1;
     const members: number[] = [];
-    for (const pc of this.#walkFrom(from, 0)) {
+    for (const pc of this.#closure.of(from, 0)) {
       if (ops[pc] === OP.match) return undefined;
       // The text begins only once: what waits for that later waits in vain.
       const isPast =
@@ -189,23 +188,6 @@ export class Dfa {
     this.#effort.spend(members.length);
     const matters = conditions !== 0 && members.some((pc) => ops[pc] === OP.assert);
     return { members: Int32Array.from(members).sort(), before: matters ? before : BEFORE.other };
-  }
-
-  /** Follows splits, and assertions whose condition holds. Gives the other instructions met, each once a walk. */
-  #walkFrom(from: readonly number[], conditions: number): number[] {
-    const { ops, args, outs } = this.#program;
-    const [seen, walk] = [this.#seen, this.#walk];
-    const found: number[] = [];
-    const stack = [...from];
-    for (let pc = stack.pop(); pc !== undefined; pc = stack.pop()) {
-      if (seen[pc] === walk) continue;
-      seen[pc] = walk;
-      const op = ops[pc];
-      if (op === OP.split) stack.push(args[pc]!, outs[pc]!);
-      else if (op === OP.assert && (args[pc]! & conditions) !== 0) stack.push(outs[pc]!);
-      else if (op !== OP.fail) found.push(pc);
-    }
-    return found;
   }
 
   #intern(state: State | undefined): number {
@@ -219,11 +201,7 @@ export class Dfa {
     const row = this.#states.push(state) - 1;
     this.#members += state.members.length;
     const offset = row * this.#width;
-    if (offset + this.#width > this.#next.length) {
-      const grown = new Int32Array(2 * this.#next.length);
-      grown.set(this.#next);
-      this.#next = grown;
-    }
+    if (offset + this.#width > this.#next.length) this.#next = grown(this.#next);
     this.#offsets.set(key, offset);
     return offset;
   }

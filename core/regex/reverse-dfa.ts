@@ -4,19 +4,19 @@
  * the set of those instructions. Whoever then goes through the text from the left never takes a wrong
  * turn (Frisch and Cardelli, "Greedy regular expression matching").
  */
+
+import { grown } from "../bytes/copy.ts";
 import { Effort } from "./effort.ts";
 import { textOfUnits } from "./keys.ts";
 import { BEFORE, beforeOf, conditionsAt, LOOK_AROUND, LOOK_AROUND_SETS } from "./look-around.ts";
 import { CONDITION, OP, type Program } from "./program.ts";
+import { type Edges, edgesInto, type Reach, targetsIn } from "./reach.ts";
 import { type ClassSet, RuneClasses } from "./rune-classes.ts";
 
 /** Cells of the table, and words that its states take: 4 MiB each. */
 const ROOM = 1 << 20;
 /** So many states are kept whatever they take: emptying the table more often would be no use. */
 const ROWS_MIN = 16;
-
-/** A set of instructions, a bit each. */
-export type Reach = Uint32Array;
 
 export class ReverseDfa {
   /** Goes up when the table is emptied: rows of before are void then. */
@@ -94,15 +94,11 @@ export class ReverseDfa {
     const key = textOfUnits(new Uint16Array(reach.buffer));
     const known = this.#rows.get(key);
     if (known !== undefined) return known;
-    const targets = this.#targetsOf(reach);
+    const targets = targetsIn(reach, this.#readers);
     const row = this.reaches.push(reach) - 1;
     this.#targets.push(targets);
     this.#words += targets.length + 2 * reach.length;
-    if ((row + 1) * this.#width > this.#next.length) {
-      const grown = new Int32Array(2 * this.#next.length);
-      grown.set(this.#next);
-      this.#next = grown;
-    }
+    if ((row + 1) * this.#width > this.#next.length) this.#next = grown(this.#next);
     this.#rows.set(key, row);
     return row;
   }
@@ -210,18 +206,6 @@ export class ReverseDfa {
     return reach;
   }
 
-  #targetsOf(reach: Reach): Int32Array {
-    const { first } = this.#readers;
-    const targets: number[] = [];
-    for (let word = 0; word < reach.length; word++) {
-      for (let bits = reach[word]!; bits !== 0; bits &= bits - 1) {
-        const pc = 32 * word + 31 - Math.clz32(bits & -bits);
-        if (first[pc]! < first[pc + 1]!) targets.push(pc);
-      }
-    }
-    return Int32Array.from(targets);
-  }
-
   /** The class of the rune in front of a place; at the start the class after the last. */
   #classBefore(text: string, at: number): number {
     if (at === 0) return this.#classes.count;
@@ -237,11 +221,6 @@ export class ReverseDfa {
   }
 }
 
-/** Whether the set has the instruction. */
-export function holds(reach: Reach, pc: number): boolean {
-  return ((reach[pc >> 5]! >>> (pc & 31)) & 1) === 1;
-}
-
 /** UTF-16 units of the character in front of a place. */
 function unitsBefore(text: string, at: number): number {
   if ((text.charCodeAt(at - 1) & 0xfc00) !== 0xdc00 || at < 2) return 1;
@@ -250,27 +229,3 @@ function unitsBefore(text: string, at: number): number {
 
 /** The compiler begins with the match. */
 const MATCH = 0;
-
-/** What goes on to instruction i: from[first[i]] up to from[first[i + 1]], that one left out. */
-interface Edges {
-  readonly first: Int32Array;
-  readonly from: Int32Array;
-}
-
-/** The instructions that read a rune, or those that do not, by what they go on to. */
-function edgesInto({ ops, args, outs }: Program, reading: boolean): Edges {
-  const edges: [from: number, to: number][] = [];
-  const first = new Int32Array(ops.length + 1);
-  for (let pc = 0; pc < ops.length; pc++) {
-    const op = ops[pc]!;
-    if (op === OP.match || op === OP.fail || (op === OP.rune) !== reading) continue;
-    edges.push([pc, outs[pc]!]);
-    if (op === OP.split) edges.push([pc, args[pc]!]);
-  }
-  for (const [, to] of edges) first[to + 1]! += 1;
-  for (let pc = 0; pc < ops.length; pc++) first[pc + 1]! += first[pc]!;
-  const free = first.slice();
-  const from = new Int32Array(edges.length);
-  for (const [pc, to] of edges) from[free[to]!++] = pc;
-  return { first, from };
-}

@@ -6,7 +6,7 @@ import { portableCodecs } from "../compress/table.ts";
 import { decodeProto } from "../distributor/decode-proto.ts";
 import { Flusher } from "../ingester/flush.ts";
 import { printLabels } from "../labels/labels.ts";
-import { DEFAULT_LIMITS } from "../model/limits.ts";
+import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import type { Matcher } from "../model/matcher.ts";
 import { SINGLE_TENANT } from "../model/tenant.ts";
 import { SILENT } from "../ports/journal.ts";

@@ -5,7 +5,7 @@ import { portableSearch } from "../bytes/search.ts";
 import { portableCodecs } from "../compress/table.ts";
 import { decodeProto } from "../distributor/decode-proto.ts";
 import { Flusher } from "../ingester/flush.ts";
-import { DEFAULT_LIMITS } from "../model/limits.ts";
+import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import { SINGLE_TENANT } from "../model/tenant.ts";
 import type { Clock } from "../ports/clock.ts";
 import { SILENT } from "../ports/journal.ts";

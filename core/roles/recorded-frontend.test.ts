@@ -11,7 +11,7 @@ import { Frontend } from "../frontend/service.ts";
 import { makeApp } from "../http/app.ts";
 import { answerResponse } from "../http/query-routes.ts";
 import { DEFAULT_HTTP_SETTINGS } from "../http/services.ts";
-import { DEFAULT_LIMITS } from "../model/limits.ts";
+import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import { FRONTEND, HTTP } from "../rpc/methods.ts";
 import { SimClock } from "../sim/clock.ts";
 import { SimRpc } from "../sim/rpc.ts";

@@ -28,7 +28,7 @@ import { makeApp } from "../http/app.ts";
 import { DEFAULT_HTTP_SETTINGS } from "../http/services.ts";
 import { IngesterSource } from "../ingester/source.ts";
 import { printLabels } from "../labels/labels.ts";
-import { DEFAULT_LIMITS } from "../model/limits.ts";
+import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import { checkTenant, SINGLE_TENANT } from "../model/tenant.ts";
 import { RPC_CODES } from "../ports/rpc.ts";
 import { Querier } from "../querier/service.ts";

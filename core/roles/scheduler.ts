@@ -4,7 +4,6 @@
  */
 
 import { utf8 } from "../bytes/text.ts";
-import { printGoDuration } from "../golang/duration.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Journal } from "../ports/journal.ts";
 import type { Meter } from "../ports/meter.ts";
@@ -15,7 +14,6 @@ import { FRONTEND, SCHEDULER } from "../rpc/methods.ts";
 import type { PeerPool } from "../rpc/peer-pool.ts";
 import {
   FRONTEND_SAYS,
-  type FRONTEND_TO_SCHEDULER,
   type QUERIER_TO_SCHEDULER,
   SCHEDULER_SAYS,
   type SCHEDULER_TO_FRONTEND,
@@ -23,6 +21,7 @@ import {
 } from "../rpc/queue.ts";
 import { asTenant } from "./caller.ts";
 import { FairQueue, type QueueLimits } from "./fair-queue.ts";
+import { type FromFrontend, forQuerier, type Queued } from "./queued-query.ts";
 
 export interface SchedulerParts {
   readonly limits: QueueLimits;
@@ -31,16 +30,6 @@ export interface SchedulerParts {
   /** For telling frontends of queriers that are gone. */
   readonly frontends: PeerPool;
   readonly meter?: Meter;
-}
-
-type FromFrontend = MessageOf<typeof FRONTEND_TO_SCHEDULER>;
-
-interface Queued {
-  readonly message: FromFrontend;
-  readonly frontend: string;
-  readonly queuedMs: number;
-  /** Aborted when the frontend does not want it any more. */
-  readonly cancelled: AbortController;
 }
 
 /** How long a frontend may take to hear of a querier that is gone. */
@@ -172,29 +161,10 @@ export class Scheduler {
     }
   }
 
-  #messageOf({ message, frontend, queuedMs }: Queued): DraftOf<typeof SCHEDULER_TO_QUERIER> {
-    const waited = BigInt(Math.round((this.#parts.clock.ticksMs() - queuedMs) * 1e6));
-    this.#parts.meter?.observe(
-      "cortex_query_scheduler_queue_duration_seconds",
-      Number(waited) / 1e9,
-    );
-    const time = printGoDuration(waited < 0n ? 0n : waited);
-    const { queryID, userID, statsEnabled, httpRequest, queryRequest } = message;
-    return {
-      ...{ queryID, userID, statsEnabled, frontendAddress: frontend },
-      ...(httpRequest !== undefined && {
-        httpRequest: {
-          ...httpRequest,
-          headers: [...httpRequest.headers, { key: QUEUE_TIME, values: [time] }],
-        },
-      }),
-      ...(queryRequest !== undefined && {
-        queryRequest: {
-          ...queryRequest,
-          metadata: { ...queryRequest.metadata, [QUEUE_TIME]: time },
-        },
-      }),
-    };
+  #messageOf(queued: Queued): DraftOf<typeof SCHEDULER_TO_QUERIER> {
+    const waitedMs = this.#parts.clock.ticksMs() - queued.queuedMs;
+    this.#parts.meter?.observe("cortex_query_scheduler_queue_duration_seconds", waitedMs / 1000);
+    return forQuerier(queued, waitedMs);
   }
 
   /** Waits until the querier is ready for the next. False when it is gone. Throws when the query was cancelled. */
@@ -239,8 +209,6 @@ export class Scheduler {
     );
   }
 }
-
-const QUEUE_TIME = "X-Query-Queue-Time";
 
 function keyOf(frontend: string, queryID: bigint): string {
   return `${queryID} ${frontend}`;

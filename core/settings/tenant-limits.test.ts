@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { Config } from "../config/config.ts";
 import { keysBelow } from "../config/keys.ts";
 import { loadConfig } from "../config/load.ts";
-import { DEFAULT_LIMITS } from "../model/limits.ts";
+import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import { checkTenant } from "../model/tenant.ts";
 import { tenantRuling } from "../ruler/settings.ts";
 import { limitsFrom, TenantLimits } from "./tenant-limits.ts";

@@ -10,12 +10,12 @@ import {
   RPC_CODES,
   type RpcDialer,
   RpcFailure,
-  type RpcHandler,
   type RpcHandlers,
   type RpcListener,
   type RpcPeer,
 } from "../ports/rpc.ts";
 import type { SimClock } from "./clock.ts";
+import { SimListener } from "./rpc-listener.ts";
 
 /** `silent`: nothing arrives and nobody is told. `refused`: as if nobody listened there. */
 export type LinkState = "open" | "silent" | "refused";
@@ -101,59 +101,6 @@ export class SimRpc {
 /** How often a silent link is tried again. */
 const RESEND_MS = 200;
 const OVER = new RpcFailure(RPC_CODES.cancelled, "the call is over");
-
-class SimListener implements RpcListener {
-  readonly address: string;
-  readonly #handlers: RpcHandlers;
-  readonly #left: () => void;
-  readonly #ending = new AbortController();
-  readonly #calls = new Set<Promise<unknown>>();
-
-  constructor(address: string, handlers: RpcHandlers, left: () => void) {
-    this.address = address;
-    this.#handlers = handlers;
-    this.#left = left;
-  }
-
-  get ending(): AbortSignal {
-    return this.#ending.signal;
-  }
-
-  handler<K extends "unary" | "stream">(
-    path: string,
-    kind: K,
-  ): Extract<RpcHandler, Record<K, unknown>> {
-    const handler = Object.hasOwn(this.#handlers, path) ? this.#handlers[path] : undefined;
-    if (handler === undefined || !(kind in handler)) {
-      throw new RpcFailure(RPC_CODES.unimplemented, `unknown method ${path}`);
-    }
-    return handler as Extract<RpcHandler, Record<K, unknown>>;
-  }
-
-  /** Counts a call as under way. */
-  async serve<T>(call: Promise<T>): Promise<T> {
-    const done = call.catch(() => {});
-    this.#calls.add(done);
-    try {
-      return await call;
-    } catch (error) {
-      throw failureOf(error);
-    } finally {
-      this.#calls.delete(done);
-    }
-  }
-
-  crash(): void {
-    this.#left();
-    this.#ending.abort(new RpcFailure(RPC_CODES.unavailable, "connection reset"));
-  }
-
-  async stop(waitMs: number): Promise<void> {
-    this.#left();
-    if (waitMs > 0) await Promise.all(this.#calls);
-    this.crash();
-  }
-}
 
 class SimPeer implements RpcPeer {
   readonly #from: string;
@@ -242,11 +189,6 @@ async function until<T>(signal: AbortSignal, promise: Promise<T>): Promise<T> {
   const value = await unlessAborted(signal, promise);
   signal.throwIfAborted();
   return value as T;
-}
-
-function failureOf(error: unknown): RpcFailure {
-  if (error instanceof RpcFailure) return error;
-  return new RpcFailure(RPC_CODES.unknown, error instanceof Error ? error.message : String(error));
 }
 
 function refused(address: string): RpcFailure {

@@ -8,7 +8,7 @@ import { Served, START } from "../../fixtures/http/served.ts";
 import { rounds } from "../../fixtures/rounds.ts";
 import { portableSearch } from "../bytes/search.ts";
 import { portableCodecs } from "../compress/table.ts";
-import { DEFAULT_LIMITS } from "../model/limits.ts";
+import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import { SINGLE_TENANT } from "../model/tenant.ts";
 import { ENCODINGS } from "../ports/codecs.ts";
 import { SILENT } from "../ports/journal.ts";

@@ -8,7 +8,7 @@ import { Flusher } from "../ingester/flush.ts";
 import { Ingester } from "../ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../ingester/settings.ts";
 import { labelsOf, printLabels } from "../labels/labels.ts";
-import { DEFAULT_LIMITS } from "../model/limits.ts";
+import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import { DAY_MS, type Schema } from "../model/schema.ts";
 import { SINGLE_TENANT } from "../model/tenant.ts";
 import { nsOf } from "../model/time.ts";

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Served, START } from "../../fixtures/http/served.ts";
 import { portableCodecs } from "../compress/table.ts";
-import { DEFAULT_LIMITS } from "../model/limits.ts";
+import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import { SINGLE_TENANT } from "../model/tenant.ts";
 import type { Journal } from "../ports/journal.ts";
 import { UNMETERED } from "../ports/meter.ts";

@@ -8,7 +8,7 @@ import { Served, START } from "../../fixtures/http/served.ts";
 import { ByteWriter } from "../bytes/writer.ts";
 import { portableCodecs } from "../compress/table.ts";
 import { printLabels } from "../labels/labels.ts";
-import { DEFAULT_LIMITS } from "../model/limits.ts";
+import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import { DAY_MS, type Schema } from "../model/schema.ts";
 import { SINGLE_TENANT } from "../model/tenant.ts";
 import { ENCODINGS } from "../ports/codecs.ts";

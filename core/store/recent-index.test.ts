@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { portableCodecs } from "../compress/table.ts";
 import { fingerprint } from "../labels/fingerprint.ts";
 import { labelsOf } from "../labels/labels.ts";
-import { DEFAULT_LIMITS } from "../model/limits.ts";
+import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import { SINGLE_TENANT } from "../model/tenant.ts";
 import { SILENT } from "../ports/journal.ts";
 import { SimClock } from "../sim/clock.ts";

@@ -1,5 +1,5 @@
 /** `distributor`: pushes on their way in. */
-import { OTLP_INDEX_LABELS } from "../../model/limits.ts";
+import { OTLP_INDEX_LABELS } from "../../model/default-limits.ts";
 import { type Row, under } from "../row.ts";
 import { hiddenMember, kvstore } from "./kvstore.ts";
 

@@ -1,12 +1,13 @@
 /** `storage_config`: where chunks and index files lie. */
+
 import { ignored, type Row, under } from "../row.ts";
 import { azure } from "./azure.ts";
 import { cache } from "./cache.ts";
 import { gcs } from "./gcs.ts";
-import { grpcClient } from "./grpc-client.ts";
 import { NAMED_OBJECT_STORES, OBJECT_STORE } from "./object-store.ts";
 import { s3 } from "./s3.ts";
 import { ALIBABA, BOS, COS } from "./s3-doors.ts";
+import { SHIPPERS } from "./shippers.ts";
 
 const NO_CLIENT = "lokits has no client for it; its S3 API is asked as s3";
 const OLD_STORE = "lokits has no such index store, only tsdb and boltdb-shipper";
@@ -54,64 +55,7 @@ export const STORAGE: readonly Row[] = [
     "store.max-bytes-in-flight",
     { ours: "chunks that one query has fetched or asked for and not yet looked at" },
   ],
-  ["boltdb_shipper.active_index_directory", "string", "", "boltdb.shipper.active-index-directory"],
-  ["boltdb_shipper.shared_store", "string", "", "boltdb.shipper.shared-store", { removed: true }],
-  [
-    "boltdb_shipper.shared_store_key_prefix",
-    "string",
-    "index/",
-    "boltdb.shipper.shared-store.key-prefix",
-    { removed: true },
-  ],
-  ["boltdb_shipper.cache_location", "string", "", "boltdb.shipper.cache-location"],
-  ["boltdb_shipper.cache_ttl", "duration", "24h", "boltdb.shipper.cache-ttl"],
-  ["boltdb_shipper.resync_interval", "duration", "5m", "boltdb.shipper.resync-interval"],
-  ["boltdb_shipper.query_ready_num_days", "int", "0", "boltdb.shipper.query-ready-num-days"],
-  ...under(
-    "boltdb_shipper.index_gateway_client.grpc_client_config",
-    grpcClient("boltdb.shipper.index-gateway-client.grpc."),
-  ),
-  [
-    "boltdb_shipper.index_gateway_client.server_address",
-    "string",
-    "",
-    "boltdb.shipper.index-gateway-client.server-address",
-  ],
-  [
-    "boltdb_shipper.index_gateway_client.log_gateway_requests",
-    "bool",
-    "false",
-    "boltdb.shipper.index-gateway-client.log-gateway-requests",
-  ],
-  [
-    "boltdb_shipper.use_boltdb_shipper_as_backup",
-    "bool",
-    "false",
-    "boltdb.shipper.use-boltdb-shipper-as-backup",
-    { removed: true },
-  ],
-  ["boltdb_shipper.ingestername", "string", "", ""],
-  ["boltdb_shipper.mode", "string", "", ""],
-  ["boltdb_shipper.ingesterdbretainperiod", "duration", undefined, ""],
-  [
-    "boltdb_shipper.build_per_tenant_index",
-    "bool",
-    "false",
-    "boltdb.shipper.build-per-tenant-index",
-  ],
-  ["tsdb_shipper.active_index_directory", "string", "", "tsdb.shipper.active-index-directory"],
-  ["tsdb_shipper.shared_store", "string", "", "tsdb.shipper.shared-store", { removed: true }],
-  [
-    "tsdb_shipper.shared_store_key_prefix",
-    "string",
-    "index/",
-    "tsdb.shipper.shared-store.key-prefix",
-    { removed: true },
-  ],
-  ["tsdb_shipper.cache_location", "string", "", "tsdb.shipper.cache-location"],
-  ["tsdb_shipper.cache_ttl", "duration", "24h", "tsdb.shipper.cache-ttl"],
-  ["tsdb_shipper.resync_interval", "duration", "5m", "tsdb.shipper.resync-interval"],
-  ["tsdb_shipper.query_ready_num_days", "int", "0", "tsdb.shipper.query-ready-num-days"],
+  ...SHIPPERS,
   [
     "chunk_cache_bytes",
     "size",
@@ -138,46 +82,6 @@ export const STORAGE: readonly Row[] = [
     {
       ours: "chunks get a small file beside them, below lokits/skip/, that lets queries pass over their text",
     },
-  ],
-  [
-    "tsdb_shipper.open_files_bytes",
-    "size",
-    "256MB",
-    "tsdb.shipper.open-files-bytes",
-    { ours: "index files that are kept open, decompressed, for the next query" },
-  ],
-  ...under(
-    "tsdb_shipper.index_gateway_client.grpc_client_config",
-    grpcClient("tsdb.shipper.index-gateway-client.grpc."),
-  ),
-  [
-    "tsdb_shipper.index_gateway_client.server_address",
-    "string",
-    "",
-    "tsdb.shipper.index-gateway-client.server-address",
-  ],
-  [
-    "tsdb_shipper.index_gateway_client.log_gateway_requests",
-    "bool",
-    "false",
-    "tsdb.shipper.index-gateway-client.log-gateway-requests",
-  ],
-  [
-    "tsdb_shipper.use_boltdb_shipper_as_backup",
-    "bool",
-    "false",
-    "tsdb.shipper.use-boltdb-shipper-as-backup",
-    { removed: true },
-  ],
-  ["tsdb_shipper.ingestername", "string", "", ""],
-  ["tsdb_shipper.mode", "string", "", ""],
-  ["tsdb_shipper.ingesterdbretainperiod", "duration", undefined, ""],
-  [
-    "tsdb_shipper.enable_postings_cache",
-    "bool",
-    "false",
-    "tsdb.enable-postings-cache",
-    { removed: true },
   ],
   [
     "congestion_control.enabled",

@@ -1,7 +1,7 @@
 /** Bodies of pushes made by hand, valid or not, and what reads each kind. */
 import { ProtoWriter } from "../../bytes/proto.ts";
 import { utf8 } from "../../bytes/text.ts";
-import { DEFAULT_LIMITS } from "../../model/limits.ts";
+import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { decodeJson } from "../decode-json.ts";
 import { decodeProto } from "../decode-proto.ts";
 import { decodeOtlpJson } from "../otlp-json.ts";

@@ -1,8 +1,9 @@
 /** What parameters take: values of their type, and constants that can be written for it. */
-import type { TypeName } from "./functions.ts";
+
+import type { GoFunction, TypeName } from "./functions.ts";
 import { type ConstantNode, type NumberNode, printNode } from "./nodes.ts";
-import type { TemplateError } from "./template-error.ts";
-import { Int, Time, type Value } from "./values.ts";
+import type { Scope } from "./scope.ts";
+import { Int, Time, typeName, type Value } from "./values.ts";
 
 /** Whether a parameter of the type takes the value as it is. */
 export function fits(value: Value, type: TypeName): boolean {
@@ -21,13 +22,35 @@ export function fits(value: Value, type: TypeName): boolean {
   }
 }
 
-/** Makes the error of a message, at the node in hand. */
-interface Failing {
-  error(reason: string): TemplateError;
+/** The value, when a parameter of the type takes it. */
+export function checked(value: Value, type: TypeName, at: Scope): Value {
+  if (fits(value, type)) return value;
+  throw at.error(
+    value === undefined
+      ? `invalid value; expected ${type}`
+      : `wrong type for value; expected ${type}; got ${typeName(value)}`,
+  );
+}
+
+/** `given` arguments are written behind the name, and one more may be piped in. */
+export function checkCount(
+  { params, rest }: GoFunction,
+  name: string,
+  given: number,
+  isPiped: boolean,
+  at: Scope,
+): void {
+  const count = given + (isPiped ? 1 : 0);
+  if (rest === undefined ? count === params.length : count >= params.length) return;
+  throw at.error(
+    rest === undefined
+      ? `wrong number of args for ${name}: want ${params.length} got ${count}`
+      : `wrong number of args for ${name}: want at least ${params.length} got ${given}`,
+  );
 }
 
 /** The value of a constant as the type has it: 1 is an int, a float or a duration. */
-export function constantFor(type: TypeName, node: ConstantNode, at: Failing): Value {
+export function constantFor(type: TypeName, node: ConstantNode, at: Scope): Value {
   const text = printNode(node);
   switch (type) {
     case "any":
@@ -48,7 +71,7 @@ export function constantFor(type: TypeName, node: ConstantNode, at: Failing): Va
   }
 }
 
-function plainConstant(node: ConstantNode, at: Failing): Value {
+function plainConstant(node: ConstantNode, at: Scope): Value {
   switch (node.kind) {
     case "bool":
       return node.value;
@@ -60,7 +83,7 @@ function plainConstant(node: ConstantNode, at: Failing): Value {
 }
 
 /** A number where any type will do is a float when it is written as one. */
-function idealNumber({ int, float, isFloat, text }: NumberNode, at: Failing): Value {
+function idealNumber({ int, float, isFloat, text }: NumberNode, at: Scope): Value {
   if (isFloat) return float;
   if (int === undefined) throw at.error(`${text} overflows int`);
   return new Int(int);

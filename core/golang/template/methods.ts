@@ -1,9 +1,13 @@
 /** The methods of values that have any: moments, months, weekdays, durations. */
+
 import { civilOf, fromWallClock, SECOND_NS, secondsOf, unixSecondsOf } from "../civil.ts";
+import { quote } from "../quote.ts";
 import { formatTime } from "../time-layout.ts";
 import { UTC } from "../zone.ts";
+import type { GoFunction } from "./functions.ts";
 import { define, type FunctionTable } from "./functions.ts";
-import { Int, printValue, Time, type Value } from "./values.ts";
+import type { Scope } from "./scope.ts";
+import { Int, printValue, Time, typeName, type Value } from "./values.ts";
 
 /** Methods with several results, which templates cannot call. */
 const RESULTS: Readonly<Record<string, number>> = { Clock: 3, Date: 3, ISOWeek: 2, Zone: 2 };
@@ -104,4 +108,15 @@ function addDate({ ns, zone }: Time, [years, months, days]: readonly [Int, Int, 
     second,
   });
   return new Time(BigInt(fromWallClock(wall, zone)) * SECOND_NS + BigInt(nanosecond), zone);
+}
+
+/** The method of a value that a template may call, or Go's words for why not. */
+export function methodFor(receiver: Value, name: string, at: Scope): GoFunction {
+  const results = resultsOf(receiver, name);
+  if (results > 1) {
+    throw at.error(`can't call method/function ${quote(name)} with ${results} results`);
+  }
+  const methods = methodsOf(receiver);
+  if (Object.hasOwn(methods, name)) return methods[name]!;
+  throw at.error(`can't evaluate field ${name} in type ${typeName(receiver)}`);
 }

@@ -4,11 +4,12 @@
  */
 import { quote } from "../quote.ts";
 import { wellFormed } from "./byte-text.ts";
-import { Evaluator, type Origin } from "./evaluate.ts";
+import { Evaluator } from "./evaluate.ts";
 import type { CallContext } from "./functions.ts";
 import { checkSize, type TemplateEffort } from "./limits.ts";
 import type { BranchNode, Node, PipeNode, TemplateNode } from "./nodes.ts";
 import type { Trees } from "./parse.ts";
+import { type Origin, Scope } from "./scope.ts";
 import {
   entriesOf,
   Int,
@@ -35,17 +36,19 @@ type Flow = "done" | "break" | "continue";
 class Execution {
   readonly #source: Source;
   readonly #effort: TemplateEffort;
+  readonly #at: Scope;
   readonly #eval: Evaluator;
   #out = "";
 
   constructor(source: Source, context: CallContext) {
     this.#source = source;
     this.#effort = context.effort;
-    this.#eval = new Evaluator(source, context);
+    this.#at = new Scope(source);
+    this.#eval = new Evaluator(this.#at, context);
   }
 
   run(data: Value): string {
-    this.#eval.variables = [{ name: "$", value: data }];
+    this.#at.variables = [{ name: "$", value: data }];
     this.#list(data, this.#source.trees.get(this.#source.name)!);
     return wellFormed(this.#out);
   }
@@ -63,7 +66,7 @@ class Execution {
 
   #walk(dot: Value, node: Node): Flow {
     this.#effort.step();
-    this.#eval.node = node;
+    this.#at.node = node;
     switch (node.kind) {
       case "text":
         this.#write(node.text);
@@ -95,31 +98,31 @@ class Execution {
   }
 
   #branch(dot: Value, { kind, pipe, list, elseList }: BranchNode): Flow {
-    const mark = this.#eval.variables.length;
+    const mark = this.#at.variables.length;
     const value = this.#eval.pipeline(dot, pipe);
     let flow: Flow = "done";
     if (isTrue(value)) flow = this.#list(kind === "with" ? value : dot, list);
     else if (elseList !== undefined) flow = this.#list(dot, elseList);
-    this.#eval.variables.length = mark;
+    this.#at.variables.length = mark;
     return flow;
   }
 
   #range(dot: Value, node: BranchNode): Flow {
-    const mark = this.#eval.variables.length;
+    const mark = this.#at.variables.length;
     const value = this.#eval.pipeline(dot, node.pipe);
-    const inner = this.#eval.variables.length;
+    const inner = this.#at.variables.length;
     let isEmpty = true;
     for (const [index, element] of this.#entries(value, node.pipe)) {
       isEmpty = false;
       this.#effort.step();
       this.#bind(node.pipe, index, element);
       const flow = this.#list(element, node.list);
-      this.#eval.variables.length = inner;
+      this.#at.variables.length = inner;
       if (flow === "break") break;
     }
     let flow: Flow = "done";
     if (isEmpty && node.elseList !== undefined) flow = this.#list(dot, node.elseList);
-    this.#eval.variables.length = mark;
+    this.#at.variables.length = mark;
     return flow;
   }
 
@@ -130,11 +133,11 @@ class Execution {
     if (value instanceof LabelMap) return value.entries();
     if (isObject(value)) return entriesOf(value);
     if (!(value instanceof Int)) {
-      throw this.#eval.error(`range can't iterate over ${printValue(value)}`);
+      throw this.#at.error(`range can't iterate over ${printValue(value)}`);
     }
     if (variables.length > 1) {
       const text = `can't use ${printValue(value)} to iterate over more than one variable`;
-      throw this.#eval.error(text);
+      throw this.#at.error(text);
     }
     return numbersBelow(value);
   }
@@ -143,23 +146,23 @@ class Execution {
   #bind({ variables, isAssign }: PipeNode, index: Value, element: Value): void {
     const values = variables.length > 1 ? [index, element] : [element];
     variables.forEach(({ names }, place) => {
-      if (isAssign) this.#eval.assign(names[0]!, values[place]);
+      if (isAssign) this.#at.assign(names[0]!, values[place]);
       else
-        this.#eval.variables[this.#eval.variables.length - variables.length + place]!.value =
+        this.#at.variables[this.#at.variables.length - variables.length + place]!.value =
           values[place];
     });
   }
 
   #call(dot: Value, node: TemplateNode): void {
     const tree = this.#source.trees.get(node.name);
-    if (tree === undefined) throw this.#eval.error(`template ${quote(node.name)} not defined`);
+    if (tree === undefined) throw this.#at.error(`template ${quote(node.name)} not defined`);
     const value = node.pipe === undefined ? undefined : this.#eval.pipeline(dot, node.pipe);
-    const outer = { template: this.#eval.template, variables: this.#eval.variables };
-    this.#eval.template = node.name;
-    this.#eval.variables = [{ name: "$", value }];
+    const outer = { template: this.#at.template, variables: this.#at.variables };
+    this.#at.template = node.name;
+    this.#at.variables = [{ name: "$", value }];
     this.#list(value, tree);
-    this.#eval.template = outer.template;
-    this.#eval.variables = outer.variables;
+    this.#at.template = outer.template;
+    this.#at.variables = outer.variables;
   }
 }
 

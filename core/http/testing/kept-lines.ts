@@ -9,7 +9,7 @@ import { IngesterSource } from "../../ingester/source.ts";
 import { printLabels } from "../../labels/labels.ts";
 import { isClose } from "../../logql/exec/testing/close.ts";
 import { blockOf, type TestEntry } from "../../logql/exec/testing/memory-scanner.ts";
-import { DEFAULT_LIMITS } from "../../model/limits.ts";
+import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import type { QueryResult } from "../../model/result.ts";
 import { SINGLE_TENANT, type Tenant } from "../../model/tenant.ts";
 import { SILENT } from "../../ports/journal.ts";

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { portableSearch } from "../../bytes/search.ts";
 import { sameLabels } from "../../labels/labels.ts";
-import { DEFAULT_LIMITS } from "../../model/limits.ts";
+import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import type { QueryResult } from "../../model/result.ts";
 import { newScanStats } from "../../model/stats.ts";
 import { parseQuery } from "../syntax/parse.ts";

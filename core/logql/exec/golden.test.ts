@@ -15,8 +15,9 @@ import {
   skip,
 } from "../../../fixtures/logql/recorded.ts";
 import { portableSearch } from "../../bytes/search.ts";
+import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { BadRequest } from "../../model/errors.ts";
-import { DEFAULT_LIMITS, type Limits } from "../../model/limits.ts";
+import type { Limits } from "../../model/limits.ts";
 import { newScanStats } from "../../model/stats.ts";
 import { parseQuery } from "../syntax/parse.ts";
 import { evaluate } from "./engine.ts";

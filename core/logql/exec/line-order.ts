@@ -8,7 +8,7 @@ import type { Pacer } from "../../concurrency/pacer.ts";
 import { labelValue } from "../../labels/labels.ts";
 import type { Direction } from "../../ports/query-service.ts";
 import type { LabelSet } from "../stages/label-set.ts";
-import type { BeyondStage } from "../syntax/ast.ts";
+import type { BeyondStage } from "../syntax/ast-stages.ts";
 import { sortInTurns } from "./sort-in-turns.ts";
 
 export interface LabelledLine {

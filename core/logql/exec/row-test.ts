@@ -10,7 +10,7 @@ import { fieldParserOf } from "../stages/field-parser.ts";
 import { metricHints } from "../stages/hints.ts";
 import { compilePipeline, type Pipeline } from "../stages/pipeline.ts";
 import { templateFields } from "../stages/template.ts";
-import type { Stage } from "../syntax/ast.ts";
+import type { Stage } from "../syntax/ast-stages.ts";
 import { kindsOf, neededColumns } from "./row-kinds.ts";
 import { type WordFilter, wordFilters, wordTest } from "./word-filters.ts";
 

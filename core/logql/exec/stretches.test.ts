@@ -9,7 +9,7 @@ import { portableSearch } from "../../bytes/search.ts";
 import { Pacer } from "../../concurrency/pacer.ts";
 import { labelsOf } from "../../labels/labels.ts";
 import type { Block } from "../../model/block.ts";
-import { DEFAULT_LIMITS } from "../../model/limits.ts";
+import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { newScanStats } from "../../model/stats.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { QueryParams } from "../plan/params.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch } from "../../bytes/search.ts";
 import { labelsOf } from "../../labels/labels.ts";
-import { DEFAULT_LIMITS } from "../../model/limits.ts";
+import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { newScanStats } from "../../model/stats.ts";
 import { NS_PER_MS, NS_PER_SECOND } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";

@@ -1,7 +1,7 @@
 /** Line filters on words whose rows are known, at the start of a query: `|= "error" != "timeout"`. */
 import type { ValueColumn } from "../../model/value-column.ts";
 import { isWord } from "../../model/words.ts";
-import type { Stage } from "../syntax/ast.ts";
+import type { Stage } from "../syntax/ast-stages.ts";
 import type { RowKinds } from "./row-kinds.ts";
 
 export interface WordFilter {

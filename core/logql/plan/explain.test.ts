@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
-import { DEFAULT_LIMITS } from "../../model/limits.ts";
+import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { NS_PER_SECOND } from "../../model/time.ts";
 import { parseQuery } from "../syntax/parse.ts";
 import { explainPlan, planToJson } from "./explain.ts";

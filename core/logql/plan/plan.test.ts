@@ -1,7 +1,8 @@
 /** What plans look like: which streams are read once, what goes down to the index, which steps there are. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { DEFAULT_LIMITS, type Limits } from "../../model/limits.ts";
+import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
+import type { Limits } from "../../model/limits.ts";
 import type { Matcher } from "../../model/matcher.ts";
 import { NS_PER_SECOND } from "../../model/time.ts";
 import { parseQuery } from "../syntax/parse.ts";

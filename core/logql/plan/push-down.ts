@@ -1,7 +1,7 @@
 /** What the index can answer of a query's stages. */
 import type { Matcher } from "../../model/matcher.ts";
 import { TRAITS } from "../stages/traits.ts";
-import type { LabelFilter, Stage } from "../syntax/ast.ts";
+import type { LabelFilter, Stage } from "../syntax/ast-stages.ts";
 
 /**
  * Matchers that streams must pass for any of their lines to get through the stages. A label filter on

@@ -1,6 +1,6 @@
 /** `| drop a, b="x"` and `| keep …` (spec logql §11). Their patterns are anchored. */
 import { type CompiledMatcher, compileMatcher } from "../../labels/matcher.ts";
-import type { NamesStage } from "../syntax/ast.ts";
+import type { NamesStage } from "../syntax/ast-stages.ts";
 import { DETAILS, ERROR, PRESERVE } from "./error-labels.ts";
 import type { LabelBuilder } from "./label-builder.ts";
 import type { Names } from "./names.ts";

@@ -1,6 +1,6 @@
 /** The stages that find in a line what columns of fields hold. */
 import type { FieldParser, PatternParser } from "../../model/fields.ts";
-import type { ParserStage, Stage } from "../syntax/ast.ts";
+import type { ParserStage, Stage } from "../syntax/ast-stages.ts";
 
 /** The stage that gives them. */
 export function stageOfParser(parser: FieldParser): ParserStage {

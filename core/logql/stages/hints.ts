@@ -2,7 +2,8 @@
  * Finds which labels the later stages of a query need, so that parsers extract no others (spec logql §14). It is an
  * optimisation that users see: what a parser does not read can neither fail nor overwrite.
  */
-import type { Grouping, LabelFilter, Stage, Unwrap } from "../syntax/ast.ts";
+import type { Grouping, Unwrap } from "../syntax/ast.ts";
+import type { LabelFilter, Stage } from "../syntax/ast-stages.ts";
 import { ERROR } from "./error-labels.ts";
 import { bareName, extractedName } from "./names.ts";
 

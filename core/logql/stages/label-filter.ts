@@ -2,7 +2,7 @@
 
 import { utf8 } from "../../bytes/text.ts";
 import { compileIp } from "../../regex/ip.ts";
-import type { CompareOp, LabelFilter } from "../syntax/ast.ts";
+import type { CompareOp, LabelFilter } from "../syntax/ast-stages.ts";
 import { ERROR } from "./error-labels.ts";
 import type { LabelBuilder, LabelTest } from "./label-builder.ts";
 import type { Names } from "./names.ts";

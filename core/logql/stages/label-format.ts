@@ -1,7 +1,7 @@
 /** `| label_format a=b, c="{{ .d }}"`: renames and computes labels (spec logql §10.1). */
 import type { TemplateData } from "../../golang/template/values.ts";
 import { BadRequest } from "../../model/errors.ts";
-import type { LabelFormat } from "../syntax/ast.ts";
+import type { LabelFormat } from "../syntax/ast-stages.ts";
 import { ERROR } from "./error-labels.ts";
 import type { LabelBuilder } from "./label-builder.ts";
 import type { Names } from "./names.ts";

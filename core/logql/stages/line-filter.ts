@@ -6,7 +6,7 @@ import type { ByteSearch } from "../../ports/byte-search.ts";
 import { compileIp } from "../../regex/ip.ts";
 import type { Regex } from "../../regex/regex.ts";
 import { type Simplified, simplifyRegex } from "../../regex/simplify.ts";
-import type { LineFilterStage } from "../syntax/ast.ts";
+import type { LineFilterStage } from "../syntax/ast-stages.ts";
 import { anyOf } from "./any-of.ts";
 import {
   AlwaysTest,

@@ -1,5 +1,5 @@
 /** `| logfmt [flags] a="key", b`: chosen keys under chosen names (spec logql §8.4). */
-import type { Extraction } from "../syntax/ast.ts";
+import type { Extraction } from "../syntax/ast-stages.ts";
 import { type Key, KeyTable, newKeyBudget } from "./keys.ts";
 import type { LabelBuilder } from "./label-builder.ts";
 import { LOGFMT_ERROR, logfmtKey } from "./logfmt.ts";

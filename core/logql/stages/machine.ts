@@ -8,6 +8,7 @@ import { Growth } from "./growth.ts";
 import type { Hints } from "./hints.ts";
 import { LabelBuilder } from "./label-builder.ts";
 import { LabelSets } from "./label-set.ts";
+import type { Projection } from "./label-shape.ts";
 import type { LineFilter } from "./line-filter.ts";
 import { Names } from "./names.ts";
 import { neededPairsOf, PairPrefilter } from "./needed-pairs.ts";
@@ -17,7 +18,7 @@ import { Row, type RowStage } from "./row.ts";
 import { Selection } from "./selection.ts";
 import { stepsOf } from "./steps.ts";
 import { StreamBase } from "./stream-base.ts";
-import { type Projection, StreamSets } from "./stream-sets.ts";
+import { StreamSets } from "./stream-sets.ts";
 
 export interface MachineOptions {
   readonly search: ByteSearch;

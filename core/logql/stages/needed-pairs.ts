@@ -4,7 +4,7 @@
  */
 import type { Block } from "../../model/block.ts";
 import type { Labels } from "../../model/labels.ts";
-import type { LabelFilter, Stage } from "../syntax/ast.ts";
+import type { LabelFilter, Stage } from "../syntax/ast-stages.ts";
 import type { Names } from "./names.ts";
 import type { BlockTest, Selection } from "./selection.ts";
 import type { StreamBase } from "./stream-base.ts";

@@ -1,6 +1,6 @@
 /** What a query looks for in the text of lines: a source that knows what its blocks hold may pass over some. */
 import { simplifyRegex } from "../../regex/simplify.ts";
-import type { LineFilterStage, Stage } from "../syntax/ast.ts";
+import type { LineFilterStage, Stage } from "../syntax/ast-stages.ts";
 import { furtherTextsOf } from "./line-filter.ts";
 import { literalsOf } from "./prefilter.ts";
 import { isBeyond, type LokiStage, reorder } from "./reorder.ts";

@@ -5,7 +5,8 @@
 import { shortened } from "../../bytes/copy.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import { BadRequest } from "../../model/errors.ts";
-import type { BeyondStage, LogExpr, Stage } from "../syntax/ast.ts";
+import type { LogExpr } from "../syntax/ast.ts";
+import type { BeyondStage, Stage } from "../syntax/ast-stages.ts";
 import { logHints } from "./hints.ts";
 import type { LabelSet } from "./label-set.ts";
 import { Machine, type MachineOptions, type RowRange, StreamState } from "./machine.ts";

@@ -9,7 +9,7 @@ import { utf8 } from "../../bytes/text.ts";
 import type { Block } from "../../model/block.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import { type Simplified, simplifyRegex } from "../../regex/simplify.ts";
-import type { LabelFilter } from "../syntax/ast.ts";
+import type { LabelFilter } from "../syntax/ast-stages.ts";
 import { anyOf } from "./any-of.ts";
 import { ContainsTest, type LineTest } from "./line-test.ts";
 import { bareName, type Names } from "./names.ts";

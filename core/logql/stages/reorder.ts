@@ -2,7 +2,7 @@
  * The order in which stages run (spec logql §7.1): line filters before everything else that does not
  * change the line. `decolorize` changes it and is passed over all the same, as users of Loki see.
  */
-import type { BeyondStage, LineFilterStage, Stage } from "../syntax/ast.ts";
+import type { BeyondStage, LineFilterStage, Stage } from "../syntax/ast-stages.ts";
 import { TRAITS } from "./traits.ts";
 
 export type LokiStage = Exclude<Stage, BeyondStage>;

@@ -1,6 +1,6 @@
 /** Stages that cannot be built (spec logql-parse-errors §6). */
 import { BadRequest } from "../../model/errors.ts";
-import type { Stage } from "../syntax/ast.ts";
+import type { Stage } from "../syntax/ast-stages.ts";
 import { printStage } from "../syntax/print.ts";
 
 /** Makes something of a stage, or of several that Loki makes one of; when it cannot be made, says which it was. */

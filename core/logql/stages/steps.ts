@@ -1,5 +1,5 @@
 /** Estimates the work of a stage on a row, so that long work can be interrupted in time. */
-import type { LabelFilter } from "../syntax/ast.ts";
+import type { LabelFilter } from "../syntax/ast-stages.ts";
 import type { LokiStage } from "./reorder.ts";
 
 /** One for each thing that looks at the line or at labels. */

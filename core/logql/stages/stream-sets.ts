@@ -3,33 +3,16 @@
  * what sets a row apart is looked up first. For a set that is new there is its shape, the order of its
  * names, which is that of other rows already; only values are put in.
  */
-import { compareText } from "../../bytes/text.ts";
+
+import { grown } from "../../bytes/copy.ts";
 import type { Label } from "../../model/labels.ts";
 import { DETAILS, ERROR } from "./error-labels.ts";
 import { type LabelBuilder, PARSED, STREAM } from "./label-builder.ts";
 import type { LabelSet, LabelSets } from "./label-set.ts";
+import { makeShape, type Projection, type Shape } from "./label-shape.ts";
 import type { Names } from "./names.ts";
 import type { StreamBase } from "./stream-base.ts";
 import { hashText } from "./text.ts";
-
-/** Which labels a row keeps. Rows with an error keep all (spec logql §13). */
-export type Projection =
-  | { readonly kind: "all" }
-  | { readonly kind: "by"; readonly ids: readonly number[] }
-  | { readonly kind: "without"; readonly ids: ReadonlySet<number> };
-
-/** The labels that rows of one kind end with, sorted by name, without the values. */
-interface Shape {
-  /** Names of what sets such rows apart, deleted ones as complements, and where each came from. */
-  readonly ids: Int32Array;
-  readonly origins: Uint8Array;
-  readonly hasError: boolean;
-  readonly names: readonly string[];
-  readonly nameHashes: Int32Array;
-  readonly categories: Uint8Array;
-  /** Where each value comes from: an index into what sets the row apart, or the complement of one into the stream's labels. */
-  readonly sources: Int32Array;
-}
 
 /** What sets a row apart from its stream, and the set that comes of it. */
 interface Entry {
@@ -139,13 +122,9 @@ export class StreamSets {
   }
 
   #grow(): void {
-    const [ids, hashes, origins] = [this.#ids, this.#hashes, this.#origins];
-    this.#ids = new Int32Array(2 * ids.length);
-    this.#ids.set(ids);
-    this.#hashes = new Int32Array(2 * ids.length);
-    this.#hashes.set(hashes);
-    this.#origins = new Uint8Array(2 * ids.length);
-    this.#origins.set(origins);
+    this.#ids = grown(this.#ids);
+    this.#hashes = grown(this.#hashes);
+    this.#origins = grown(this.#origins);
   }
 
   #isAtHand(entry: Entry, shape: Shape): boolean {
@@ -210,40 +189,14 @@ export class StreamSets {
   }
 
   #newShape(hasError: boolean): Shape {
-    const found = new Map<string, { source: number; category: number }>();
-    if (this.#projection.kind !== "by" || hasError) {
-      const without =
-        this.#projection.kind === "without" && !hasError ? this.#projection.ids : NONE;
-      for (const [index, [name]] of this.#base.labels.entries()) {
-        if (!without.has(this.#names.id(name)))
-          found.set(name, { source: ~index, category: STREAM });
-      }
-    }
-    // Deleted labels first: one that was set again is there.
-    for (let index = 0; index < this.#count; index++) {
-      if (this.#ids[index]! < 0) found.delete(this.#names.text(~this.#ids[index]!));
-    }
-    for (let index = 0; index < this.#count; index++) {
-      if (this.#ids[index]! < 0) continue;
-      const name = this.#names.text(this.#ids[index]!);
-      found.set(name, { source: index, category: this.#origins[index]! });
-    }
-    const sorted = [...found].sort((a, b) => compareText(a[0], b[0]));
-    return {
-      ids: this.#ids.slice(0, this.#count),
-      origins: this.#origins.slice(0, this.#count),
-      hasError,
-      names: sorted.map(([name]) => name),
-      nameHashes: Int32Array.from(sorted, ([name]) => hashText(name)),
-      categories: Uint8Array.from(sorted, ([, { category }]) => category),
-      sources: Int32Array.from(sorted, ([, { source }]) => source),
-    };
+    const ids = this.#ids.slice(0, this.#count);
+    const origins = this.#origins.slice(0, this.#count);
+    const stream = { base: this.#base, names: this.#names, projection: this.#projection };
+    return makeShape({ ids, origins, hasError }, stream);
   }
 }
 
 const ALL: Projection = { kind: "all" };
-const NONE: ReadonlySet<number> = new Set();
-
 function mix(hash: number, a: number, b: number): number {
   const mixed = Math.imul(hash ^ a, 0x85ebca6b);
   return Math.imul((mixed ^ (mixed >>> 13)) + b, 0xc2b2ae35);

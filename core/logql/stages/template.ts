@@ -7,7 +7,7 @@ import {
 import { TemplateError } from "../../golang/template/template-error.ts";
 import type { TemplateData } from "../../golang/template/values.ts";
 import { BadRequest } from "../../model/errors.ts";
-import type { Stage } from "../syntax/ast.ts";
+import type { Stage } from "../syntax/ast-stages.ts";
 import { DETAILS, ERROR } from "./error-labels.ts";
 import type { Growth } from "./growth.ts";
 import type { LabelBuilder } from "./label-builder.ts";

@@ -2,7 +2,7 @@
  * What planner, order, prefilter and extractor must know of a stage, besides what it does. Whoever adds a stage
  * adds it here, or it does not compile.
  */
-import type { Stage } from "../syntax/ast.ts";
+import type { Stage } from "../syntax/ast-stages.ts";
 
 export interface StageTraits {
   /** Looks at the lines of a log query as a sequence, not at each by itself: Loki has no such stages. */

@@ -1,6 +1,6 @@
 /** Parse tree → tree: matchers and label filters. */
 import type { Matcher, MatchOp } from "../../model/matcher.ts";
-import type { CompareOp, LabelFilter } from "./ast.ts";
+import type { CompareOp, LabelFilter } from "./ast-stages.ts";
 import { checkMatcher } from "./check-text.ts";
 import { foldFilters, type Joint } from "./fold.ts";
 import { items, optional, type Parsed, part, parts, ruleOf, textOf } from "./node.ts";

@@ -1,13 +1,13 @@
 /** Parse tree → tree: log queries and their stages. */
+import type { LogExpr } from "./ast.ts";
 import type {
   Extraction,
   LabelFormat,
   LineFilterOp,
   LineFilterStage,
-  LogExpr,
   NamesStage,
   Stage,
-} from "./ast.ts";
+} from "./ast-stages.ts";
 import { buildFilter, buildMatcher, buildSelector } from "./build-filter.ts";
 import { checkLimit, checkPatternParser, checkRegexpParser } from "./check-text.ts";
 import { items, optional, type Parsed, part, parts, ruleOf, textOf } from "./node.ts";

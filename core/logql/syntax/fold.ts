@@ -1,6 +1,7 @@
 /** Chains without parentheses made into trees (spec logql §3.1, §3.3). No recursion: chains may be long. */
 import { calculate, isSetOp } from "./arithmetic.ts";
-import type { BinaryOp, Expr, LabelFilter, MetricExpr, VectorMatching } from "./ast.ts";
+import type { BinaryOp, Expr, MetricExpr, VectorMatching } from "./ast.ts";
+import type { LabelFilter } from "./ast-stages.ts";
 import { ParseError } from "./errors.ts";
 
 export interface Operator {

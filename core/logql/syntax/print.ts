@@ -12,18 +12,14 @@ import { simplifyRegex } from "../../regex/simplify.ts";
 import type {
   BinaryExpr,
   Expr,
-  Extraction,
   Grouping,
-  LabelFilter,
-  LabelFormat,
-  LineFilterStage,
   LogExpr,
   LogRange,
   RangeAggregation,
-  Stage,
   Unwrap,
   VectorAggregation,
 } from "./ast.ts";
+import type { Extraction, LabelFilter, LabelFormat, LineFilterStage, Stage } from "./ast-stages.ts";
 import { readBytes } from "./values.ts";
 
 export function printExpr(expr: Expr): string {

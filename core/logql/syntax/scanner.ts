@@ -2,7 +2,9 @@
  * Splits text as Go's package text/scanner does, whose words for broken literals and whose idea of a
  * place Loki passes on. `char` is the next character, read ahead; `place` is where the last token began.
  */
+
 import type { Place } from "../../model/place.ts";
+import { scanNumber } from "./scan-number.ts";
 
 export type Lexeme = "end" | "word" | "number" | "string" | "raw-string" | "char" | "other";
 
@@ -34,8 +36,8 @@ export class TextScanner {
 
   constructor(text: string) {
     this.text = text;
-    this.#advance();
-    if (this.char === "\ufeff") this.#advance();
+    this.advance();
+    if (this.char === "\ufeff") this.advance();
   }
 
   /** Where the next character stands. */
@@ -55,17 +57,17 @@ export class TextScanner {
   /** Steps over characters outside of any token. The place loses its line, as it does in Go. */
   skip(count: number): void {
     this.place = { line: 0, column: this.place.column };
-    for (; count > 0; count--) this.#advance();
+    for (; count > 0; count--) this.advance();
   }
 
   /** Reads the next token past blanks and comments of the kinds that Go has. */
   scan(): Lexeme {
     this.place = { line: 0, column: this.place.column };
     for (;;) {
-      while (isBlank(this.char)) this.#advance();
+      while (isBlank(this.char)) this.advance();
       this.#startToken();
       if (this.char !== "/") return this.#scanToken();
-      this.#advance();
+      this.advance();
       if (this.char !== "/" && this.char !== "*") return "other";
       this.#scanComment();
     }
@@ -83,11 +85,11 @@ export class TextScanner {
     const { char } = this;
     if (char === "") return "end";
     if (LETTER.test(char)) {
-      while (LETTER_OR_DIGIT.test(this.char)) this.#advance();
+      while (LETTER_OR_DIGIT.test(this.char)) this.advance();
       return "word";
     }
-    if (isDigit(char)) return this.#scanNumber(false);
-    this.#advance();
+    if (isDigit(char)) return scanNumber(this, false);
+    this.advance();
     switch (char) {
       case '"':
         this.#scanQuoted('"');
@@ -99,7 +101,7 @@ export class TextScanner {
         this.#scanRaw();
         return "raw-string";
       case ".":
-        return isDigit(this.char) ? this.#scanNumber(true) : "other";
+        return isDigit(this.char) ? scanNumber(this, true) : "other";
       default:
         return "other";
     }
@@ -107,14 +109,14 @@ export class TextScanner {
 
   #scanComment(): void {
     const isLine = this.char === "/";
-    this.#advance();
+    this.advance();
     if (isLine) {
-      while (this.char !== "\n" && this.char !== "") this.#advance();
+      while (this.char !== "\n" && this.char !== "") this.advance();
       return;
     }
     for (let last = ""; this.char !== ""; ) {
       const char = this.char;
-      this.#advance();
+      this.advance();
       if (last === "*" && char === "/") return;
       last = char;
     }
@@ -130,10 +132,10 @@ export class TextScanner {
         return count;
       }
       const isEscape = this.char === "\\";
-      this.#advance();
+      this.advance();
       if (isEscape) this.#scanEscape(quote);
     }
-    this.#advance();
+    this.advance();
     return count;
   }
 
@@ -141,11 +143,11 @@ export class TextScanner {
     const { char } = this;
     const size = { x: 2, u: 4, U: 8 }[char];
     if (char !== "" && `abfnrtv\\${quote}`.includes(char)) {
-      this.#advance();
+      this.advance();
     } else if (char >= "0" && char <= "7") {
       this.#scanEscapeDigits(/[0-7]/, 3);
     } else if (size !== undefined) {
-      this.#advance();
+      this.advance();
       this.#scanEscapeDigits(/[0-9a-fA-F]/, size);
     } else {
       this.fail("invalid char escape");
@@ -153,74 +155,18 @@ export class TextScanner {
   }
 
   #scanEscapeDigits(digit: RegExp, count: number): void {
-    for (; count > 0 && digit.test(this.char); count--) this.#advance();
+    for (; count > 0 && digit.test(this.char); count--) this.advance();
     if (count > 0) this.fail("invalid char escape");
   }
 
   #scanRaw(): void {
-    while (this.char !== "`" && this.char !== "") this.#advance();
+    while (this.char !== "`" && this.char !== "") this.advance();
     if (this.char === "") this.fail("literal not terminated");
-    else this.#advance();
-  }
-
-  /** A number as Go source has it: prefixes, underscores, fraction, exponent. */
-  #scanNumber(isFraction: boolean): Lexeme {
-    let prefix = "";
-    if (!isFraction && this.char === "0") {
-      this.#advance();
-      const letter = this.char.toLowerCase();
-      prefix = "xob".includes(letter) && letter !== "" ? letter : "0";
-      if (prefix !== "0") this.#advance();
-    }
-    const name = LITERAL_NAMES[prefix]!;
-    const isHex = prefix === "x";
-    const whole = isFraction ? "" : this.#digits(isHex);
-    let fraction = "";
-    if (!isFraction && this.char === ".") {
-      this.#advance();
-      isFraction = true;
-    }
-    if (isFraction) {
-      if (prefix === "o" || prefix === "b") this.fail(`invalid radix point in ${name}`);
-      fraction = this.#digits(isHex);
-    }
-    const hasDigits = prefix === "0" || /[^_]/.test(whole + fraction);
-    if (!hasDigits) this.fail(`${name} has no digits`);
-    const hasExponent = this.#scanExponent(prefix);
-    if (isHex && isFraction && !hasExponent) {
-      this.fail("hexadecimal mantissa requires a 'p' exponent");
-    }
-    const wrong = WRONG_DIGITS[prefix]?.exec(whole);
-    if (wrong && !isFraction && !hasExponent) this.fail(`invalid digit '${wrong[0]}' in ${name}`);
-    if (hasStrayUnderscore(this.lexeme(), prefix)) {
-      this.fail("'_' must separate successive digits");
-    }
-    return "number";
-  }
-
-  #scanExponent(prefix: string): boolean {
-    const letter = this.char.toLowerCase();
-    if (letter !== "e" && letter !== "p") return false;
-    if (letter === "e" && prefix !== "" && prefix !== "0") {
-      this.fail(`'${this.char}' exponent requires decimal mantissa`);
-    } else if (letter === "p" && prefix !== "x") {
-      this.fail(`'${this.char}' exponent requires hexadecimal mantissa`);
-    }
-    this.#advance();
-    if (this.char === "+" || this.char === "-") this.#advance();
-    if (!/\d/.test(this.#digits(false))) this.fail("exponent has no digits");
-    return true;
-  }
-
-  #digits(isHex: boolean): string {
-    const digit = isHex ? /^[0-9a-fA-F_]$/ : /^[0-9_]$/;
-    const start = this.#index;
-    while (digit.test(this.char)) this.#advance();
-    return this.text.slice(start, this.#index);
+    else this.advance();
   }
 
   /** Reads one character ahead; what is wrong with it is found now, while the token before it is read. */
-  #advance(): void {
+  advance(): void {
     const previous = this.char;
     this.#index = this.#nextIndex;
     const code = this.text.codePointAt(this.#index);
@@ -249,22 +195,4 @@ function isBlank(char: string): boolean {
 
 export function isDigit(char: string): boolean {
   return char >= "0" && char <= "9" && char.length === 1;
-}
-
-const LITERAL_NAMES: Readonly<Record<string, string>> = {
-  "": "decimal literal",
-  "0": "octal literal",
-  o: "octal literal",
-  b: "binary literal",
-  x: "hexadecimal literal",
-};
-
-const WRONG_DIGITS: Readonly<Record<string, RegExp>> = { "0": /[89]/, o: /[89]/, b: /[2-9]/ };
-
-/** An underscore stands between two digits, or between a prefix and a digit. */
-function hasStrayUnderscore(literal: string, prefix: string): boolean {
-  if (!literal.includes("_")) return false;
-  const digit = prefix === "x" ? "[0-9a-fA-F]" : "[0-9]";
-  const body = prefix === "" || prefix === "0" ? literal : `0${literal.slice(2)}`;
-  return new RegExp(`(?<!${digit})_|_(?!${digit})`).test(body);
 }

@@ -1,6 +1,7 @@
 /** Going through the tree of a query. */
 import type { Matcher } from "../../model/matcher.ts";
-import type { Expr, LabelFilter, LogExpr, LogRange, MetricExpr } from "./ast.ts";
+import type { Expr, LogExpr, LogRange, MetricExpr } from "./ast.ts";
+import type { LabelFilter } from "./ast-stages.ts";
 
 export function isLogExpr(expr: Expr): expr is LogExpr {
   return expr.kind === "log";

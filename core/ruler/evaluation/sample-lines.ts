@@ -1,5 +1,6 @@
 /** The lines behind an alert: the log query within its expression, narrowed to the labels of its series. */
-import type { LabelFilter, LogRange, MetricExpr, Stage } from "../../logql/syntax/ast.ts";
+import type { LogRange, MetricExpr } from "../../logql/syntax/ast.ts";
+import type { LabelFilter, Stage } from "../../logql/syntax/ast-stages.ts";
 import { printExpr } from "../../logql/syntax/print.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { QueryResult } from "../../model/result.ts";

@@ -9,7 +9,7 @@
 
 import { Semaphore } from "../../concurrency/semaphore.ts";
 import { labelValue } from "../../labels/labels.ts";
-import type { CompareOp } from "../../logql/syntax/ast.ts";
+import type { CompareOp } from "../../logql/syntax/ast-stages.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";

@@ -1,6 +1,7 @@
 /** What the ruler has to know of an expression. The tree is not kept: there may be thousands of rules. */
 import { printMatchers } from "../../labels/matcher.ts";
-import type { CompareOp, Expr } from "../../logql/syntax/ast.ts";
+import type { Expr } from "../../logql/syntax/ast.ts";
+import type { CompareOp } from "../../logql/syntax/ast-stages.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
 import { printExpr } from "../../logql/syntax/print.ts";
 import { rangesOf } from "../../logql/syntax/visit.ts";

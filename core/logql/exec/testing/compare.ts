@@ -1,7 +1,7 @@
 /** One random query over damaged lines, put to the engine and to the reference. */
 import { portableSearch } from "../../../bytes/search.ts";
 import { printLabels } from "../../../labels/labels.ts";
-import { DEFAULT_LIMITS } from "../../../model/limits.ts";
+import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
 import type { QueryResult } from "../../../model/result.ts";
 import { newScanStats } from "../../../model/stats.ts";
 import { Random } from "../../../sim/random.ts";

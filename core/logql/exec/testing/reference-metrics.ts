@@ -12,11 +12,10 @@ import type {
   BinaryExpr,
   Expr,
   Grouping,
-  LabelFilter,
   RangeAggregation,
-  Stage,
   VectorMatching,
 } from "../../syntax/ast.ts";
+import type { LabelFilter, Stage } from "../../syntax/ast-stages.ts";
 import { naiveWindows } from "./naive.ts";
 
 export interface ReferenceStream {

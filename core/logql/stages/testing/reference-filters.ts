@@ -1,6 +1,6 @@
 /** What filters say of a line and of labels, as the spec tells it (logql §7, §9). */
 import { compileIp } from "../../../regex/ip.ts";
-import type { LabelFilter, LineFilterStage } from "../../syntax/ast.ts";
+import type { LabelFilter, LineFilterStage } from "../../syntax/ast-stages.ts";
 import { QUANTITIES } from "../quantity.ts";
 import { patternTest } from "../value-test.ts";
 

@@ -1,5 +1,5 @@
 /** Expressions of `json a="b.c[0]"` and `logfmt a="b"` for the reference: one path at a time. */
-import type { Extraction } from "../../syntax/ast.ts";
+import type { Extraction } from "../../syntax/ast-stages.ts";
 import { parseJsonPath, parseLogfmtKey } from "../paths.ts";
 import {
   clean,

@@ -5,7 +5,8 @@
 import { compileTemplate } from "../../../golang/template/template.ts";
 import { compileMatcher } from "../../../labels/matcher.ts";
 import type { Labels } from "../../../model/labels.ts";
-import type { LabelFilter, LogExpr, Stage } from "../../syntax/ast.ts";
+import type { LogExpr } from "../../syntax/ast.ts";
+import type { LabelFilter, Stage } from "../../syntax/ast-stages.ts";
 import { passesFilter, passesLineFilter } from "./reference-filters.ts";
 import {
   type Parsed,

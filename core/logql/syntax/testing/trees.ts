@@ -5,17 +5,16 @@ import type {
   BinaryOp,
   Expr,
   Grouping,
-  LabelFilter,
   LogExpr,
   LogRange,
   MetricExpr,
   RangeOp,
-  Stage,
   Unwrap,
   VariantsExpr,
   VectorMatching,
   VectorOp,
 } from "../ast.ts";
+import type { LabelFilter, Stage } from "../ast-stages.ts";
 import { RESERVED } from "../tokens.ts";
 
 const MAX_INT64 = 2n ** 63n - 1n;

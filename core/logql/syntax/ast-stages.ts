@@ -1,0 +1,118 @@
+/** The stages of a pipeline in the tree of a query; what lies around them is in ast.ts. */
+import type { Matcher } from "../../model/matcher.ts";
+
+export type Stage =
+  | LineFilterStage
+  | ParserStage
+  | LabelFilterStage
+  | LineFormatStage
+  | LabelFormatStage
+  | DecolorizeStage
+  | NamesStage
+  | BeyondStage;
+
+export type LineFilterOp = "|=" | "!=" | "|~" | "!~" | "|>" | "!>";
+
+/** One filter of a chain. `or` holds the alternatives of `|= "a" or "b"`, the first one apart. */
+export interface LineFilterStage {
+  readonly kind: "line-filter";
+  readonly op: LineFilterOp;
+  readonly match: string;
+  /** True for `|= ip("…")`. */
+  readonly ip: boolean;
+  readonly or: readonly { readonly match: string; readonly ip: boolean }[];
+}
+
+export type ParserStage =
+  /** Empty `extractions` means everything; `arrays` is ours: descend into arrays too. */
+  | {
+      readonly kind: "json";
+      readonly extractions: readonly Extraction[];
+      readonly arrays?: boolean;
+    }
+  | {
+      readonly kind: "logfmt";
+      readonly strict: boolean;
+      readonly keepEmpty: boolean;
+      readonly extractions: readonly Extraction[];
+    }
+  | { readonly kind: "regexp"; readonly pattern: string }
+  | { readonly kind: "pattern"; readonly pattern: string }
+  | { readonly kind: "unpack" };
+
+/** `name="path"`; a bare name stands for `name="name"`. */
+export interface Extraction {
+  readonly name: string;
+  readonly path: string;
+}
+
+export interface LabelFilterStage {
+  readonly kind: "label-filter";
+  readonly filter: LabelFilter;
+}
+
+export type CompareOp = ">" | ">=" | "<" | "<=" | "==" | "!=";
+
+export type LabelFilter =
+  | { readonly kind: "and" | "or"; readonly left: LabelFilter; readonly right: LabelFilter }
+  | { readonly kind: "string"; readonly matcher: Matcher }
+  | {
+      readonly kind: "number";
+      readonly name: string;
+      readonly op: CompareOp;
+      readonly value: number;
+    }
+  /** Nanoseconds. */
+  | {
+      readonly kind: "duration";
+      readonly name: string;
+      readonly op: CompareOp;
+      readonly value: bigint;
+    }
+  /** Bytes. */
+  | {
+      readonly kind: "bytes";
+      readonly name: string;
+      readonly op: CompareOp;
+      readonly value: bigint;
+    }
+  | {
+      readonly kind: "ip";
+      readonly name: string;
+      readonly op: "=" | "!=";
+      readonly pattern: string;
+    };
+
+export interface LineFormatStage {
+  readonly kind: "line-format";
+  readonly template: string;
+}
+
+export interface LabelFormatStage {
+  readonly kind: "label-format";
+  readonly formats: readonly LabelFormat[];
+}
+
+/** `name=source` renames, `name="template"` computes. */
+export type LabelFormat =
+  | { readonly kind: "rename"; readonly name: string; readonly source: string }
+  | { readonly kind: "template"; readonly name: string; readonly template: string };
+
+export interface DecolorizeStage {
+  readonly kind: "decolorize";
+}
+
+/** `| drop a, b="x"` and `| keep …`: a bare name has no matcher. */
+export interface NamesStage {
+  readonly kind: "drop" | "keep";
+  readonly names: readonly { readonly name: string; readonly matcher?: Matcher }[];
+}
+
+/** What Loki does not have; each is a syntax error there. */
+export type BeyondStage =
+  | { readonly kind: "distinct"; readonly names: readonly string[] }
+  | {
+      readonly kind: "sort";
+      readonly by: readonly { readonly name: string; readonly descending: boolean }[];
+    }
+  | { readonly kind: "first" | "last"; readonly count: number };
