@@ -1,4 +1,5 @@
 /** Structured metadata that we find out by ourselves, put with what the client sent. */
+import { endsStep, type Steps } from "../concurrency/steps.ts";
 import type { Block, MetadataColumn } from "../model/block.ts";
 import { PairList } from "./pair-list.ts";
 
@@ -8,7 +9,10 @@ type Pair = readonly [name: string, value: string];
 export type Own = (name: string) => string | undefined;
 
 /** The rows with more metadata each; what is found under a name takes the place of the client's own. */
-export function addMetadata(block: Block, find: (row: number, own: Own) => readonly Pair[]): Block {
+export function* addMetadata(
+  block: Block,
+  find: (row: number, own: Own) => readonly Pair[],
+): Steps<Block> {
   const given = new GivenPairs(block.metadata);
   const symbols = [...(block.metadata?.symbols ?? [])];
   const indexes = new Map<string, number>();
@@ -28,6 +32,7 @@ export function addMetadata(block: Block, find: (row: number, own: Own) => reado
     for (let at = 0; at < found.length; at++)
       pairs.add(symbol(found[at]![0]), symbol(found[at]![1]));
     firsts[row + 1] = pairs.count;
+    if (endsStep(row)) yield;
   }
   if (pairs.count === 0) return block;
   return { ...block, metadata: { symbols, firsts, pairs: pairs.from(0) } };
@@ -99,7 +104,11 @@ class GivenPairs {
 }
 
 /** Rows that have no metadata, with one pair each. The values are few. */
-export function withOnePair(block: Block, name: string, find: (row: number) => string): Block {
+export function* withOnePair(
+  block: Block,
+  name: string,
+  find: (row: number) => string,
+): Steps<Block> {
   if (block.rows === 0) return block;
   const symbols = [name];
   const firsts = new Uint32Array(block.rows + 1);
@@ -109,6 +118,7 @@ export function withOnePair(block: Block, name: string, find: (row: number) => s
     const known = symbols.indexOf(value);
     pairs[2 * row + 1] = known >= 0 ? known : symbols.push(value) - 1;
     firsts[row + 1] = row + 1;
+    if (endsStep(row)) yield;
   }
   return { ...block, metadata: { symbols, firsts, pairs } };
 }

@@ -1,14 +1,16 @@
 /** From the body of a push request to raw streams: decompressing, then the decoder that its type asks for. */
+
 import { release } from "../bytes/release.ts";
 import { takeBuffer } from "../bytes/spare.ts";
 import { fromUtf8 } from "../bytes/text.ts";
 import { snappyDecodeBlock } from "../compress/snappy.ts";
 import { readBlockSize } from "../compress/snappy-size.ts";
+import type { Steps } from "../concurrency/steps.ts";
 import { quote } from "../golang/quote.ts";
 import { BadRequest, Corrupt, LimitExceeded, TooLarge } from "../model/errors.ts";
 import { type Codecs, ENCODINGS, type Encoding } from "../ports/codecs.ts";
-import { decodeJson } from "./decode-json.ts";
-import { decodeProto } from "./decode-proto.ts";
+import { jsonSteps } from "./decode-json.ts";
+import { protoSteps } from "./decode-proto.ts";
 import { parseMediaType } from "./media-type.ts";
 import type { RawStream } from "./raw-stream.ts";
 
@@ -21,22 +23,29 @@ export interface PushBody {
   readonly hold?: (bytes: number) => void;
 }
 
+/** A body that is decompressed and not read yet. */
+export interface OpenBody<T> {
+  readonly size: number;
+  readonly steps: Steps<T>;
+}
+
 /** Loki's own bound on a decompressed push: what passes it gets Loki's text for it. */
 const LOKI_SIZE_MAX = 2_147_483_647;
 
 /** Snappy's densest form is a copy of 64 bytes in three, so more than this was never compressed. */
 const SNAPPY_RATIO_MAX = 22;
 
-/** Throws BadRequest on what is no push, LimitExceeded (413) on what is larger than `sizeMax` bytes. */
-export async function readBody(
+/** Decompresses the body, and gives the steps that read it. Both throw BadRequest on what is no push, LimitExceeded (413) on what is larger than `sizeMax` bytes. */
+export async function openBody(
   body: PushBody,
   codecs: Codecs,
   sizeMax: number,
-): Promise<RawStream[]> {
+): Promise<OpenBody<RawStream[]>> {
   const type = parseMediaType(body.contentType);
   const bytes = await unpack(body, codecs, sizeMax);
-  if (type === "application/json") return decodeJson(bytes);
-  return decodeProto(unpackSnappy(bytes, sizeMax, body.hold));
+  if (type === "application/json") return { size: bytes.length, steps: jsonSteps(bytes) };
+  const message = unpackSnappy(bytes, sizeMax, body.hold);
+  return { size: message.length, steps: protoSteps(message) };
 }
 
 async function unpack(body: PushBody, codecs: Codecs, sizeMax: number): Promise<Uint8Array> {

@@ -9,7 +9,7 @@ import { utf8 } from "../bytes/text.ts";
 import { snappyEncodeBlock } from "../compress/snappy.ts";
 import { portableCodecs } from "../compress/table.ts";
 import { BadRequest } from "../model/errors.ts";
-import { readBody } from "./body.ts";
+import { openBody } from "./body.ts";
 import {
   around,
   attribute,
@@ -260,7 +260,7 @@ test("a snappy size that lies is told before anything of that size is held", asy
       contentEncoding: "",
       hold: (size: number) => void held.push(size),
     };
-    await assert.rejects(readBody(body, portableCodecs, 1000), (error) => {
+    await assert.rejects(openBody(body, portableCodecs, 1000), (error) => {
       assert.ok(error instanceof BadRequest, String(error));
       assert.deepEqual([error.status, text.test(error.message)], [status, true], error.message);
       return true;

@@ -6,6 +6,7 @@
  */
 
 import { compareText } from "../bytes/text.ts";
+import { atOnce, endsStep, type Steps } from "../concurrency/steps.ts";
 import { quote } from "../golang/quote.ts";
 import { parseRfc3339 } from "../golang/rfc3339.ts";
 import { JsonScanner } from "./json-scan.ts";
@@ -14,8 +15,11 @@ import { RowsBuilder, tooMany } from "./rows-builder.ts";
 
 /** Throws BadRequest that says at which byte what was wanted. The body is changed: it holds the lines then. */
 export function decodeJson(body: Uint8Array): RawStream[] {
-  const reader = new PushReader(body);
-  return reader.request();
+  return atOnce(jsonSteps(body));
+}
+
+export function jsonSteps(body: Uint8Array): Steps<RawStream[]> {
+  return new PushReader(body).request();
 }
 
 class PushReader {
@@ -26,13 +30,13 @@ class PushReader {
     this.#json = new JsonScanner(body);
   }
 
-  request(): RawStream[] {
+  *request(): Steps<RawStream[]> {
     const json = this.#json;
     let streams: RawStream[] = [];
     if (!json.null()) {
       json.enter("{", "a push");
       for (let index = 0; json.more("}", index); index++) {
-        if (json.key() === "streams") streams = this.#streams();
+        if (json.key() === "streams") streams = yield* this.#streams();
         else json.skip();
       }
     }
@@ -40,18 +44,19 @@ class PushReader {
     return streams;
   }
 
-  #streams(): RawStream[] {
+  *#streams(): Steps<RawStream[]> {
     const json = this.#json;
     const streams = new RawStreams();
     if (json.null()) return [];
     json.enter("[", "the streams");
     for (let index = 0; json.more("]", index); index++) {
-      if (!json.null()) streams.add(this.#stream());
+      if (!json.null()) streams.add(yield* this.#stream());
+      yield;
     }
     return streams.take();
   }
 
-  #stream(): RawStream {
+  *#stream(): Steps<RawStream> {
     const json = this.#json;
     let labelText = "";
     json.enter("{", "a stream");
@@ -65,10 +70,10 @@ class PushReader {
           labelText = json.text();
           break;
         case "values":
-          this.#list("the values", () => this.#tuple());
+          yield* this.#list("the values", () => this.#tuple());
           break;
         case "entries":
-          this.#list("the entries", () => this.#entry());
+          yield* this.#list("the entries", () => this.#entry());
           break;
         default:
           json.skip();
@@ -78,12 +83,15 @@ class PushReader {
   }
 
   /** A member that comes twice counts once: the last is it, as everywhere in JSON. */
-  #list(what: string, item: () => void): void {
+  *#list(what: string, item: () => void): Steps {
     const json = this.#json;
     this.#rows.drop();
     if (json.null()) return;
     json.enter("[", what);
-    for (let index = 0; json.more("]", index); index++) item();
+    for (let index = 0; json.more("]", index); index++) {
+      item();
+      if (endsStep(index)) yield;
+    }
   }
 
   /** `["<ns>", "line", {metadata}]` */

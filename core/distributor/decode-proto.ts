@@ -3,7 +3,9 @@
  * offsets of its line in the body. One loop over one array, since this is what promtail and its like
  * send all day.
  */
+
 import { TextCache } from "../bytes/text-cache.ts";
+import { atOnce, endsStep, type Steps } from "../concurrency/steps.ts";
 import { BadRequest } from "../model/errors.ts";
 import { type RawStream, RawStreams } from "./raw-stream.ts";
 import { RowsBuilder } from "./rows-builder.ts";
@@ -39,6 +41,10 @@ const TEXTS = new TextCache();
 
 /** Throws BadRequest in the words of Go's protobuf. The rows are views of `body`. */
 export function decodeProto(body: Uint8Array): RawStream[] {
+  return atOnce(protoSteps(body));
+}
+
+export function protoSteps(body: Uint8Array): Steps<RawStream[]> {
   return new PushReader(body).request();
 }
 
@@ -54,20 +60,23 @@ class PushReader {
     );
   }
 
-  request(): RawStream[] {
+  *request(): Steps<RawStream[]> {
     const streams = new RawStreams();
     const end = this.#body.length;
     while (this.#at < end) {
       const tag = this.#tag(end);
-      if (tag === TAG.stream) streams.add(this.#stream(this.#span(end)));
+      if (tag === TAG.stream) streams.add(yield* this.#stream(this.#span(end)));
       else this.#skip(tag, end, [1]);
+      yield;
     }
     return streams.take();
   }
 
-  #stream(end: number): RawStream {
+  /** Usual entries are no steps: a million take as long as others may wait. */
+  *#stream(end: number): Steps<RawStream> {
     let labelText = "";
-    while (this.#at < end) {
+    for (let field = 0; this.#at < end; field++) {
+      if (endsStep(field)) yield;
       this.#at = readUsualEntries(this.#body, this.#at, end, this.#rows);
       if (this.#at === end) break;
       const tag = this.#tag(end);

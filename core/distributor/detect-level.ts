@@ -2,6 +2,7 @@
  * Loki 3's `detected_level`: structured metadata that says how bad a line is, from the labels, the
  * metadata or the line itself (spec logql §15).
  */
+import type { Steps } from "../concurrency/steps.ts";
 import { labelValue } from "../labels/labels.ts";
 import type { Block } from "../model/block.ts";
 import type { Labels } from "../model/labels.ts";
@@ -25,7 +26,7 @@ const WORD = new RegExp(
 export type LevelNames = Pick<Limits, "logLevelFields" | "logLevelFromJsonMaxDepth">;
 
 /** The rows with a level for each, in metadata. */
-export function withLevels(block: Block, labels: Labels, names: LevelNames): Block {
+export function withLevels(block: Block, labels: Labels, names: LevelNames): Steps<Block> {
   const fields = names.logLevelFields;
   const ofStream = firstOf(fields, (name) => labelValue(labels, name));
   // Fast path: most senders give no metadata.

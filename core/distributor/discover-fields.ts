@@ -2,6 +2,7 @@
  * Loki 3's generic fields: structured metadata that a tenant wants of its lines, each under one name, whatever the
  * names are that applications write it by. It comes from labels, from metadata, or from the line itself.
  */
+import type { Steps } from "../concurrency/steps.ts";
 import { labelValue } from "../labels/labels.ts";
 import type { Block } from "../model/block.ts";
 import type { Labels } from "../model/labels.ts";
@@ -14,7 +15,7 @@ export function withFields(
   block: Block,
   labels: Labels,
   wanted: readonly DiscoveredField[],
-): Block {
+): Steps<Block> {
   const ofStream = wanted.map(({ names }) => firstOf(names, (name) => labelValue(labels, name)));
   return addMetadata(block, (row, own) => {
     const missing = wanted.flatMap((field, index) =>

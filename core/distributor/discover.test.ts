@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { givenRows, pushStream } from "../../fixtures/push/rows.ts";
+import { atOnce } from "../concurrency/steps.ts";
 import { labelsOf, printLabels } from "../labels/labels.ts";
 import { Random } from "../sim/random.ts";
 import { detectLevel, withLevels } from "./detect-level.ts";
@@ -48,7 +49,7 @@ test("withLevels() prefers metadata of the name, then labels, then metadata, the
     want: object,
   ) => {
     const stream = pushStream(labels, [[1n, "error", metadata]]);
-    const rows = withLevels(stream.rows, stream.labels, NAMES);
+    const rows = atOnce(withLevels(stream.rows, stream.labels, NAMES));
     assert.deepEqual(givenRows({ ...stream, rows }), [[1n, "error", want]]);
   };
   given({ a: "b" }, {}, { detected_level: "error" });

@@ -1,4 +1,5 @@
 /** What Loki 3 adds to a stream by itself: the name of its service, and levels and fields of its lines. */
+import type { Steps } from "../concurrency/steps.ts";
 import type { Block } from "../model/block.ts";
 import type { Limits } from "../model/limits.ts";
 import type { PushStream } from "../model/push.ts";
@@ -13,12 +14,20 @@ export function named(labels: ParsedLabels, rows: Block, limits: Limits): PushSt
   return { labels: set.labels, labelText: set.text, rows };
 }
 
-/** A stream with the metadata that Loki 3 finds out by itself. It comes last: limits are for what clients send. */
-export function discovered(stream: PushStream, limits: Limits): PushStream {
+/** The streams with the metadata that Loki 3 finds out by itself. It comes last: limits are for what clients send. */
+export function* discovered(
+  streams: readonly PushStream[],
+  limits: Limits,
+): Steps<readonly PushStream[]> {
   const { discoverFields, discoverLogLevels, allowStructuredMetadata } = limits;
-  if (!allowStructuredMetadata) return stream;
-  let { rows } = stream;
-  if (discoverFields.length > 0) rows = withFields(rows, stream.labels, discoverFields);
-  if (discoverLogLevels) rows = withLevels(rows, stream.labels, limits);
-  return rows === stream.rows ? stream : { ...stream, rows };
+  if (!allowStructuredMetadata) return streams;
+  const known: PushStream[] = [];
+  for (const stream of streams) {
+    let { rows } = stream;
+    if (discoverFields.length > 0) rows = yield* withFields(rows, stream.labels, discoverFields);
+    if (discoverLogLevels) rows = yield* withLevels(rows, stream.labels, limits);
+    known.push(rows === stream.rows ? stream : { ...stream, rows });
+    yield;
+  }
+  return known;
 }

@@ -6,7 +6,8 @@
 import { returnBuffer } from "../bytes/spare.ts";
 import { Pacer } from "../concurrency/pacer.ts";
 import { Semaphore } from "../concurrency/semaphore.ts";
-import { BadRequest, LimitExceeded } from "../model/errors.ts";
+import { paced, type Steps } from "../concurrency/steps.ts";
+import { type BadRequest, LimitExceeded } from "../model/errors.ts";
 import type { Limits, LimitsOf } from "../model/limits.ts";
 import type { PushStream } from "../model/push.ts";
 import type { Tenant } from "../model/tenant.ts";
@@ -16,12 +17,13 @@ import type { Journal } from "../ports/journal.ts";
 import type { Meter } from "../ports/meter.ts";
 import type { Pusher } from "../ports/pusher.ts";
 import type { StreamRateBook } from "../ports/stream-rates.ts";
-import { type PushBody, readBody } from "./body.ts";
+import { openBody, type PushBody } from "./body.ts";
 import { discovered, named } from "./discover.ts";
 import { LabelCache } from "./label-cache.ts";
-import { readOtlpBody } from "./otlp-body.ts";
+import { openOtlpBody } from "./otlp-body.ts";
 import { otlpRulesOf } from "./otlp-rules.ts";
 import { OtlpStreams } from "./otlp-streams.ts";
+import { joined, NOTHING, nothing, refusalOf } from "./pusher-answer.ts";
 import { RateLimiter } from "./rate-limit.ts";
 import { countReceived, weigh } from "./received.ts";
 import { ingestionBlocked } from "./refusals.ts";
@@ -56,7 +58,6 @@ export interface PartialSuccess {
 const STRETCH_MS = 2;
 
 const LARGE_BYTES = 64 << 10;
-const MANY_LINES = 10_000;
 
 const CHUNK_AGE_MS = 2 * 3_600_000;
 
@@ -85,14 +86,22 @@ export class Distributor {
   async push(tenant: Tenant, body: PushBody): Promise<void> {
     const { codecs, bodyBytesMax, limits: limitsOf, pusher } = this.#options;
     await this.#turnFor(body);
-    const raw = await readBody(body, codecs, bodyBytesMax);
+    const { size, steps } = await openBody(body, codecs, bodyBytesMax);
     const limits = limitsOf.of(tenant);
-    const streams = raw.map(({ labelText, rows }) =>
-      named(this.#labels.get(labelText), rows, limits),
-    );
-    const { refused } = await this.#store(tenant, streams, limits);
+    const labels = this.#labels;
+    let text: Uint8Array | undefined;
+    function* read(): Steps<PushStream[]> {
+      const streams: PushStream[] = [];
+      for (const { labelText, rows } of yield* steps) {
+        text = rows.text;
+        streams.push(named(labels.get(labelText), rows, limits));
+        yield;
+      }
+      return streams;
+    }
+    const { refused } = await this.#store(tenant, read(), { limits, size });
     // Under load there would be as much of it as of all that is held.
-    if (pusher.returnsRows) for (const { rows } of raw.slice(0, 1)) returnBuffer(rows.text);
+    if (pusher.returnsRows && text !== undefined) returnBuffer(text);
     if (refused !== undefined) throw refused;
   }
 
@@ -105,62 +114,60 @@ export class Distributor {
     const limits = limitsOf.of(tenant);
     const into = new OtlpStreams(otlpRulesOf(limits.otlp), clock.now());
     await this.#turnFor(body);
-    await readOtlpBody(body, into, codecs, bodyBytesMax);
-    const streams = into.take().map(({ labels, labelText, rows, isNamed }) => {
-      return isNamed
-        ? { labels, labelText, rows }
-        : named({ labels, text: labelText }, rows, limits);
-    });
-    const { lines, refused, refusedLines } = await this.#store(tenant, streams, limits);
+    const { size, steps } = await openOtlpBody(body, into, codecs, bodyBytesMax);
+    function* read(): Steps<PushStream[]> {
+      yield* steps;
+      return into.take().map(({ labels, labelText, rows, isNamed }) => {
+        return isNamed
+          ? { labels, labelText, rows }
+          : named({ labels, text: labelText }, rows, limits);
+      });
+    }
+    const { lines, refused, refusedLines } = await this.#store(tenant, read(), { limits, size });
     if (refused === undefined) return undefined;
     if (lines === 0 || refused.status !== 400) throw refused;
     return { rejectedRecords: refusedLines, message: refused.message };
   }
 
-  /** Large pushes that come together are read one in a turn. */
+  /** Large pushes that come together are decompressed one in a turn. */
   #turnFor({ bytes }: PushBody): Promise<void> | undefined {
     return bytes.length < LARGE_BYTES ? undefined : this.#options.clock.sleep(0);
   }
 
   /** Stores what may be; gives what was refused of it. */
-  async #store(tenant: Tenant, streams: readonly PushStream[], limits: Limits): Promise<Validated> {
-    const { clock, meter } = this.#options;
-    // Reading so many lines, looking at them and appending them each take as long as others should wait.
-    const hasManyLines = streams.reduce((sum, { rows }) => sum + rows.rows, 0) >= MANY_LINES;
-    if (hasManyLines) await clock.sleep(0);
-    countReceived(meter, tenant, streams, limits);
-    if (this.#isBlocked(tenant, streams, limits)) return NOTHING;
-    const validated = validate(streams, { tenant, limits, now: clock.now(), meter });
-    if (validated.streams.length > 0) {
-      this.#takeRate(tenant, limits, validated);
-      if (hasManyLines) await clock.sleep(0);
-      const handOver = () => this.#handOver(tenant, validated.streams, limits);
-      const isLarge = validated.bytes >= LARGE_BYTES;
-      const { answer } = await (isLarge ? this.#large.through(handOver) : handOver());
-      const refused = await answer;
-      if (refused !== undefined) return joined(refused, validated);
-    }
+  async #store(
+    tenant: Tenant,
+    reading: Steps<PushStream[]>,
+    { limits, size }: { limits: Limits; size: number },
+  ): Promise<Validated> {
+    const { clock } = this.#options;
+    const steps = this.#handOver(tenant, reading, limits);
+    const handOver = () => paced(steps, new Pacer(clock, undefined, STRETCH_MS));
+    const isLarge = size >= LARGE_BYTES;
+    const { validated, answer } = await (isLarge ? this.#large.through(handOver) : handOver());
+    if (validated === NOTHING) return NOTHING;
+    const refused = await answer;
+    if (refused !== undefined) return joined(refused, validated);
     if (limits.simulatedPushLatencyMs > 0) await clock.sleep(limits.simulatedPushLatencyMs);
     return validated;
   }
 
-  /** Resolves when the pusher has the streams, with what it will refuse of them. */
-  async #handOver(
+  /** Ends when the pusher has the streams; the answer is what it will refuse of them. */
+  *#handOver(
     tenant: Tenant,
-    streams: readonly PushStream[],
+    reading: Steps<PushStream[]>,
     limits: Limits,
-  ): Promise<{ answer: Promise<BadRequest | undefined> }> {
-    const { clock, pusher } = this.#options;
-    const known: PushStream[] = [];
-    const pacer = new Pacer(clock, undefined, STRETCH_MS);
-    for (const stream of streams) {
-      known.push(discovered(stream, limits));
-      // What is found in the lines of a large push takes longer than all else.
-      const turn = pacer.step();
-      if (turn !== undefined) await turn;
-    }
-    const stored = this.#divided(tenant, known, limits);
-    return { answer: pusher.push(tenant, stored).then(nothing, refusalOf) };
+  ): Steps<{ validated: Validated; answer?: Promise<BadRequest | undefined> }> {
+    const { clock, meter, pusher } = this.#options;
+    const streams = yield* reading;
+    countReceived(meter, tenant, streams, limits);
+    if (this.#isBlocked(tenant, streams, limits)) return { validated: NOTHING };
+    const validated = yield* validate(streams, { tenant, limits, now: clock.now(), meter });
+    if (validated.streams.length === 0) return { validated };
+    this.#takeRate(tenant, limits, validated);
+    const stored = this.#divided(tenant, yield* discovered(validated.streams, limits), limits);
+    yield;
+    return { validated, answer: pusher.push(tenant, stored).then(nothing, refusalOf) };
   }
 
   /** By their time first, then by how fast they come. */
@@ -206,33 +213,4 @@ export class Distributor {
       throw error;
     }
   }
-}
-
-const NOTHING: Validated = {
-  streams: [],
-  lines: 0,
-  bytes: 0,
-  refused: undefined,
-  refusedLines: 0,
-};
-
-const nothing = () => undefined;
-
-/** What the ingester refused; any other error goes on. */
-function refusalOf(error: unknown): BadRequest {
-  if (error instanceof BadRequest) return error;
-  throw error;
-}
-
-/** The ingester's refusal decides the status and comes first; Loki tells of it alone. */
-function joined(refused: BadRequest, validated: Validated): Validated {
-  const { lines, refused: before } = validated;
-  const { status, message, entries = lines } = refused;
-  return {
-    ...validated,
-    lines: lines - entries,
-    refusedLines: validated.refusedLines + entries,
-    refused:
-      before === undefined ? refused : new BadRequest(`${message}\n${before.message}`, { status }),
-  };
 }

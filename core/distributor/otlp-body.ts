@@ -1,29 +1,31 @@
 /** From the body of a push over OTLP/HTTP to streams (spec http-api §3.6). */
+import type { Steps } from "../concurrency/steps.ts";
 import { BadRequest } from "../model/errors.ts";
 import type { Codecs } from "../ports/codecs.ts";
-import { decompressBody, type PushBody } from "./body.ts";
-import { decodeOtlpJson } from "./otlp-json.ts";
-import { decodeOtlpProto } from "./otlp-proto.ts";
+import { decompressBody, type OpenBody, type PushBody } from "./body.ts";
+import { otlpJsonSteps } from "./otlp-json.ts";
+import { otlpProtoSteps } from "./otlp-proto.ts";
 import type { OtlpStreams } from "./otlp-streams.ts";
 
-/** Throws BadRequest on what is no such push, LimitExceeded (413) on what is larger than `sizeMax` bytes. */
-export async function readOtlpBody(
+/** Decompresses the body, and gives the steps that read it. Both throw BadRequest on what is no such push, LimitExceeded (413) on what is larger than `sizeMax` bytes. */
+export async function openOtlpBody(
   body: PushBody,
   into: OtlpStreams,
   codecs: Codecs,
   sizeMax: number,
-): Promise<void> {
+): Promise<OpenBody<void>> {
   const decode = decoderOf(body.contentType);
-  decode(await unpack(body, codecs, sizeMax), into);
+  const bytes = await unpack(body, codecs, sizeMax);
+  return { size: bytes.length, steps: decode(bytes, into) };
 }
 
-function decoderOf(contentType: string): (bytes: Uint8Array, into: OtlpStreams) => void {
+function decoderOf(contentType: string): (bytes: Uint8Array, into: OtlpStreams) => Steps {
   const [type = ""] = contentType.split(";", 1);
   switch (type.trim().toLowerCase()) {
     case "application/x-protobuf":
-      return decodeOtlpProto;
+      return otlpProtoSteps;
     case "application/json":
-      return decodeOtlpJson;
+      return otlpJsonSteps;
     default:
       throw new BadRequest(`content type: ${contentType} is not supported`);
   }

@@ -1,5 +1,7 @@
 /** The members of OpenTelemetry's JSON of logs, in each form that proto3 lets them have. `what` is for the error. */
+
 import { fromBase64 } from "../bytes/text.ts";
+import type { Steps } from "../concurrency/steps.ts";
 import type { JsonScanner } from "./json-scan.ts";
 import type { Lanes } from "./otlp-record.ts";
 import { setTime } from "./set-time.ts";
@@ -18,29 +20,56 @@ export class JsonMembers {
    * An object whose `head` must be read before its `list`, in whichever order they stand: a list that
    * comes first is skipped and returned to.
    */
-  headThenList({ head, readHead, noHead, list, item }: HeadThenList): void {
+  *headThenList({ head, readHead, noHead, list, item }: HeadThenList): Steps {
     const json = this.#json;
     let hasHead = false;
     const waiting: number[] = [];
-    this.object(`what has a ${head}`, (key) => {
+    for (const key of this.keys(`what has a ${head}`)) {
       if (key === head) {
         hasHead = true;
         readHead();
-      } else if (key !== list) return false;
-      else if (hasHead) this.list(list, item);
+      } else if (key !== list) json.skip();
+      else if (hasHead) yield* this.longList(list, item);
       else {
         waiting.push(json.at);
         json.pass();
       }
-      return true;
-    });
+    }
     if (!hasHead) noHead();
     const end = json.at;
     for (const at of waiting) {
       json.at = at;
-      this.list(list, item);
+      yield* this.longList(list, item);
     }
     json.at = end;
+  }
+
+  /** The names of the members that are not `null`. The caller reads or skips each value. */
+  *keys(what: string): Generator<string> {
+    const json = this.#json;
+    if (json.null()) return;
+    json.enter("{", what);
+    for (let index = 0; json.more("}", index); index++) {
+      const key = this.#key();
+      if (!json.null()) yield key;
+    }
+  }
+
+  /** A list of which each item is a step, or several. */
+  *longList(what: string, item: () => Steps | undefined): Steps {
+    const json = this.#json;
+    if (json.null()) return;
+    json.enter("[", what);
+    for (let index = 0; json.more("]", index); index++) {
+      const steps = item();
+      if (steps) yield* steps;
+      yield;
+    }
+  }
+
+  #key(): string {
+    const name = this.#json.key();
+    return name.includes("_") ? camelCase(name) : name;
   }
 
   /** Goes over the members of an object; those that `read` does not know are skipped. `null` stands for none. */
@@ -49,8 +78,7 @@ export class JsonMembers {
     if (json.null()) return;
     json.enter("{", what);
     for (let index = 0; json.more("}", index); index++) {
-      const name = json.key();
-      const key = name.includes("_") ? camelCase(name) : name;
+      const key = this.#key();
       if (!json.null() && !read(key)) json.skip();
     }
   }
@@ -127,7 +155,7 @@ interface HeadThenList {
   readonly readHead: () => void;
   readonly noHead: () => void;
   readonly list: string;
-  readonly item: () => void;
+  readonly item: () => Steps | undefined;
 }
 
 const SPECIAL: ReadonlyMap<string, number> = new Map([

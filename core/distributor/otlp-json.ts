@@ -2,6 +2,7 @@
  * Reads OpenTelemetry's JSON of logs into streams. It is proto3's JSON: names in camelCase or as in the
  * .proto file, 64-bit numbers as texts or numbers, enums as numbers or names; but ids are hexadecimal.
  */
+import type { Steps } from "../concurrency/steps.ts";
 import { JsonScanner } from "./json-scan.ts";
 import { JsonMembers } from "./otlp-json-members.ts";
 import { type OtlpRecord, plainRecord } from "./otlp-record.ts";
@@ -11,8 +12,8 @@ import { OTLP_DEPTH_MAX, type OtlpMap, type OtlpValue, ValueCount } from "./otlp
 const BRACE = 0x7b;
 
 /** Throws BadRequest that says at which byte what was wanted. The body is changed; lines are copied out of it. */
-export function decodeOtlpJson(body: Uint8Array, into: OtlpStreams): void {
-  new Reader(body, into).requests();
+export function otlpJsonSteps(body: Uint8Array, into: OtlpStreams): Steps {
+  return new Reader(body, into).requests();
 }
 
 class Reader {
@@ -28,18 +29,17 @@ class Reader {
   }
 
   /** One request, or several after one another. Other text at the end is let pass, as Loki does. */
-  requests(): void {
+  *requests(): Steps {
     do {
-      this.#members.object("a request", (key) => {
-        if (key !== "resourceLogs") return false;
-        this.#members.list("resourceLogs", () => this.#resourceLogs());
-        return true;
-      });
+      for (const key of this.#members.keys("a request")) {
+        if (key === "resourceLogs") yield* this.#members.longList(key, () => this.#resourceLogs());
+        else this.#json.skip();
+      }
     } while (this.#json.peek() === BRACE);
   }
 
-  #resourceLogs(): void {
-    this.#members.headThenList({
+  #resourceLogs(): Steps {
+    return this.#members.headThenList({
       head: "resource",
       readHead: () => this.#resource(),
       noHead: () => this.#into.resource(new Map(), 0),
@@ -48,9 +48,9 @@ class Reader {
     });
   }
 
-  #scopeLogs(): void {
+  #scopeLogs(): Steps {
     const none = { name: "", version: "", attributes: new Map(), dropped: 0 };
-    this.#members.headThenList({
+    return this.#members.headThenList({
       head: "scope",
       readHead: () => this.#scope(),
       noHead: () => this.#into.scope(none),
@@ -85,7 +85,7 @@ class Reader {
     this.#into.scope({ ...found, attributes });
   }
 
-  #record(): void {
+  #record(): undefined {
     const found = plainRecord();
     this.#members.object("a log record", (key) => {
       switch (key) {

@@ -58,11 +58,15 @@ export class ProtoFields {
   fields(end: number, read: (tag: number, end: number) => void): void {
     const cursor = this.cursor;
     while (cursor.at < end) {
-      const tag = cursor.uvarint();
-      if (tag < 8) throw new Corrupt(`illegal tag 0 at ${cursor.at}`);
-      read(tag, end);
+      read(this.tag(), end);
       if (cursor.at > end) throw new Corrupt(`field reaches past its message at ${cursor.at}`);
     }
+  }
+
+  tag(): number {
+    const tag = this.cursor.uvarint();
+    if (tag < 8) throw new Corrupt(`illegal tag 0 at ${this.cursor.at}`);
+    return tag;
   }
 
   each(spans: Spans, read: (tag: number, end: number) => void): void {

@@ -2,7 +2,9 @@
  * Reads `ExportLogsServiceRequest`, OpenTelemetry's protobuf of logs, into streams. One cursor over the
  * body; a message is a loop up to its end. Fields that we do not know are skipped.
  */
+
 import type { ByteCursor } from "../bytes/cursor.ts";
+import type { Steps } from "../concurrency/steps.ts";
 import { BadRequest, Corrupt } from "../model/errors.ts";
 import { FIELD, ProtoFields } from "./otlp-proto-fields.ts";
 import { type OtlpRecord, plainRecord } from "./otlp-record.ts";
@@ -10,9 +12,9 @@ import type { OtlpScope, OtlpStreams } from "./otlp-streams.ts";
 import { OTLP_DEPTH_MAX, type OtlpMap, type OtlpValue, ValueCount } from "./otlp-value.ts";
 
 /** Throws BadRequest when the body is no such message. Lines are copied out of the body. */
-export function decodeOtlpProto(body: Uint8Array, into: OtlpStreams): void {
+export function* otlpProtoSteps(body: Uint8Array, into: OtlpStreams): Steps {
   try {
-    new Reader(body, into).request();
+    yield* new Reader(body, into).request();
   } catch (error) {
     if (!(error instanceof Corrupt)) throw error;
     throw new BadRequest(`proto: ${error.message}`, { cause: error });
@@ -33,15 +35,18 @@ class Reader {
     this.#into = into;
   }
 
-  request(): void {
-    this.#proto.fields(this.#body.length, (tag, end) => {
-      if (tag === FIELD.resourceLogs) this.#resourceLogs(this.#proto.span(end));
+  *request(): Steps {
+    const end = this.#body.length;
+    while (this.#cursor.at < end) {
+      const tag = this.#proto.tag();
+      if (tag === FIELD.resourceLogs) yield* this.#resourceLogs(this.#proto.span(end));
       else this.#proto.skip(tag, end);
-    });
+      yield;
+    }
   }
 
   /** The resource goes before its records, wherever it stands. */
-  #resourceLogs(end: number): void {
+  *#resourceLogs(end: number): Steps {
     const [resource, scopes] = this.#proto.split(end, FIELD.resource, FIELD.scopeLogs);
     const attributes = new Map<string, OtlpValue>();
     let dropped = 0;
@@ -53,12 +58,13 @@ class Reader {
     this.#into.resource(attributes, dropped);
     for (const [start, stop] of scopes) {
       this.#cursor.at = start;
-      this.#scopeLogs(stop);
+      yield* this.#scopeLogs(stop);
+      yield;
     }
     this.#cursor.at = end;
   }
 
-  #scopeLogs(end: number): void {
+  *#scopeLogs(end: number): Steps {
     const [scope, records] = this.#proto.split(end, FIELD.scope, FIELD.record);
     const attributes = new Map<string, OtlpValue>();
     const found = { name: "", version: "", dropped: 0 };
@@ -73,6 +79,7 @@ class Reader {
     for (const [start, stop] of records) {
       this.#cursor.at = start;
       this.#record(stop);
+      yield;
     }
     this.#cursor.at = end;
   }

@@ -1,33 +1,35 @@
 /** OpenTelemetry's logs from bytes to streams: the wire format by hand, the mapping of spec http-api §3.6. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { givenRows } from "../../fixtures/push/rows.ts";
 import { ProtoWriter } from "../bytes/proto.ts";
 import { fromHex, utf8 } from "../bytes/text.ts";
+import { atOnce, type Steps } from "../concurrency/steps.ts";
 import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import { BadRequest } from "../model/errors.ts";
 import type { OtlpConfig } from "../model/limits.ts";
-import { decodeOtlpJson } from "./otlp-json.ts";
-import { decodeOtlpProto } from "./otlp-proto.ts";
+import { otlpJsonSteps } from "./otlp-json.ts";
+import { otlpProtoSteps } from "./otlp-proto.ts";
 import { otlpRulesOf } from "./otlp-rules.ts";
 import { OtlpStreams, RECORDS_MAX } from "./otlp-streams.ts";
 
 const NOW = 1_700_000_000_000_000_000n;
 const TIME = 1_763_880_372_123_456_789n;
 
-type Decode = (body: Uint8Array, into: OtlpStreams) => void;
+type Decode = (body: Uint8Array, into: OtlpStreams) => Steps;
 type Given = readonly [labels: string, ...rows: ReturnType<typeof givenRows>];
 
 function decoded(decode: Decode, body: Uint8Array, config: OtlpConfig = DEFAULT_LIMITS.otlp) {
   const into = new OtlpStreams(otlpRulesOf(config), NOW);
-  decode(body, into);
+  atOnce(decode(body, into));
   return into.take().map((stream): Given => [stream.labelText, ...givenRows(stream)]);
 }
 
 const json = (value: unknown, config?: OtlpConfig) =>
-  decoded(decodeOtlpJson, utf8(typeof value === "string" ? value : JSON.stringify(value)), config);
+  decoded(otlpJsonSteps, utf8(typeof value === "string" ? value : JSON.stringify(value)), config);
 const proto = (message: ProtoWriter, config?: OtlpConfig) =>
-  decoded(decodeOtlpProto, message.take(), config);
+  decoded(otlpProtoSteps, message.take(), config);
 
 // The messages, by their field numbers.
 const text = (value: string) => new ProtoWriter().string(1, value);
@@ -288,7 +290,7 @@ test("null, an empty body and an empty request are no streams", () => {
   assert.deepEqual(json("{}"), []);
   assert.deepEqual(json('{"resourceLogs":null}'), []);
   assert.deepEqual(json('{"resourceLogs":[{"scopeLogs":null,"resource":null}]}'), []);
-  assert.deepEqual(decoded(decodeOtlpProto, new Uint8Array(0)), []);
+  assert.deepEqual(decoded(otlpProtoSteps, new Uint8Array(0)), []);
 });
 
 test("JSON that is wrong is refused with the byte where it is", () => {
@@ -327,7 +329,7 @@ test("protobuf that is wrong is BadRequest, cut or changed at any byte", () => {
   let refused = 0;
   for (const body of tries) {
     try {
-      decoded(decodeOtlpProto, body);
+      decoded(otlpProtoSteps, body);
     } catch (error) {
       assert.ok(error instanceof BadRequest, String(error));
       refused++;
@@ -348,7 +350,7 @@ test("a body of very many empty records ends with the limit's name", () => {
   const records = new Uint8Array(2 * (RECORDS_MAX + 1));
   for (let at = 0; at < records.length; at += 2) records[at] = 0x12;
   const body = request(new ProtoWriter().bytes(2, records)).take();
-  assert.throws(() => decoded(decodeOtlpProto, body), {
+  assert.throws(() => decoded(otlpProtoSteps, body), {
     name: "LimitExceeded",
     status: 413,
     message: `push has more than ${RECORDS_MAX} records, send it in parts`,

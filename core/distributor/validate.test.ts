@@ -1,7 +1,9 @@
 /** What a push may hold: each refusal in Loki's words, and that the rest goes on. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { givenRows, pushStream } from "../../fixtures/push/rows.ts";
+import { atOnce } from "../concurrency/steps.ts";
 import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import type { Limits } from "../model/limits.ts";
 import type { PushStream } from "../model/push.ts";
@@ -16,7 +18,7 @@ const DAY = 24n * HOUR;
 
 function run(streams: PushStream[], limits: Partial<Limits> = {}, meter: Meter = UNMETERED) {
   const all = { ...DEFAULT_LIMITS, ...limits };
-  return validate(streams, { tenant: "t" as Tenant, limits: all, now: NOW, meter });
+  return atOnce(validate(streams, { tenant: "t" as Tenant, limits: all, now: NOW, meter }));
 }
 
 test("validate() refuses in Loki's words and lets the rest go on", () => {

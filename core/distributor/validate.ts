@@ -5,6 +5,7 @@
 
 import { lanesOf } from "../bytes/lanes.ts";
 import { metadataBytes } from "../chunk/metadata-bytes.ts";
+import type { Steps } from "../concurrency/steps.ts";
 import { type Block, lineBytes } from "../model/block.ts";
 import { BadRequest } from "../model/errors.ts";
 import type { Limits } from "../model/limits.ts";
@@ -29,22 +30,24 @@ export interface Validated {
   readonly refusedLines: number;
 }
 
-export function validate(
+export function* validate(
   pushed: readonly PushStream[],
   context: { tenant: Tenant; limits: Limits; now: bigint; meter: Meter },
-): Validated {
+): Steps<Validated> {
   const validation = new Validation(context);
   const streams: PushStream[] = [];
   for (const stream of pushed) {
     if (stream.rows.rows === 0) continue;
     const rows = validation.rows(stream);
     if (rows !== undefined) streams.push({ ...stream, rows });
+    yield;
   }
   validation.report(context.tenant, context.meter);
   let [lines, bytes] = [0, 0];
   for (const { rows } of streams) {
     lines += rows.rows;
     bytes += rateBytes(rows);
+    yield;
   }
   const { refusedLines } = validation;
   return { streams, lines, bytes, refused: validation.refused(), refusedLines };

@@ -2,10 +2,12 @@
  * Limits of taking lines in that only Loki 3.x has: policies of streams, labels that are enforced, fields that are
  * looked for, streams by time; the words are 3.x's (spec config §6.7, http-api §3.3, logql §15).
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SECOND, START, serve, stream } from "../../fixtures/http/pushed.ts";
 import { givenRows, pushStream } from "../../fixtures/push/rows.ts";
+import { atOnce } from "../concurrency/steps.ts";
 import { withLevels } from "../distributor/detect-level.ts";
 import { withFields } from "../distributor/discover-fields.ts";
 import { divideByTime } from "../distributor/time-shards.ts";
@@ -165,7 +167,7 @@ test("discover_generic_fields: from labels, metadata, JSON or logfmt, under one 
     want: Record<string, string> | undefined,
   ) => {
     const pushed = pushStream(labels, [[1n, line, metadata]]);
-    const rows = withFields(pushed.rows, pushed.labels, wanted);
+    const rows = atOnce(withFields(pushed.rows, pushed.labels, wanted));
     const [[, , found] = []] = givenRows({ ...pushed, rows });
     assert.deepEqual(found, want, line);
   };
@@ -191,7 +193,7 @@ test("a level is known from OpenTelemetry's number, before the line is looked in
   const names = { logLevelFields: ["level"], logLevelFromJsonMaxDepth: 2 };
   const given = (number: string, want: string) => {
     const pushed = pushStream({ a: "b" }, [[1n, "info", { severity_number: number }]]);
-    const rows = withLevels(pushed.rows, pushed.labels, names);
+    const rows = atOnce(withLevels(pushed.rows, pushed.labels, names));
     const [[, , found] = []] = givenRows({ ...pushed, rows });
     assert.equal(found?.["detected_level"], want, number);
   };

@@ -25,10 +25,15 @@ export interface AppendContext {
   readonly ordered: boolean;
   /** Bytes a second and at once; undefined means no limit. */
   readonly rate: { readonly rate: number; readonly burst: number } | undefined;
-  /** Where streams are divided the rate is asked for all rows of a push at once: all or none. */
-  readonly wholePush: boolean;
+  /** Where streams are divided the rate was asked for all rows of a push at once: all or none. */
+  readonly ofPush: RateOfPush | undefined;
   readonly refusalsListed: number;
   readonly newChunk: () => ChunkBuilder;
+}
+
+export interface RateOfPush {
+  /** Why no row is taken, if so. */
+  readonly refused: string | undefined;
 }
 
 export interface Appended {
@@ -77,14 +82,10 @@ export function appendRows(stream: Stream, rows: Block, context: AppendContext):
   const lanes = lanesOf(times);
   const lines = { lanes, text: rows.text, starts, ends };
   let [highestHigh, highestLow] = halvesOf(stream.highestTime ?? 0n);
-  const { window } = context;
+  const { window, ofPush } = context;
   let hasHighest = stream.highestTime !== undefined;
   /** The row that was taken last; before the first, the stream remembers its own. */
   let last = -1;
-  const ofPush =
-    context.rate === undefined || !context.wholePush
-      ? undefined
-      : takeWholePush(stream, rows, context);
   let chunk = openChunk(stream);
   for (let row = 0; row < rows.rows; row++) {
     const low = lanes[2 * row]!;
@@ -188,7 +189,7 @@ function joinHalves(high: number, low: number): bigint {
   return (BigInt(high) << 32n) | BigInt(low);
 }
 
-function repeatsRow(rows: Block, lines: TimedLines, before: number, row: number): boolean {
+export function repeatsRow(rows: Block, lines: TimedLines, before: number, row: number): boolean {
   // Fast path: most rows are a nanosecond apart at least.
   if (lines.lanes[2 * row] !== lines.lanes[2 * before]) return false;
   if (!sameTimeAndLine(lines, before, row)) return false;
@@ -196,18 +197,16 @@ function repeatsRow(rows: Block, lines: TimedLines, before: number, row: number)
   return metadata === undefined || samePairs(pairsOf(metadata, before), pairsOf(metadata, row));
 }
 
-/** Asks for the rate of all rows; why none of them is taken, if so. */
-function takeWholePush(
-  stream: Stream,
-  rows: Block,
-  context: AppendContext,
-): { refused: string | undefined } {
+type RateContext = Pick<AppendContext, "rate" | "nowMs">;
+
+/** Asks for the rate of all rows that a push has for the stream. */
+export function takeWholePush(stream: Stream, rows: Block, context: RateContext): RateOfPush {
   const size = lineBytes(rows);
-  if (takeRate(stream, size, context)) return { refused: undefined };
-  return { refused: streamRateExceeded(context.rate!.rate, stream.labelText, size) };
+  if (context.rate === undefined || takeRate(stream, size, context)) return { refused: undefined };
+  return { refused: streamRateExceeded(context.rate.rate, stream.labelText, size) };
 }
 
-function takeRate(stream: Stream, size: number, { rate, nowMs }: AppendContext): boolean {
+function takeRate(stream: Stream, size: number, { rate, nowMs }: RateContext): boolean {
   stream.bucket ??= new TokenBucket(rate!.burst, nowMs);
   return stream.bucket.take(size, rate!, nowMs);
 }

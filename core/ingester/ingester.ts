@@ -8,32 +8,28 @@
  * the index file that names it are in the store.
  */
 
-import { lineBytes } from "../model/block.ts";
-import { type BadRequest, Unavailable } from "../model/errors.ts";
+import { Unavailable } from "../model/errors.ts";
 import type { LimitsOf } from "../model/limits.ts";
 import type { PushStream } from "../model/push.ts";
 import type { Schema } from "../model/schema.ts";
 import type { Tenant } from "../model/tenant.ts";
-import { NS_PER_MS } from "../model/time.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Codecs } from "../ports/codecs.ts";
 import type { Journal } from "../ports/journal.ts";
 import type { Meter } from "../ports/meter.ts";
 import type { Pusher } from "../ports/pusher.ts";
-import type { EntriesToLog } from "../wal/record.ts";
 import type { WalWriter } from "../wal/writer.ts";
-import { type Appended, appendRows } from "./append.ts";
 import { type ChunkMaker, chunkMakerOf } from "./chunk-maker.ts";
 import { FullChunks } from "./full-chunks.ts";
 import { Instance } from "./instance.ts";
 import { type ObserveRows, observeAll } from "./observe.ts";
+import { portionsOf } from "./portions.ts";
 import { PushLog } from "./push-log.ts";
-import { joinRefusals, streamLimitExceeded, streamRefused } from "./refusals.ts";
 import type { IngesterSettings } from "./settings.ts";
-import type { Stream } from "./stream.ts";
-import { type Sharing, streamLimitOf } from "./stream-limit.ts";
+import type { Sharing } from "./stream-limit.ts";
 import { StreamRates } from "./stream-rates.ts";
 import { Tailers } from "./tailers.ts";
+import { type TakenPortion, TakenPush } from "./taken-push.ts";
 
 export interface IngesterParts {
   readonly settings: IngesterSettings;
@@ -115,47 +111,29 @@ export class Ingester implements Pusher {
     if (this.#refusing !== undefined) throw new Unavailable(this.#refusing);
     // What is refused anyway would gather in memory: agents send it again and again.
     if (this.#wal?.failing) await this.#wal.tryAgain();
-    const instance = this.instance(tenant);
-    const { shardStreams } = this.parts.limits.of(tenant);
-    const introduced: Stream[] = [];
-    const logged: Stream[] = [];
-    const groups: EntriesToLog[] = [];
-    const errors: BadRequest[] = [];
-    for (const pushed of streams) {
-      const stream = instance.find(pushed.labelText) ?? this.#create(instance, pushed, errors);
-      if (stream === undefined) continue;
-      if (stream.unintroduced) introduced.push(stream);
-      const appended = this.append(tenant, stream, pushed);
-      if (appended.count > 0) {
-        const { rows } = pushed;
-        if (this.#wal !== undefined) stream.unlogged = stream.entryCount;
-        logged.push(stream);
-        if (shardStreams.enabled) this.rates.add(tenant, stream, lineBytes(rows));
-        groups.push({
-          ref: stream.fingerprint,
-          counter: stream.entryCount,
-          rows,
-          ...(appended.rows === undefined ? {} : { selection: appended.rows }),
-        });
-      }
-      this.#full.add(appended.filled);
-      if (appended.lastRefusal !== undefined) errors.push(this.#refusal(tenant, pushed, appended));
-    }
-    if (this.#full.areDue()) {
-      this.#full.clear();
-      this.#store?.();
-    }
-    await this.#log.write(this.#wal, { tenant, introduced, groups });
-    for (const stream of introduced) stream.unintroduced = false;
-    for (const [at, { counter, rows, selection }] of groups.entries()) {
-      const stream = logged[at]!;
-      if (stream.unlogged === counter) stream.unlogged = undefined;
-      // Only now: what a tail shows is there after a crash.
-      this.tailers.offer(tenant, stream, rows, selection);
-    }
     const { observe, clock } = this.parts;
-    if (observe !== undefined) await observeAll(observe, { tenant, logged, groups }, clock);
-    if (errors.length > 0) throw joinRefusals(errors);
+    const push = new TakenPush(this, this.instance(tenant), { isLogged: this.#wal !== undefined });
+    const taken: TakenPortion[] = [];
+    const writes: Promise<void>[] = [];
+    let failure: { error: unknown } | undefined;
+    for (const pieces of portionsOf(streams)) {
+      if (taken.length > 0) {
+        await clock.sleep(0);
+        // A flush at the end has seen all that is in memory.
+        if (this.#refusing !== undefined) failure ??= { error: new Unavailable(this.#refusing) };
+        if (failure !== undefined) break;
+      }
+      const portion = push.take(pieces);
+      taken.push(portion);
+      // The next portion does not wait for it: they share syncs.
+      writes.push(this.#logged(tenant, portion).catch((error) => void (failure ??= { error })));
+    }
+    await Promise.all(writes);
+    if (failure !== undefined) throw failure.error;
+    if (observe !== undefined)
+      for (const portion of taken) await observeAll(observe, { tenant, ...portion }, clock);
+    const refusal = push.refusal();
+    if (refusal !== undefined) throw refusal;
   }
 
   /**
@@ -171,57 +149,21 @@ export class Ingester implements Pusher {
     return isStored;
   }
 
-  /** Puts rows into a stream's chunks, under the tenant's limits. */
-  append(tenant: Tenant, stream: Stream, pushed: PushStream): Appended {
-    const { settings, clock, meter } = this.parts;
-    const limits = this.parts.limits.of(tenant);
-    const { perStreamRateLimit: rate, perStreamRateLimitBurst: burst } = limits;
-    const appended = appendRows(stream, pushed.rows, {
-      nowMs: clock.nowMs(),
-      window: (BigInt(settings.maxChunkAgeMs) * NS_PER_MS) / 2n,
-      ordered: !limits.unorderedWrites,
-      wholePush: limits.shardStreams.enabled,
-      rate: rate > 0 ? { rate, burst: Math.max(burst, 1) } : undefined,
-      refusalsListed: settings.maxReturnedStreamErrors,
-      newChunk: this.chunkMaker(pushed.rows.times),
-    });
-    for (const [reason, { lines, bytes }] of appended.discarded) {
-      meter.count("loki_discarded_samples_total", lines, { reason, tenant });
-      meter.count("loki_discarded_bytes_total", bytes, { reason, tenant });
+  /** The WAL has the portion in its order before this returns, and on disk when it resolves. */
+  async #logged(tenant: Tenant, portion: TakenPortion): Promise<void> {
+    const { introduced, logged, groups, filled } = portion;
+    this.#full.add(filled);
+    if (this.#full.areDue()) {
+      this.#full.clear();
+      this.#store?.();
     }
-    return appended;
-  }
-
-  #create(
-    instance: Instance,
-    { labels, labelText, rows }: PushStream,
-    errors: BadRequest[],
-  ): Stream | undefined {
-    const { tenant } = instance;
-    const { limit, streams } = streamLimitOf(this.parts.limits.of(tenant), this.parts.ring?.());
-    if (instance.streamCount >= streams) {
-      const { meter } = this.parts;
-      const reason = { reason: "stream_limit", tenant };
-      meter.count("loki_discarded_samples_total", rows.rows, reason);
-      meter.count("loki_discarded_bytes_total", lineBytes(rows), reason);
-      errors.push(streamLimitExceeded(tenant, limit, rows.rows));
-      return undefined;
+    await this.#log.write(this.#wal, tenant, portion);
+    for (const stream of introduced) stream.unintroduced = false;
+    for (const [at, { counter, rows, selection }] of groups.entries()) {
+      const stream = logged[at]!;
+      if (stream.unlogged === counter) stream.unlogged = undefined;
+      // Only now: what a tail shows is there after a crash.
+      this.tailers.offer(tenant, stream, rows, selection);
     }
-    const stream = instance.create(labels, labelText);
-    stream.unintroduced = this.#wal !== undefined;
-    this.parts.meter.count("loki_ingester_streams_created_total", 1, { tenant });
-    return stream;
-  }
-
-  #refusal(tenant: Tenant, { labelText, rows }: PushStream, appended: Appended): BadRequest {
-    const { listed, lastRefusal, refused } = appended;
-    return streamRefused({
-      tenant,
-      labelText,
-      listed,
-      last: lastRefusal!,
-      refused,
-      total: rows.rows,
-    });
   }
 }

@@ -120,7 +120,7 @@ export class Recovery {
       } else {
         const appended = appendRows(stream, rows, {
           ordered: false,
-          wholePush: false,
+          ofPush: undefined,
           nowMs: this.#ingester.parts.clock.nowMs(),
           window: undefined,
           rate: undefined,

@@ -11,7 +11,7 @@ export interface Pusher {
   /**
    * Stores the rows. When this resolves they survive a crash. Throws BadRequest or LimitExceeded with
    * Loki's status and text when entries were refused; the other entries of the push are stored all the
-   * same. Throws Unavailable when nothing could be stored. The rows' bytes belong to the request:
+   * same. Throws Unavailable when the push is to be sent again; some of it may be stored. The rows' bytes belong to the request:
    * whoever keeps them past the promise copies them.
    */
   push(tenant: Tenant, streams: readonly PushStream[]): Promise<void>;

@@ -2,9 +2,11 @@
 
 import { rawText } from "../../bytes/raw-text.ts";
 import { pairsOf, textsOf } from "../../chunk/same-entry.ts";
-import { decompressBody, type PushBody, readBody } from "../../distributor/body.ts";
+import { Pacer } from "../../concurrency/pacer.ts";
+import { paced } from "../../concurrency/steps.ts";
+import { decompressBody, openBody, type PushBody } from "../../distributor/body.ts";
 import { BATCH_HEADER, KnownBatches } from "../../distributor/known-batches.ts";
-import { readOtlpBody } from "../../distributor/otlp-body.ts";
+import { openOtlpBody } from "../../distributor/otlp-body.ts";
 import { otlpRulesOf } from "../../distributor/otlp-rules.ts";
 import { OtlpStreams } from "../../distributor/otlp-streams.ts";
 import { parseLabels } from "../../distributor/parse-labels.ts";
@@ -112,14 +114,16 @@ function take({ labels: own, rows }: Received, { job, scrape, intake }: Receiver
   }
 }
 
-async function decodePush(body: PushBody, { codecs }: ReceiverOptions): Promise<Received[]> {
-  const streams = await readBody(body, codecs, BODY_BYTES_MAX);
+async function decodePush(body: PushBody, { codecs, clock }: ReceiverOptions): Promise<Received[]> {
+  const { steps } = await openBody(body, codecs, BODY_BYTES_MAX);
+  const streams = await paced(steps, new Pacer(clock));
   return streams.map(({ labelText, rows }) => ({ labels: parseLabels(labelText), rows }));
 }
 
 async function decodeOtlp(body: PushBody, { codecs, clock }: ReceiverOptions): Promise<Received[]> {
   const streams = new OtlpStreams(otlpRulesOf(DEFAULT_LIMITS.otlp), clock.now());
-  await readOtlpBody(body, streams, codecs, BODY_BYTES_MAX);
+  const { steps } = await openOtlpBody(body, streams, codecs, BODY_BYTES_MAX);
+  await paced(steps, new Pacer(clock));
   return streams.take().map(({ labels, rows }) => ({
     labels: labels.length > 0 ? labels : [["service_name", "unknown_service"]],
     rows,

@@ -1,24 +1,26 @@
 /** Bodies of pushes made by hand, valid or not, and what reads each kind. */
+
 import { ProtoWriter } from "../../bytes/proto.ts";
 import { utf8 } from "../../bytes/text.ts";
+import { atOnce, type Steps } from "../../concurrency/steps.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { decodeJson } from "../decode-json.ts";
 import { decodeProto } from "../decode-proto.ts";
-import { decodeOtlpJson } from "../otlp-json.ts";
-import { decodeOtlpProto } from "../otlp-proto.ts";
+import { otlpJsonSteps } from "../otlp-json.ts";
+import { otlpProtoSteps } from "../otlp-proto.ts";
 import { otlpRulesOf } from "../otlp-rules.ts";
 import { OtlpStreams } from "../otlp-streams.ts";
 
-const otlp = (decode: (bytes: Uint8Array, into: OtlpStreams) => void) => (bytes: Uint8Array) => {
+const otlp = (decode: (bytes: Uint8Array, into: OtlpStreams) => Steps) => (bytes: Uint8Array) => {
   const into = new OtlpStreams(otlpRulesOf(DEFAULT_LIMITS.otlp), 7n);
-  decode(bytes, into);
+  atOnce(decode(bytes, into));
   return into.take();
 };
 export const DECODERS = {
   json: decodeJson,
   proto: decodeProto,
-  "otlp json": otlp(decodeOtlpJson),
-  "otlp proto": otlp(decodeOtlpProto),
+  "otlp json": otlp(otlpJsonSteps),
+  "otlp proto": otlp(otlpProtoSteps),
 };
 export type Kind = keyof typeof DECODERS;
 
