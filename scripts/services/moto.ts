@@ -9,10 +9,25 @@ import type { S3Service } from "./s3-service.ts";
 const START_MS_MAX = 100_000;
 const POLL_MS = 50;
 
+/**
+ * moto looks whether a key is there and writes it later, on a thread for each request: now and then two puts with
+ * `If-None-Match` both win, which S3 rules out. So they go one at a time.
+ */
+const SERVER = `
+import threading
+from moto.s3.responses import S3Response
+from moto.server import main
+lock, put = threading.Lock(), S3Response.put_object
+def put_alone(self):
+    with lock:
+        return put(self)
+S3Response.put_object = put_alone
+main()`;
+
 /** Undefined where Python or moto is not installed. */
 export async function startMoto(): Promise<S3Service | undefined> {
   const port = await freePort();
-  const args = ["-m", "moto.server", "-H", "127.0.0.1", "-p", String(port)];
+  const args = ["-c", SERVER, "-H", "127.0.0.1", "-p", String(port)];
   const child = spawn(PYTHON, args, { stdio: "ignore" });
   let ended = false;
   const end = new Promise<void>((resolve) => {
