@@ -35,11 +35,17 @@ export function trimmed(block: Block): Block {
   return { ...block, text: text.subarray(first, block.ends[rows - 1]), starts, ends };
 }
 
-/** As `mergeBlocks`, of blocks that have rows, each entry once. Nothing is copied where one of them has all. */
-export function uniteCopies(blocks: readonly Block[]): { block: Block; duplicates: number } {
+/**
+ * As `mergeBlocks`, of blocks that have rows. Those with the same number in `copies` are of one replica, and follow one another.
+ * Nothing is copied where one block has all.
+ */
+export function uniteCopies(
+  blocks: readonly Block[],
+  copies: readonly number[] = blocks.map((_, index) => index),
+): { block: Block; duplicates: number } {
   const block = blocks.reduce((most, other) => (other.rows > most.rows ? other : most));
   if (!blocks.every((other) => other === block || isStretchOf(other, block)))
-    return mergeBlocks(blocks.map(compact));
+    return mergeBlocks(blocks.map(compact), copies);
   return { block, duplicates: blocks.reduce((sum, { rows }) => sum + rows, 0) - block.rows };
 }
 

@@ -3,22 +3,35 @@
 import { firstRowAt, lanesOf, timeOrder } from "../bytes/lanes.ts";
 import type { Block, MetadataColumn } from "../model/block.ts";
 import { assert } from "../model/errors.ts";
-import { hashEntry, RowIndex } from "./row-index.ts";
-import { type Pairs, pairsOf, samePairs, sameTimeAndLine, type TimedLines } from "./same-entry.ts";
-import { ascending, pickRows } from "./sort.ts";
+import { orderAsCopies } from "./copy-order.ts";
+import { pickRows } from "./sort.ts";
+import { withoutDuplicates } from "./twins.ts";
 
 /**
  * One block of all rows in time order, and how many entries were left out because the same one stays
  * (see same-entry.ts): replicas, and flushes that were repeated, bring them. Rows of equal
- * time keep the order of blocks, then of rows. The text is all texts one after the other.
+ * time keep the order of blocks, then of rows; with `copies`, which tell of each block whose it is, that
+ * of copy-order.ts. The text is all texts one after the other.
  */
-export function mergeBlocks(blocks: readonly Block[]): { block: Block; duplicates: number } {
+export function mergeBlocks(
+  blocks: readonly Block[],
+  copies?: readonly number[],
+): { block: Block; duplicates: number } {
   if (blocks.length === 1) return { block: blocks[0]!, duplicates: 0 };
   const all = concatenate(blocks);
-  const order = timeOrder(lanesOf(all.times), all.rows);
-  const kept = withoutDuplicates(all, order);
-  if (kept === undefined) {
+  const lanes = lanesOf(all.times);
+  const order = timeOrder(lanes, all.rows);
+  const found = withoutDuplicates(all, order);
+  if (found === undefined) {
     return { block: order === undefined ? all : pickRows(all, order), duplicates: 0 };
+  }
+  const { kept, twins } = found;
+  if (copies !== undefined) {
+    const copyOf = new Uint32Array(all.rows);
+    let row = 0;
+    for (const [index, { rows }] of blocks.entries())
+      copyOf.fill(copies[index]!, row, (row += rows));
+    orderAsCopies({ lanes, order, twins, copyOf }, kept);
   }
   return { block: pickRows(all, kept), duplicates: all.rows - kept.length };
 }
@@ -63,108 +76,6 @@ export function rowsWithin(
   const lanes = lanesOf(times);
   const first = firstRowAt(lanes, rows, from);
   return { first, end: Math.max(first, firstRowAt(lanes, rows, through)) };
-}
-
-/** Rows of equal time that are compared each with each; more are looked up. */
-const TIES_MAX = 16;
-
-/** The order without rows that repeat an earlier one; undefined when there are none. */
-function withoutDuplicates(block: Block, order: Uint32Array | undefined): Uint32Array | undefined {
-  const entries = new Entries(block);
-  const { lanes } = entries;
-  let kept: Uint32Array | undefined;
-  let count = 0;
-  let index: RowIndex | undefined;
-  /** Where in what is kept the rows of the current time start. */
-  let tie = 0;
-  let before = -1;
-  for (let at = 0; at < block.rows; at++) {
-    const row = order === undefined ? at : order[at]!;
-    const tied =
-      before >= 0 &&
-      lanes[2 * row] === lanes[2 * before] &&
-      lanes[2 * row + 1] === lanes[2 * before + 1];
-    before = row;
-    if (!tied) {
-      tie = count;
-      index = undefined;
-    } else {
-      if (index === undefined && count - tie > TIES_MAX) {
-        index = new RowIndex();
-        for (let other = tie; other < count; other++) {
-          const known = rowAt(kept ?? order, other);
-          index.add(entries.hash(known), known);
-        }
-      }
-      const tied = { rows: kept ?? order, start: tie, end: count };
-      if (index === undefined ? isAmong(entries, row, tied) : isIndexed(entries, row, index)) {
-        kept ??= order?.slice() ?? ascending(block.rows);
-        continue;
-      }
-      index?.add(entries.hash(row), row);
-    }
-    if (kept !== undefined) kept[count] = row;
-    count++;
-  }
-  return kept?.subarray(0, count);
-}
-
-function isAmong(
-  entries: Entries,
-  row: number,
-  tied: { rows: Uint32Array | undefined; start: number; end: number },
-): boolean {
-  for (let at = tied.start; at < tied.end; at++) {
-    if (entries.same(row, rowAt(tied.rows, at))) return true;
-  }
-  return false;
-}
-
-function isIndexed(entries: Entries, row: number, index: RowIndex): boolean {
-  return index.has(entries.hash(row), (other) => entries.same(row, other));
-}
-
-/** The rows of a block that are held against each other. */
-class Entries {
-  readonly lanes: Uint32Array;
-  readonly #columns: TimedLines;
-  readonly #metadata: MetadataColumn | undefined;
-  /** The pairs with one number for each text; made when the first hash is wanted. */
-  #numbered: Uint32Array | undefined;
-
-  constructor(block: Block) {
-    this.lanes = lanesOf(block.times);
-    const { text, starts, ends, metadata } = block;
-    this.#columns = { lanes: this.lanes, text, starts, ends };
-    this.#metadata = metadata;
-  }
-
-  same(a: number, b: number): boolean {
-    if (!sameTimeAndLine(this.#columns, a, b)) return false;
-    return samePairs(pairsOf(this.#metadata, a), pairsOf(this.#metadata, b));
-  }
-
-  hash(row: number): number {
-    const pairs = pairsOf(this.#metadata, row);
-    if (pairs.start === pairs.end) return hashEntry(this.#columns, row, pairs);
-    this.#numbered ??= numbered(pairs);
-    return hashEntry(this.#columns, row, { ...pairs, pairs: this.#numbered });
-  }
-}
-
-/** Tables of several blocks have the same text in several places. */
-function numbered({ symbols, pairs }: Pairs): Uint32Array {
-  const numbers = new Map([["", symbols.length]]);
-  const ofSymbols = Uint32Array.from(symbols, (text, index) => {
-    const number = numbers.get(text);
-    if (number === undefined) numbers.set(text, index);
-    return number ?? index;
-  });
-  return pairs.map((index) => ofSymbols[index] ?? symbols.length);
-}
-
-function rowAt(order: Uint32Array | undefined, at: number): number {
-  return order === undefined ? at : order[at]!;
 }
 
 function concatenate(blocks: readonly Block[]): Block {

@@ -3,7 +3,7 @@
  * one on are hashed, or all where many share a time. So one late push does not have every head hashed.
  */
 import { compareTimes, firstRowAfter } from "../bytes/lanes.ts";
-import { hashEntry, RowIndex } from "./row-index.ts";
+import { hashEntry, NO_ROW, RowIndex } from "./row-index.ts";
 import { type Pairs, samePairs, sameTimeAndLine, type TimedLines } from "./same-entry.ts";
 
 /** So many rows of equal time are looked through; more are hashed. */
@@ -48,6 +48,6 @@ export class Repeats {
     this.#index ??= new RowIndex();
     this.#unindexed = areFew ? sorted : 0;
     for (let each = this.#unindexed; each < sorted; each++) this.add(columns, each, pairsOf(each));
-    return this.#index.has(hashEntry(columns, row, pairs), same);
+    return this.#index.find(hashEntry(columns, row, pairs), same) !== NO_ROW;
   }
 }

@@ -4,6 +4,8 @@
  */
 import { hashPairs, type Pairs, type TimedLines } from "./same-entry.ts";
 
+export const NO_ROW = -1;
+
 const SLOTS_MIN = 64;
 
 /** Logarithm of the bytes of a line that its hash is made of. */
@@ -21,13 +23,14 @@ export class RowIndex {
     this.#count++;
   }
 
-  /** Whether a row of this hash was added that passes `same`. */
-  has(hash: number, same: (row: number) => boolean): boolean {
+  /** A row of this hash that was added and passes `same`, or NO_ROW. */
+  find(hash: number, same: (row: number) => boolean): number {
     const mask = this.#slots.length - 1;
     for (let slot = hash & mask; this.#slots[slot] !== 0; slot = (slot + 1) & mask) {
-      if (this.#hashes[slot] === hash && same(this.#slots[slot]! - 1)) return true;
+      const row = this.#slots[slot]! - 1;
+      if (this.#hashes[slot] === hash && same(row)) return row;
     }
-    return false;
+    return NO_ROW;
   }
 
   #put(hash: number, value: number): void {

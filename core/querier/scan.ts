@@ -202,13 +202,16 @@ async function readGroup(
 ): Promise<Block | undefined> {
   const { stats } = request;
   const blocks: Block[] = [];
+  const ages: number[] = [];
   for (const member of group.toSorted(byAge)) {
     try {
       const reading = member.handle.read();
       const block = reading instanceof Promise ? await reading : reading;
       const taken = takeUpTo(progress, { block, of: member }, group[0]!.high, request);
       // Delete requests may have taken all rows.
-      if (taken.rows > 0) blocks.push(taken);
+      if (taken.rows === 0) continue;
+      blocks.push(taken);
+      ages.push(member.age);
     } catch (error) {
       // A damaged block costs its own lines, not the query: the answer names it.
       if (!(error instanceof Corrupt)) throw error;
@@ -216,7 +219,7 @@ async function readGroup(
     }
   }
   if (blocks.length <= 1) return blocks[0];
-  const { block, duplicates } = uniteCopies(blocks);
+  const { block, duplicates } = uniteCopies(blocks, ages);
   if (stats !== undefined) stats.duplicates += duplicates;
   return block;
 }
