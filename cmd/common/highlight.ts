@@ -52,7 +52,7 @@ export function patternsOf({ stages }: LogExpr): string[] {
   return stages.flatMap((stage) => {
     if (stage.kind !== "line-filter" || stage.ip) return [];
     const texts = [stage.match, ...stage.or.map(({ match }) => match)].filter(
-      (text) => text !== "",
+      (text) => text !== "" && text.isWellFormed(),
     );
     if (stage.op === "|~") return texts;
     return stage.op === "|=" ? texts.map(literalPattern) : [];

@@ -1,6 +1,6 @@
 /** `|= "a"`, `!~ "b|c"`, `|> "<_> d"`, `|= ip("10.0.0.0/8")`: conditions on lines (spec logql §7, §15). */
 
-import { utf8 } from "../../bytes/text.ts";
+import { rawBytes } from "../../bytes/raw-text.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import { compileIp } from "../../regex/ip.ts";
@@ -74,7 +74,7 @@ function textTest(op: LineFilterStage["op"], match: string, search: ByteSearch):
 }
 
 function contains(text: string, search: ByteSearch): LineTest {
-  return text === "" ? new AlwaysTest() : new ContainsTest(search, utf8(text));
+  return text === "" ? new AlwaysTest() : new ContainsTest(search, rawBytes(text));
 }
 
 function patternTest(pattern: string, search: ByteSearch): LineTest {

@@ -13,8 +13,8 @@ export function needlesOf(stages: readonly Stage[]): Needles[] {
   const own = stages.filter((stage): stage is LokiStage => !isBeyond(stage));
   // Filters behind a stage that replaces the line see another one.
   const all = reorder(own)[0]!.filters.flatMap(needlesOfFilter);
-  // What is no UTF-8 in a line reads as U+FFFD, which is other bytes there.
-  return all.filter((texts) => !texts.some((text) => text.includes("\ufffd")));
+  // What is no UTF-8 in a line reads as U+FFFD, which is other bytes there; and sources take needles as UTF-8.
+  return all.filter((texts) => !texts.some((text) => text.toWellFormed().includes("\ufffd")));
 }
 
 /** Of a pattern that tells of several texts. */

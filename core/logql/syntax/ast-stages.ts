@@ -17,6 +17,7 @@ export type LineFilterOp = "|=" | "!=" | "|~" | "!~" | "|>" | "!>";
 export interface LineFilterStage {
   readonly kind: "line-filter";
   readonly op: LineFilterOp;
+  /** That of `|=` and `!=` may have bytes that are no UTF-8 (bytes/raw-text.ts). */
   readonly match: string;
   /** True for `|= ip("…")`. */
   readonly ip: boolean;

@@ -10,7 +10,7 @@ import type {
 } from "./ast-stages.ts";
 import { buildFilter, buildMatcher, buildSelector } from "./build-filter.ts";
 import { checkLimit, checkPatternParser, checkRegexpParser } from "./check-text.ts";
-import { items, optional, type Parsed, part, parts, ruleOf, textOf } from "./node.ts";
+import { items, optional, type Parsed, part, parts, rawTextOf, ruleOf, textOf } from "./node.ts";
 
 export function buildLog(log: Parsed): LogExpr {
   const [selector, stages] = parts(log) as [Parsed, Parsed];
@@ -30,15 +30,15 @@ export function buildStages(stages: Parsed): Stage[] {
 function buildLineFilters(filter: Parsed): LineFilterStage[] {
   const [name, first, , others] = parts(filter) as [Parsed, Parsed, Parsed, Parsed];
   const base = { kind: "line-filter", op: textOf(name) as LineFilterOp } as const;
-  const texts = [first, ...parts(others)].map(buildFilterText);
+  const texts = [first, ...parts(others)].map((text) => buildFilterText(text, base.op));
   if (base.op.startsWith("!")) return texts.map((text) => ({ ...base, ...text, or: [] }));
   return [{ ...base, ...texts[0]!, or: texts.slice(1) }];
 }
 
-function buildFilterText(text: Parsed): { match: string; ip: boolean } {
+function buildFilterText(text: Parsed, op: LineFilterOp): { match: string; ip: boolean } {
   const chosen = part(text, 0);
-  const ip = ruleOf(chosen) === "filterText_ip";
-  return { match: textOf(ip ? part(chosen, 2) : chosen), ip };
+  if (ruleOf(chosen) === "filterText_ip") return { match: textOf(part(chosen, 2)), ip: true };
+  return { match: op.endsWith("=") ? rawTextOf(chosen) : textOf(chosen), ip: false };
 }
 
 /** `pipe` is a case of the rule of that name. */

@@ -1,8 +1,9 @@
 /** Expected tokens are from spec logql §2; the errors are in fixtures/logql-parse/lexical-errors.test. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type LexOptions, lex } from "./lexer.ts";
+import { lex } from "./lexer.ts";
 import { TOKEN_NAMES } from "./tokens.ts";
+import type { LexOptions } from "./word-kinds.ts";
 
 /** `IDENTIFIER:a = STRING:b`; tokens that are their own text, or stand for one word, by name only. */
 function tokensOf(text: string, options: LexOptions = {}): string {
@@ -112,7 +113,7 @@ test("lex() unquotes strings", () => {
   said(String.raw`"\a\b\f\n\r\t\v\\\""`, '\x07\b\f\n\r\t\v\\"');
   said(String.raw`"\101\x41\u0041\U0001f600"`, "AAA😀");
   said(String.raw`"\xc3\xa9 \303\251"`, "é é");
-  said('"\\xff😀\\xc3"', "\ufffd😀\ufffd");
+  said('"\\xff😀\\xc3"', "\udcff😀\udcc3");
   said('`\\n\n"`', '\\n\n"');
   said('""', "");
 });

@@ -35,7 +35,12 @@ export function ruleOf(parsed: Parsed): string {
   return parsed.node.ctorName;
 }
 
-/** The text of the first token below the node. */
-export function textOf({ node, tokens }: Parsed): string {
+/** The text of the first token below the node. A byte that is no UTF-8 is U+FFFD, as in labels and parsed lines. */
+export function textOf(parsed: Parsed): string {
+  return rawTextOf(parsed).toWellFormed();
+}
+
+/** The same with such bytes, as bytes/raw-text.ts keeps them. */
+export function rawTextOf({ node, tokens }: Parsed): string {
   return tokens[node.source.startIdx]!.text;
 }

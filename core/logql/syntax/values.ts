@@ -1,6 +1,5 @@
 /** What the literals of LogQL stand for (spec logql §2.5-2.7). */
-import { escapeByte, rawBytes } from "../../bytes/raw-text.ts";
-import { fromUtf8 } from "../../bytes/text.ts";
+import { escapeByte, rawBytes, rawText } from "../../bytes/raw-text.ts";
 import { parseByteSize } from "../../golang/bytes-size.ts";
 import { parseGoDuration, parsePromDuration } from "../../golang/duration.ts";
 import { floatError, parseGoFloat } from "../../golang/float.ts";
@@ -44,7 +43,7 @@ export function readNumber(text: string, what: string): number {
 
 /**
  * What a string in double quotes says, given without the quotes. Undefined when an escape stands for no
- * character. Bytes written as `\xhh` and `\ooo` are put together as UTF-8.
+ * character. Bytes written as `\xhh` and `\ooo` are put together as UTF-8; what is none stays as raw-text.ts keeps it.
  */
 export function unquote(body: string): string | undefined {
   // Fast path: nothing is escaped.
@@ -61,9 +60,8 @@ export function unquote(body: string): string | undefined {
 /** Escaped bytes above 0x7f wait here, as low surrogates that stand alone, until all of them are known. */
 const BYTES = /(?:(?<![\ud800-\udbff])[\udc80-\udcff])+/g;
 
-/** Bytes that are no UTF-8 become U+FFFD: a string of ours cannot hold them. */
 function joinBytes(units: string): string {
-  return fromUtf8(rawBytes(units));
+  return rawText(rawBytes(units));
 }
 
 function given<T>(read: () => T): T | undefined {
