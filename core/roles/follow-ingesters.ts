@@ -1,12 +1,13 @@
 /** Lines as they come in at the ingesters of a ring, each once although several tell of it (spec grpc-flows §4). */
+
 import { fromUtf8 } from "../bytes/text.ts";
 import { pairsOf, textsOf } from "../chunk/same-entry.ts";
 import { pickRows } from "../chunk/sort.ts";
 import { printMatchers } from "../labels/matcher.ts";
-import type { Block, StreamBlock, StreamId } from "../model/block.ts";
-import { Drops } from "../model/drops.ts";
+import type { Block, StreamId } from "../model/block.ts";
 import type { Matcher } from "../model/matcher.ts";
 import type { Tenant } from "../model/tenant.ts";
+import { WaitingLines } from "../model/waiting-lines.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Ring } from "../ports/ring.ts";
 import type { Follower } from "../querier/tail.ts";
@@ -26,8 +27,6 @@ export interface FollowParts {
 const LOOK_MS = 5000;
 /** How long after the first telling another ingester may tell of a line. */
 const SEEN_MS = 30_000;
-const WAITING_BYTES_MAX = 8 << 20;
-const DROPS_MAX = 50_000;
 
 export function followIngesters(
   parts: FollowParts,
@@ -35,7 +34,7 @@ export function followIngesters(
   return (tenant, matchers) => new IngestersFollower(parts, tenant, matchers);
 }
 
-class IngestersFollower implements Follower {
+class IngestersFollower extends WaitingLines implements Follower {
   readonly #parts: FollowParts;
   readonly #tenant: Tenant;
   readonly #request: Uint8Array;
@@ -44,39 +43,15 @@ class IngestersFollower implements Follower {
   readonly #known = new KnownStreams();
   /** Lines that were told of, by when. */
   readonly #seen = new Map<string, number>();
-  #waiting: StreamBlock[] = [];
-  #waitingBytes = 0;
-  readonly #dropped = new Drops<{ stream: StreamId; time: bigint }>(DROPS_MAX);
-  #wake: (() => void) | undefined;
 
   constructor(parts: FollowParts, tenant: Tenant, matchers: readonly Matcher[]) {
+    super();
     this.#parts = parts;
     this.#tenant = tenant;
     // Only lines from now on: the past is asked for by itself.
     const start = parts.clock.now();
     this.#request = QUERIER.tail.request.encode({ query: printMatchers(matchers), start });
     void this.#look();
-  }
-
-  take() {
-    const { named: dropped, more: droppedMore } = this.#dropped.take();
-    const taken = { rows: this.#waiting, dropped, droppedMore };
-    this.#waiting = [];
-    this.#waitingBytes = 0;
-    return taken;
-  }
-
-  async wait(signal: AbortSignal): Promise<void> {
-    if (this.#waiting.length > 0 || !this.#dropped.isEmpty || signal.aborted) return;
-    await new Promise<void>((resolve) => {
-      const done = () => {
-        signal.removeEventListener("abort", done);
-        this.#wake = undefined;
-        resolve();
-      };
-      this.#wake = done;
-      signal.addEventListener("abort", done);
-    });
   }
 
   close(): void {
@@ -118,15 +93,8 @@ class IngestersFollower implements Follower {
   #offer(message: Uint8Array): void {
     for (const { stream, block } of sentStreams(message, this.#known)) {
       const fresh = this.#unseen(stream, block);
-      if (fresh === undefined) continue;
-      if (this.#waitingBytes + message.length > WAITING_BYTES_MAX) {
-        for (const time of fresh.times) this.#dropped.add({ stream, time });
-      } else {
-        this.#waiting.push({ stream, block: fresh });
-        this.#waitingBytes += message.length;
-      }
+      if (fresh !== undefined) this.add({ stream, block: fresh }, message.length);
     }
-    if (this.#waiting.length > 0 || !this.#dropped.isEmpty) this.#wake?.();
   }
 
   #unseen({ fingerprint }: StreamId, rows: Block): Block | undefined {
