@@ -3,9 +3,9 @@
  * with one of few rows, so they are ordered by the number of their row and what follows it; bytes are compared where
  * that says nothing.
  */
+import { grown } from "../bytes/copy.ts";
 import { compareText } from "../bytes/text.ts";
 import { ByteWriter } from "../bytes/writer.ts";
-import { doubled } from "../index/chunk-columns.ts";
 
 export class EntryList {
   readonly #bytes = new ByteWriter(64 * 1024);
@@ -43,10 +43,10 @@ export class EntryList {
   ): void {
     const entry = this.#count++;
     const at = 2 * entry;
-    if (at + 2 >= this.#starts.length) this.#starts = doubled(this.#starts, Uint32Array);
+    if (at + 2 >= this.#starts.length) this.#starts = grown(this.#starts);
     if (entry === this.#rows.length) {
-      this.#rows = doubled(this.#rows, Uint32Array);
-      this.#rowSizes = doubled(this.#rowSizes, Uint32Array);
+      this.#rows = grown(this.#rows);
+      this.#rowSizes = grown(this.#rowSizes);
     }
     this.#rows[entry] = number;
     if (number > 0) {

@@ -1,21 +1,17 @@
 /** Rows of numbers that come in any order and are wanted by the first of them, without an object for each. */
+import { grown } from "../bytes/copy.ts";
 import { release } from "../bytes/release.ts";
-import { doubled } from "../index/chunk-columns.ts";
 
 type Cells = Float64Array | Uint32Array;
 
 export class RowTable {
   readonly #width: number;
-  readonly #make: new (
-    size: number,
-  ) => Cells;
   #cells: Cells;
   #count = 0;
 
   /** `make` is the kind of its numbers. */
   constructor(width: number, make: new (size: number) => Cells) {
     this.#width = width;
-    this.#make = make;
     this.#cells = new make(1024);
   }
 
@@ -23,7 +19,7 @@ export class RowTable {
   add(first: number, second: number, third = 0, fourth = 0, fifth = 0, sixth = 0): void {
     const [at, width] = [this.#width * this.#count++, this.#width];
     if (at + width > this.#cells.length) {
-      const larger = doubled(this.#cells, this.#make);
+      const larger = grown(this.#cells);
       this.free();
       this.#cells = larger;
     }

@@ -2,7 +2,7 @@
  * Numbers for the series of a file, by tenant and id. An id is a hash: twenty of its characters tell it from all others,
  * and no text is made of any.
  */
-import { doubled } from "../index/chunk-columns.ts";
+import { grown } from "../bytes/copy.ts";
 
 /** Of the tenant, and of the id four characters a word. */
 const WORDS = 6;
@@ -30,7 +30,7 @@ export class SeriesNumbers {
     const known = this.#slots[slot]!;
     if (known > 0) return known - 1;
     const number = this.#count++;
-    if (WORDS * this.#count > this.#keys.length) this.#keys = doubled(this.#keys, Uint32Array);
+    if (WORDS * this.#count > this.#keys.length) this.#keys = grown(this.#keys);
     this.#keys.set(key, WORDS * number);
     this.#slots[slot] = number + 1;
     if (2 * this.#count > this.#slots.length) this.#rehash();

@@ -1,4 +1,5 @@
 /** The symbols of a chunk: every name and value of its structured metadata, once, by number of first use. */
+import { grown } from "../bytes/copy.ts";
 import { ByteCursor } from "../bytes/cursor.ts";
 import { fromUtf8, utf8Size } from "../bytes/text.ts";
 import { ByteWriter } from "../bytes/writer.ts";
@@ -73,11 +74,8 @@ export class SymbolTable {
       this.#source = symbols;
       this.#translated = new Uint32Array(0);
     }
-    if (this.#translated.length < symbols.length) {
-      const longer = new Uint32Array(symbols.length);
-      longer.set(this.#translated);
-      this.#translated = longer;
-    }
+    if (this.#translated.length < symbols.length)
+      this.#translated = grown(this.#translated, symbols.length);
     const end = 2 * firsts[row + 1]!;
     if (interned.length !== end - 2 * firsts[row]!)
       interned = new Uint32Array(end - 2 * firsts[row]!);

@@ -8,7 +8,7 @@ import type { Pacer } from "./pacer.ts";
 export type Steps<T = void> = Generator<void, T, void>;
 
 /** Of a loop over lines, so many are one step: a look at the clock for each would cost as much as the line. */
-export const STEP_ROWS = 256;
+const STEP_ROWS = 256;
 
 /** Whether a step ends with this row. */
 export function endsStep(row: number): boolean {

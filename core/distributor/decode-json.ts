@@ -6,7 +6,7 @@
  */
 
 import { compareText } from "../bytes/text.ts";
-import { atOnce, endsStep, type Steps } from "../concurrency/steps.ts";
+import { endsStep, type Steps } from "../concurrency/steps.ts";
 import { quote } from "../golang/quote.ts";
 import { parseRfc3339 } from "../golang/rfc3339.ts";
 import { JsonScanner } from "./json-scan.ts";
@@ -14,10 +14,6 @@ import { type RawStream, RawStreams } from "./raw-stream.ts";
 import { RowsBuilder, tooMany } from "./rows-builder.ts";
 
 /** Throws BadRequest that says at which byte what was wanted. The body is changed: it holds the lines then. */
-export function decodeJson(body: Uint8Array): RawStream[] {
-  return atOnce(jsonSteps(body));
-}
-
 export function jsonSteps(body: Uint8Array): Steps<RawStream[]> {
   return new PushReader(body).request();
 }

@@ -8,10 +8,10 @@ import fc from "fast-check";
 import { ProtoWriter } from "../bytes/proto.ts";
 import { fromUtf8, utf8 } from "../bytes/text.ts";
 import { BadRequest } from "../model/errors.ts";
-import { decodeJson } from "./decode-json.ts";
 import { decodeProto } from "./decode-proto.ts";
 import type { RawStream } from "./raw-stream.ts";
 import { setTime } from "./set-time.ts";
+import { decodeJson } from "./testing/bodies.ts";
 
 type Metadata = Record<string, string>;
 type Row = [time: bigint, line: string, metadata?: Metadata];
@@ -28,7 +28,7 @@ const row: fc.Arbitrary<Row> = fc.oneof(
 );
 const push = fc.array(fc.tuple(fc.dictionary(name, fc.string()), fc.array(row)), { maxLength: 5 });
 
-test("decodeJson() reads what JSON.stringify writes", () => {
+test("jsonSteps() reads what JSON.stringify writes", () => {
   fc.assert(
     fc.property(push, fc.constantFrom(undefined, 1, "\t"), (streams, space) => {
       const body = {
@@ -97,7 +97,7 @@ test("setTime() equals arithmetic of 64 bits and stops at its ends", () => {
   });
 });
 
-test("decodeJson() lets pass what Loki lets pass", () => {
+test("jsonSteps() lets pass what Loki lets pass", () => {
   const given = (text: string, want: [string, ReturnType<typeof rowsOf>][]) =>
     assert.deepEqual(
       decodeJson(utf8(text)).map(({ labelText, rows }) => [labelText, rowsOf(rows)]),
@@ -137,7 +137,7 @@ test("decodeJson() lets pass what Loki lets pass", () => {
   ]);
 });
 
-test("decodeJson() says where and what", () => {
+test("jsonSteps() says where and what", () => {
   const given = (text: string, want: string) =>
     assert.throws(
       () => decodeJson(utf8(text)),

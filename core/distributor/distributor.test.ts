@@ -10,18 +10,10 @@ import { SINGLE_TENANT } from "../model/tenant.ts";
 import { SILENT } from "../ports/journal.ts";
 import { UNMETERED } from "../ports/meter.ts";
 import { SimClock } from "../sim/clock.ts";
+import { SlowClock } from "../sim/slow-clock.ts";
 import { Distributor } from "./distributor.ts";
 
 const LINE_SIZE = 100_000;
-
-/** Every step of work takes longer than a stretch. */
-class SlowClock extends SimClock {
-  #ticks = 0;
-
-  override ticksMs(): number {
-    return (this.#ticks += 5);
-  }
-}
 
 /** `push` sends streams of one line each, all of one letter; `given` has the first stream of each push as the pusher got it. */
 function distributing({
@@ -84,7 +76,8 @@ test("a body of JSON is released once it is answered, if nobody looks at its row
 });
 
 test("large pushes are handed on as they came, none waits for another's answer, and small ones pass", async () => {
-  const clock = new SlowClock();
+  // Every step of work takes longer than a stretch.
+  const clock = new SlowClock(5);
   const { promise: answered, resolve: answer } = Promise.withResolvers<void>();
   const { push, letters } = distributing({ clock, answered });
   const all = [push("a", { streams: 20 }), push("b"), push("c", { size: 10 })];

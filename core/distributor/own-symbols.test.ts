@@ -8,9 +8,9 @@ import { utf8 } from "../bytes/text.ts";
 import { pairsOf, textsOf } from "../chunk/same-entry.ts";
 import { labelsOf } from "../labels/labels.ts";
 import type { Block } from "../model/block.ts";
-import { decodeJson } from "./decode-json.ts";
 import { decodeProto } from "./decode-proto.ts";
 import { encodePush } from "./encode-proto.ts";
+import { decodeJson } from "./testing/bodies.ts";
 import { divideByTime } from "./time-shards.ts";
 
 const HOUR_MS = 3_600_000;

@@ -1,4 +1,5 @@
 /** Large pushes give turns to others while they are read. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../bytes/text.ts";
@@ -8,6 +9,7 @@ import { SINGLE_TENANT } from "../model/tenant.ts";
 import { SILENT } from "../ports/journal.ts";
 import { UNMETERED } from "../ports/meter.ts";
 import { SimClock } from "../sim/clock.ts";
+import { SlowClock } from "../sim/slow-clock.ts";
 import type { PushBody } from "./body.ts";
 import { Distributor } from "./distributor.ts";
 import { nested, otlpRecord, records, times } from "./testing/bodies.ts";
@@ -15,13 +17,8 @@ import { nested, otlpRecord, records, times } from "./testing/bodies.ts";
 const LINES = 20_000;
 
 /** Every look at the clock takes a millisecond, so work that can be left is left. */
-class SlowClock extends SimClock {
+class TurnsClock extends SlowClock {
   turns = 0;
-  #looks = 0;
-
-  override ticksMs(): number {
-    return this.#looks++;
-  }
 
   override async sleep(): Promise<void> {
     this.turns++;
@@ -29,7 +26,7 @@ class SlowClock extends SimClock {
 }
 
 function given() {
-  const clock = new SlowClock();
+  const clock = new TurnsClock(1);
   const pushes: number[] = [];
   const distributor = new Distributor({
     pusher: { push: async (_, streams) => void pushes.push(streams[0]!.rows.rows) },

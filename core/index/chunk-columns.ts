@@ -2,6 +2,7 @@
  * The chunks of one series as columns, filled anew for series after series: files of ten million chunks
  * are written without an object for each.
  */
+import { grown } from "../bytes/copy.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
 
 /** Up to so many chunks are put in order by insertion. */
@@ -111,20 +112,10 @@ export class ChunkColumns {
   }
 
   #double(): void {
-    this.fromMs = doubled(this.fromMs, Float64Array);
-    this.throughMs = doubled(this.throughMs, Float64Array);
-    this.checksum = doubled(this.checksum, Uint32Array);
-    this.kb = doubled(this.kb, Float64Array);
-    this.entries = doubled(this.entries, Float64Array);
+    this.fromMs = grown(this.fromMs);
+    this.throughMs = grown(this.throughMs);
+    this.checksum = grown(this.checksum);
+    this.kb = grown(this.kb);
+    this.entries = grown(this.entries);
   }
-}
-
-/** A column with room for as much again. */
-export function doubled<T extends Uint32Array | Float64Array>(
-  column: T,
-  make: new (size: number) => T,
-): T {
-  const larger = new make(2 * column.length);
-  larger.set(column);
-  return larger;
 }

@@ -1,5 +1,6 @@
 /** The series of one tenant out of many files, each once, in columns: labels as numbers, chunks in a log. */
-import { type ChunkColumns, doubled } from "./chunk-columns.ts";
+import { grown } from "../bytes/copy.ts";
+import type { ChunkColumns } from "./chunk-columns.ts";
 import { ChunkLog, NO_RECORD } from "./chunk-log.ts";
 import type { RawSeries } from "./series-walk.ts";
 
@@ -106,13 +107,13 @@ export class MergedTenant {
 
   #reserve(count: number): void {
     if (this.#count >= this.#high.length) {
-      this.#high = doubled(this.#high, Uint32Array);
-      this.#low = doubled(this.#low, Uint32Array);
-      this.#records = doubled(this.#records, Float64Array);
-      this.#firsts = doubled(this.#firsts, Uint32Array);
+      this.#high = grown(this.#high);
+      this.#low = grown(this.#low);
+      this.#records = grown(this.#records);
+      this.#firsts = grown(this.#firsts);
     }
     const end = 2 * (this.#firsts[this.#count - 1]! + count);
-    while (end > this.#pairs.length) this.#pairs = doubled(this.#pairs, Uint32Array);
+    while (end > this.#pairs.length) this.#pairs = grown(this.#pairs);
   }
 
   #rehash(): void {

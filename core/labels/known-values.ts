@@ -2,6 +2,7 @@
  * Which value each known stream has of one label, as a number: a sum by pod is then an addition at a place in a list,
  * where a look at a hundred thousand texts would be most of the answer. Filled as streams come by.
  */
+import { grown } from "../bytes/copy.ts";
 import type { Labels } from "../model/labels.ts";
 
 const GROWTH = 1.5;
@@ -25,9 +26,7 @@ export class KnownValues {
   /** From now on streams have numbers below `count`. */
   prepare(count: number): void {
     if (count <= this.#ofStream.length) return;
-    const longer = new Uint32Array(Math.ceil(GROWTH * count));
-    longer.set(this.#ofStream);
-    this.#ofStream = longer;
+    this.#ofStream = grown(this.#ofStream, Math.ceil(GROWTH * count));
   }
 
   /** The number of the value that a stream has, -1 when it has none. */

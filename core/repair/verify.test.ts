@@ -1,4 +1,5 @@
 /** Does verify see what is wrong with a bucket, and nothing that is not? Damage is done to a small bucket by hand. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
@@ -18,6 +19,7 @@ import { nsOf } from "../model/time.ts";
 import { ENCODINGS } from "../ports/codecs.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
 import { SimClock } from "../sim/clock.ts";
+import { SlowClock } from "../sim/slow-clock.ts";
 import { readChunkName } from "./chunk-name.ts";
 import type { Finding } from "./finding.ts";
 import { type VerifyOptions, verifyBucket } from "./verify.ts";
@@ -100,16 +102,9 @@ test("verifyBucket() counts what is no part of a bucket, and takes it for no fau
 
 test("verifyBucket() gives its state every second, however few objects that are", async () => {
   const { objects } = await smallBucket();
-  /** Whoever looks at it takes half a second. */
-  class SlowClock extends SimClock {
-    #looks = 0;
-    override ticksMs(): number {
-      return 500 * this.#looks++;
-    }
-  }
   const states: VerifyState[] = [];
   await verified(objects, {
-    clock: new SlowClock(nsOf(WRITTEN_MS)),
+    clock: new SlowClock(500, nsOf(WRITTEN_MS)),
     onState: (state) => void states.push(state),
   });
   assert.equal(states.length, 2);

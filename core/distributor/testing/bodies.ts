@@ -4,13 +4,14 @@ import { ProtoWriter } from "../../bytes/proto.ts";
 import { utf8 } from "../../bytes/text.ts";
 import { atOnce, type Steps } from "../../concurrency/steps.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
-import { decodeJson } from "../decode-json.ts";
+import { jsonSteps } from "../decode-json.ts";
 import { decodeProto } from "../decode-proto.ts";
 import { otlpJsonSteps } from "../otlp-json.ts";
 import { otlpProtoSteps } from "../otlp-proto.ts";
 import { otlpRulesOf } from "../otlp-rules.ts";
 import { OtlpStreams } from "../otlp-streams.ts";
 
+export const decodeJson = (body: Uint8Array) => atOnce(jsonSteps(body));
 const otlp = (decode: (bytes: Uint8Array, into: OtlpStreams) => Steps) => (bytes: Uint8Array) => {
   const into = new OtlpStreams(otlpRulesOf(DEFAULT_LIMITS.otlp), 7n);
   atOnce(decode(bytes, into));

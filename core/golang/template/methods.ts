@@ -13,7 +13,7 @@ import { Int, printValue, Time, typeName, type Value } from "./values.ts";
 const RESULTS: Readonly<Record<string, number>> = { Clock: 3, Date: 3, ISOWeek: 2, Zone: 2 };
 
 /** The methods of a value by name, each bound to it. */
-export function methodsOf(value: Value): FunctionTable {
+function methodsOf(value: Value): FunctionTable {
   if (value instanceof Time) return timeMethods(value);
   if (!(value instanceof Int) || !value.type.startsWith("time.")) return {};
   const text = { String: define([], () => printValue(value)) };
@@ -21,7 +21,7 @@ export function methodsOf(value: Value): FunctionTable {
 }
 
 /** How many results a method has: more than one cannot be called. */
-export function resultsOf(value: Value, name: string): number {
+function resultsOf(value: Value, name: string): number {
   return value instanceof Time && Object.hasOwn(RESULTS, name) ? RESULTS[name]! : 1;
 }
 

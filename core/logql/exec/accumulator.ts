@@ -1,5 +1,6 @@
 /** What one series has collected: the state of a range aggregation between its samples and its steps. */
 
+import { grown } from "../../bytes/copy.ts";
 import type { Pacer } from "../../concurrency/pacer.ts";
 import type { Origin } from "./fold.ts";
 import type { Panes } from "./panes.ts";
@@ -21,10 +22,12 @@ export interface Accumulator {
 export type Hold = (bytes: number) => void;
 
 /** A typed array of at least `size` numbers that starts with what the old one holds. */
-export function grown<A extends Float64Array | Int32Array>(array: A, size: number, hold: Hold): A {
+export function grownHeld<A extends Float64Array | Int32Array>(
+  array: A,
+  size: number,
+  hold: Hold,
+): A {
   const length = Math.max(size, 2 * array.length);
   hold((length - array.length) * array.BYTES_PER_ELEMENT);
-  const larger = new (array.constructor as new (length: number) => A)(length);
-  larger.set(array);
-  return larger;
+  return grown(array, length);
 }

@@ -6,7 +6,7 @@
  *     front ----^         |           suffix[4] = states of 4 and 5 joined
  *                 middle--^           back = states of 7 and 8 joined
  */
-import { type Accumulator, grown, type Hold } from "./accumulator.ts";
+import { type Accumulator, grownHeld, type Hold } from "./accumulator.ts";
 import type { Fold, Origin } from "./fold.ts";
 import type { Panes } from "./panes.ts";
 import type { Points } from "./series.ts";
@@ -123,8 +123,8 @@ export class FoldColumn implements Accumulator {
     const { width } = this.#fold;
     const count = ++this.#count;
     if (count > this.#panes.length) {
-      this.#panes = grown(this.#panes, count, this.#hold);
-      this.#states = grown(this.#states, count * width, this.#hold);
+      this.#panes = grownHeld(this.#panes, count, this.#hold);
+      this.#states = grownHeld(this.#states, count * width, this.#hold);
     }
     if (at < count - 1) {
       this.#panes.copyWithin(at + 1, at, count - 1);

@@ -1,7 +1,7 @@
 /** `quantile_over_time`: the values of each pane are sorted once, and a window is asked for the values at two ranks. */
 
 import type { Pacer } from "../../concurrency/pacer.ts";
-import { type Accumulator, grown, type Hold } from "./accumulator.ts";
+import { type Accumulator, grownHeld, type Hold } from "./accumulator.ts";
 import type { Panes } from "./panes.ts";
 import { RankedRuns } from "./rank.ts";
 import type { Points } from "./series.ts";
@@ -26,8 +26,8 @@ export class QuantileColumn implements Accumulator {
 
   add(pane: number, value: number): void {
     if (this.#count === this.#panes.length) {
-      this.#panes = grown(this.#panes, this.#count + 1, this.#hold);
-      this.#values = grown(this.#values, this.#count + 1, this.#hold);
+      this.#panes = grownHeld(this.#panes, this.#count + 1, this.#hold);
+      this.#values = grownHeld(this.#values, this.#count + 1, this.#hold);
     }
     this.#panes[this.#count] = pane;
     this.#values[this.#count++] = value;

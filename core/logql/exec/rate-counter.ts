@@ -10,7 +10,7 @@
  */
 
 import type { Pacer } from "../../concurrency/pacer.ts";
-import { type Accumulator, grown, type Hold } from "./accumulator.ts";
+import { type Accumulator, grownHeld, type Hold } from "./accumulator.ts";
 import type { Origin } from "./fold.ts";
 import type { Panes } from "./panes.ts";
 import type { Points } from "./series.ts";
@@ -39,9 +39,9 @@ export class CounterColumn implements Accumulator {
 
   add(_pane: number, value: number, { time, hash }: Origin): void {
     if (this.#count === this.#times.length) {
-      this.#times = grown(this.#times, this.#count + 1, this.#hold);
-      this.#values = grown(this.#values, this.#count + 1, this.#hold);
-      this.#hashes = grown(this.#hashes, this.#count + 1, this.#hold);
+      this.#times = grownHeld(this.#times, this.#count + 1, this.#hold);
+      this.#values = grownHeld(this.#values, this.#count + 1, this.#hold);
+      this.#hashes = grownHeld(this.#hashes, this.#count + 1, this.#hold);
     }
     this.#times[this.#count] = time;
     this.#values[this.#count] = value;
