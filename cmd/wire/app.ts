@@ -2,14 +2,12 @@
 
 import { watchGarbage, watchLimit, watchSpares } from "../../adapters/bun/garbage.ts";
 import { type Role, rolesOf } from "../../core/config/targets.ts";
-import { Querier } from "../../core/querier/service.ts";
 import { serveCompactor } from "../../core/roles/compactor-service.ts";
 import { httpCalls } from "../../core/roles/http-service.ts";
 import { serveIndex } from "../../core/roles/index-gateway.ts";
 import { opened, type Part } from "../../core/service/part.ts";
 import { withinTime } from "../../core/service/stop-time.ts";
 import { Target } from "../../core/service/target.ts";
-import { querierSources } from "../../core/settings/querier-sources.ts";
 import { reloadLimits } from "../../core/settings/reload-limits.ts";
 import { StoreCalls } from "../../core/store/calls.ts";
 import type { LineJournal } from "../../core/telemetry/journal.ts";
@@ -23,23 +21,23 @@ import { beginFolder } from "./data-folder.ts";
 import { openDeletes } from "./deletes.ts";
 import { openDeletesElsewhere } from "./deletes-elsewhere.ts";
 import { openWay } from "./distributor.ts";
-import { openFrontend } from "./frontend.ts";
-import { openIndex } from "./index-gateways.ts";
 import { ingesterPart, instanceOf, isKept, openIngester } from "./ingester.ts";
-import { follow, ingesterCalls, sourcesOf } from "./ingester-calls.ts";
+import { ingesterCalls } from "./ingester-calls.ts";
 import { memoryLimit } from "./memory.ts";
 import { openMetrics } from "./metrics.ts";
 import { openPatterns } from "./patterns.ts";
 import { queryMemory } from "./query-memory.ts";
-import { openScheduler, workerPart } from "./query-queue.ts";
+import { workerPart } from "./query-queue.ts";
+import { readingParts } from "./reading-parts.ts";
 import { retentionOf } from "./retention.ts";
 import { ringPages } from "./ring-pages.ts";
 import { sharesRings } from "./rings.ts";
-import { evaluatesHere, openRuler, withRulerIfPlaced } from "./ruler.ts";
+import { withRulerIfPlaced } from "./ruler.ts";
 import { runtime } from "./runtime.ts";
-import { fetchBounds, ServedStore } from "./served-store.ts";
+import { ServedStore } from "./served-store.ts";
 import { openServer, type Served } from "./server.ts";
 import { openJournal } from "./server-journal.ts";
+import { namesOf } from "./service-names.ts";
 import { isPrepared } from "./shutdown-marker.ts";
 import { throughCalls } from "./store-config.ts";
 import { openTracer } from "./tracing.ts";
@@ -56,7 +54,7 @@ export interface App {
 }
 
 export async function startApp(settings: AppSettings): Promise<App> {
-  const { clock, search } = runtime;
+  const { clock } = runtime;
   const { schema, limits, loaded } = settings;
   const { config } = loaded;
   const legacy = config.bool("legacy_read_target");
@@ -75,7 +73,7 @@ export async function startApp(settings: AppSettings): Promise<App> {
   const store = new ServedStore({ config, storage, limits, uploader, roles, ...told });
   const { buckets } = store;
   const patterns = openPatterns(config, clock);
-  const ingesters = remembered(() => cluster.it.rings.ring("ingester").instances().length);
+  const ingesters = () => cluster.it.rings.ring("ingester").instances().length;
   const memory = isA("ingester")
     ? openIngester(settings, {
         ...{ ...told, patterns, buckets, ingesters },
@@ -114,57 +112,10 @@ export async function startApp(settings: AppSettings): Promise<App> {
     open: (signal) => openCluster(settings, { ...told, roles, signal }),
     close: (it) => it.close(),
   });
-  const querier = opened({
-    name: "querier",
-    needs: ["deletes", "ring"],
-    open: async (signal) => {
-      // Whoever answers for the index reads it.
-      const index = isA("index-gateway")
-        ? buckets.source
-        : await openIndex(settings, cluster.it, { buckets, journal, signal });
-      const withinMs = config.ms("querier.query_ingesters_within");
-      const from = sourcesOf(memory, cluster.it, { buckets, index, withinMs });
-      return new Querier({
-        sources: querierSources(config, from).map(deletes.it.through),
-        follow: follow(memory, cluster.it),
-        limits,
-        search,
-        clock,
-        workers: runtime.workers,
-        memory: forQueries,
-        fetch: fetchBounds(config),
-      });
-    },
-  });
-  const frontend = opened({
-    name: "frontend",
-    needs: ["ring", "limits", ...(isA("querier") ? ["querier"] : [])],
-    open: async () => {
-      // A process that has lines in its memory, or knows no others, answers by itself.
-      if (isA("querier") && (isA("ingester") || !sharesRings(config))) return undefined;
-      const own = isA("querier") ? querier.it : undefined;
-      return await openFrontend(config, cluster.it, { limits, querier: own, ...told });
-    },
-    close: (it) => it?.close(),
-    // Nobody is answered before there is a querier to ask.
-    unready: (it) => it?.unready(),
-  });
-  const scheduler = opened({
-    name: "scheduler",
-    needs: ["ring", "limits"],
-    open: (signal) => openScheduler(config, { limits, signal, ...told }),
-  });
-  const rules = opened({
-    name: "rules",
-    needs: [evaluatesHere(config) ? "querier" : "ring"],
-    open: () => {
-      const asks = evaluatesHere(config) ? querier.it : undefined;
-      return openRuler(
-        { ...settings, storage },
-        { ...told, querier: asks, rings: cluster.it.rings },
-      );
-    },
-  });
+  const { querier, frontend, scheduler, rules, ruler } = readingParts(
+    { ...settings, storage },
+    { told, roles, cluster, deletes, memory, buckets, forQueries },
+  );
   // The door opens before the replay, so that /ready can tell how far it is; pushes wait behind it.
   const server = opened({
     name: "server",
@@ -224,18 +175,7 @@ export async function startApp(settings: AppSettings): Promise<App> {
   });
   const parts: readonly Part[] = [
     ...[wal, deletes, tracing, cluster, querier, scheduler, server, calling, compactor],
-    frontend,
-    rules,
-    {
-      name: "ruler",
-      needs: [
-        "grpc",
-        "limits",
-        ...(isA("ingester") ? ["ingester"] : evaluatesHere(config) ? ["store"] : []),
-      ],
-      start: () => rules.it.start(),
-      stop: (waitMs) => rules.it.stop(waitMs),
-    },
+    ...[frontend, rules, ruler],
     // What they do others ask them for.
     {
       name: "query-frontend",
@@ -293,38 +233,3 @@ export async function startApp(settings: AppSettings): Promise<App> {
 
 /** How long calls of other processes may take at the end. */
 const GRPC_STOP_MS = 1000;
-
-/** Loki's names of what this process has, in the order in which they start. */
-function namesOf({ loaded, limitsReloadMs }: AppSettings, roles: readonly Role[]): string[] {
-  const { config } = loaded;
-  const isShared = sharesRings(config);
-  return [
-    ...["server", ...(isShared ? ["ring"] : []), ...(usesStore(roles) ? ["store"] : [])],
-    ...(config.bool("pattern_ingester.enabled") ? ["pattern-ingester"] : []),
-    ...roles,
-    // A querier alone has its queries from others, too.
-    ...(roles.includes("querier") && !roles.includes("ingester") ? ["querier-worker"] : []),
-    ...(limitsReloadMs > 0 ? ["runtime-config"] : []),
-  ];
-}
-
-/** Distributors, frontends and schedulers never see a chunk. */
-function usesStore(roles: readonly Role[]): boolean {
-  return (["ingester", "querier", "index-gateway", "compactor"] as const).some((role) =>
-    roles.includes(role),
-  );
-}
-
-/** A count that is asked for with each new stream, and changes seldom: it is good for a second. */
-function remembered(count: () => number): () => number {
-  let known = 0;
-  let untilMs = Number.NEGATIVE_INFINITY;
-  return () => {
-    const nowMs = runtime.clock.ticksMs();
-    if (nowMs >= untilMs) {
-      known = count();
-      untilMs = nowMs + 1000;
-    }
-    return known;
-  };
-}

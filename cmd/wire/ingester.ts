@@ -68,7 +68,8 @@ export function openIngester(settings: AppSettings, told: IngesterTold): Ingeste
   const { schema, limits, loaded, ingester: own } = settings;
   const { clock } = runtime;
   const codecs = packingBeside(runtime.codecs);
-  const { journal, meter, patterns, buckets, ingesters, place } = told;
+  const { journal, meter, patterns, buckets, place } = told;
+  const ingesters = remembered(told.ingesters);
   const replicationFactor = loaded.config.number(`${RING}.replication_factor`);
   const ingester = new Ingester({
     observe: patterns?.observe.bind(patterns),
@@ -184,5 +185,19 @@ export function ingesterAdmin(parts: IngesterParts, askToStop: () => void): Inge
       if (terminate) askToStop();
       return true;
     },
+  };
+}
+
+/** A count that is asked for with each new stream, and changes seldom: it is good for a second. */
+function remembered(count: () => number): () => number {
+  let known = 0;
+  let untilMs = Number.NEGATIVE_INFINITY;
+  return () => {
+    const nowMs = runtime.clock.ticksMs();
+    if (nowMs >= untilMs) {
+      known = count();
+      untilMs = nowMs + 1000;
+    }
+    return known;
   };
 }

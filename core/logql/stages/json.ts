@@ -2,6 +2,8 @@
  * `| json`: one pass over the bytes of the first object in the line (spec logql §8.1). Fields that
  * nobody asks for are passed over; the others become labels that stay bytes until they are looked at.
  */
+
+import { CLEAN, JSON_ESCAPED, type ValueForm } from "./added-labels.ts";
 import type { Hints } from "./hints.ts";
 import { wantsInside, wantsName } from "./hints.ts";
 import {
@@ -25,7 +27,7 @@ import {
 } from "./json-scan.ts";
 import { unescapeText } from "./json-text.ts";
 import { type Key, type KeyBudget, KeyTable, newKeyBudget } from "./keys.ts";
-import { CLEAN, JSON_ESCAPED, type LabelBuilder, type ValueForm } from "./label-builder.ts";
+import type { LabelBuilder } from "./label-builder.ts";
 import type { Names } from "./names.ts";
 import type { Row, RowStage } from "./row.ts";
 import { joinNames } from "./sanitize.ts";

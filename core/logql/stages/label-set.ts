@@ -5,7 +5,7 @@
 import { printLabels } from "../../labels/labels.ts";
 import { LimitExceeded } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
-import { METADATA, PARSED, STREAM } from "./label-builder.ts";
+import { METADATA, PARSED, STREAM } from "./added-labels.ts";
 
 export class LabelSet {
   /** Sorted by name; values may be empty. */

@@ -1,5 +1,5 @@
 import { compareText } from "../../bytes/text.ts";
-import { STREAM } from "./label-builder.ts";
+import { STREAM } from "./added-labels.ts";
 import type { Names } from "./names.ts";
 import type { StreamBase } from "./stream-base.ts";
 import { hashText } from "./text.ts";

@@ -1,8 +1,9 @@
 /** `| logfmt [--strict] [--keep-empty]` (spec logql §8.3). */
+
+import { CLEAN } from "./added-labels.ts";
 import type { Hints } from "./hints.ts";
 import { wantsName } from "./hints.ts";
 import { type Key, KeyTable, newKeyBudget } from "./keys.ts";
-import { CLEAN } from "./label-builder.ts";
 import { LogfmtScan } from "./logfmt-scan.ts";
 import type { Names } from "./names.ts";
 import type { Row, RowStage } from "./row.ts";

@@ -1,8 +1,9 @@
 /** `| pattern "<ip> - <user> …"` (spec logql §8.6). */
+
+import { EXACT } from "./added-labels.ts";
 import { findBytes } from "./bytes-find.ts";
 import type { Hints } from "./hints.ts";
 import { wantsName } from "./hints.ts";
-import { EXACT } from "./label-builder.ts";
 import type { Names } from "./names.ts";
 import { type PatternPart, patternParts } from "./pattern-parts.ts";
 import type { Row, RowStage } from "./row.ts";

@@ -6,8 +6,9 @@
 
 import { grown } from "../../bytes/copy.ts";
 import type { Label } from "../../model/labels.ts";
+import { PARSED, STREAM } from "./added-labels.ts";
 import { DETAILS, ERROR } from "./error-labels.ts";
-import { type LabelBuilder, PARSED, STREAM } from "./label-builder.ts";
+import type { LabelBuilder } from "./label-builder.ts";
 import type { LabelSet, LabelSets } from "./label-set.ts";
 import { makeShape, type Projection, type Shape } from "./label-shape.ts";
 import type { Names } from "./names.ts";

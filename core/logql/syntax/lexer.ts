@@ -10,27 +10,18 @@ import {
   BYTES,
   DURATION,
   END,
-  FUNCTIONS,
-  FUNCTIONS_BEYOND,
   IDENTIFIER,
   kindOf,
   NUMBER,
   PUNCTUATION,
   PUNCTUATION_3X,
   RANGE,
-  RESERVED,
   STRING,
   type Token,
   type TokenKind,
 } from "./tokens.ts";
 import { readBytes, readDuration, readGoDuration, unquote } from "./values.ts";
-
-export interface LexOptions {
-  /** Reads as 2.9.1 does, without what came after it: for error texts. */
-  readonly plain?: boolean;
-  /** `approx_topk` is a function word. */
-  readonly approxTopk?: boolean;
-}
+import { kindOfWord, type LexOptions } from "./word-kinds.ts";
 
 export interface Lexed {
   /** Up to `$end`, or up to the token that the error belongs to, without it. */
@@ -50,38 +41,15 @@ export function lex(text: string, options: LexOptions = {}): Lexed {
   }
 }
 
-const PIPE = kindOf("|");
 const FLAG = kindOf("PARSER_FLAG");
 const ARRAYS_FLAG = kindOf("ARRAYS_FLAG");
-const APPROX_TOPK = kindOf("APPROX_TOPK");
 
-/** A parenthesis, or a grouping with one. In Loki only blanks may come before, in our reading comments too. */
-const PLAIN_CALL = /\s*(?:(?:by|without)\s*)?\(/uy;
-// Each comment can end in one place only, so nothing is tried twice.
-const GAP = String.raw`(?:\s|(?:#|//)[^\n]*(?:\n|$)|/\*(?:[^*]|\*(?!/))*\*/)*`;
-const CALL = new RegExp(String.raw`${GAP}(?:(?:by|without)${GAP})?\(`, "iuy");
-const COMPARISON = /\s*[=<>]/uy;
 // What reaches this bound is no flag, duration or size. Without it a long text would be looked at again from
 // each of its characters.
 const AHEAD_MAX = 100;
 const LETTERS = /[\p{L}-]{0,100}/uy;
 const DURATION_REST = /[\p{N}.nuµmshdwy]{0,100}/uy;
 const BYTES_REST = /[\p{N}.BikKMGTP]{0,100}/uy;
-
-/** Stages of ours and what makes the word one: something that in Loki cannot follow a name. */
-const STAGE_WORDS: ReadonlyMap<string, { readonly kind: TokenKind; readonly before: RegExp }> =
-  new Map([
-    ["distinct", { kind: kindOf("distinct"), before: /\s+[\p{L}_]/uy }],
-    ["sort", { kind: kindOf("sort"), before: /\s+by\s+[\p{L}_]/iuy }],
-    ["first", { kind: kindOf("first"), before: /\s+\d/uy }],
-    ["last", { kind: kindOf("last"), before: /\s+\d/uy }],
-  ]);
-
-/** After a name no second one can stand in Loki. */
-const ORDER_WORDS: ReadonlyMap<string, TokenKind> = new Map([
-  ["asc", kindOf("asc")],
-  ["desc", kindOf("desc")],
-]);
 
 class Lexer {
   readonly #scanner: TextScanner;
@@ -99,7 +67,7 @@ class Lexer {
         case "end":
           return this.#token(END);
         case "word":
-          return this.#token(this.#word(this.#scanner.lexeme(), previous));
+          return this.#token(kindOfWord(this.#scanner, previous, this.#options));
         case "number":
           return this.#token(this.#number());
         case "string":
@@ -118,24 +86,6 @@ class Lexer {
   #token(kind: TokenKind, text = this.#scanner.lexeme()): Token {
     const { offset, place } = this.#scanner;
     return { kind, text, offset, line: place.line, column: place.column };
-  }
-
-  #word(word: string, previous: TokenKind | undefined): TokenKind {
-    const { plain = false, approxTopk = false } = this.#options;
-    const key = plain ? word : word.toLowerCase();
-    const reserved = RESERVED.get(key);
-    if (reserved !== undefined) {
-      // In 2.9.1 `Pattern` is a name: it stays one where a name is compared.
-      return key !== word && this.#follows(COMPARISON) ? IDENTIFIER : reserved;
-    }
-    const call = FUNCTIONS.get(key) ?? (plain ? undefined : FUNCTIONS_BEYOND.get(key));
-    const isKnown = call !== undefined && (call !== APPROX_TOPK || approxTopk);
-    if (isKnown && this.#follows(plain ? PLAIN_CALL : CALL)) return call;
-    if (plain) return IDENTIFIER;
-    const stage = previous === PIPE ? STAGE_WORDS.get(key) : undefined;
-    if (stage !== undefined && this.#follows(stage.before)) return stage.kind;
-    const order = previous === IDENTIFIER ? ORDER_WORDS.get(key) : undefined;
-    return order ?? IDENTIFIER;
   }
 
   #number(): TokenKind {
@@ -227,11 +177,6 @@ class Lexer {
   #flag(text: string): TokenKind | undefined {
     if (text === "--strict" || text === "--keep-empty") return FLAG;
     return text === "--arrays" && !this.#options.plain ? ARRAYS_FLAG : undefined;
-  }
-
-  #follows(pattern: RegExp): boolean {
-    pattern.lastIndex = this.#scanner.index;
-    return pattern.test(this.#scanner.text);
   }
 
   /** What the pattern takes of the text that comes next; nothing when that is too long. */

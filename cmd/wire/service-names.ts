@@ -1,0 +1,24 @@
+import type { Role } from "../../core/config/targets.ts";
+import type { AppSettings } from "./config.ts";
+import { sharesRings } from "./rings.ts";
+
+/** Loki's names of what this process has, in the order in which they start. */
+export function namesOf({ loaded, limitsReloadMs }: AppSettings, roles: readonly Role[]): string[] {
+  const { config } = loaded;
+  const isShared = sharesRings(config);
+  return [
+    ...["server", ...(isShared ? ["ring"] : []), ...(usesStore(roles) ? ["store"] : [])],
+    ...(config.bool("pattern_ingester.enabled") ? ["pattern-ingester"] : []),
+    ...roles,
+    // A querier alone has its queries from others, too.
+    ...(roles.includes("querier") && !roles.includes("ingester") ? ["querier-worker"] : []),
+    ...(limitsReloadMs > 0 ? ["runtime-config"] : []),
+  ];
+}
+
+/** Distributors, frontends and schedulers never see a chunk. */
+function usesStore(roles: readonly Role[]): boolean {
+  return (["ingester", "querier", "index-gateway", "compactor"] as const).some((role) =>
+    roles.includes(role),
+  );
+}

@@ -1,0 +1,204 @@
+/**
+ * The labels that structured metadata and stages have added to the row at hand. Values that parsers found stay bytes until
+ * somebody asks for them; most rows are dropped before that.
+ */
+import { grown } from "../../bytes/copy.ts";
+import { unescapeText } from "./json-text.ts";
+import { cleanText, hashText, ValueCache } from "./text.ts";
+
+/** Where a label came from. */
+export const STREAM = 0;
+export const METADATA = 1;
+export const PARSED = 2;
+
+/** How a value that is still bytes becomes text. 0 is a value that is text already. */
+const READY = 0;
+/** As it stands; a space for what is no UTF-8. */
+export const CLEAN = 1;
+/** As it stands. */
+export const EXACT = 2;
+/** With JSON's escapes; empty when they are broken. */
+export const JSON_ESCAPED = 3;
+export type ValueForm = typeof CLEAN | typeof EXACT | typeof JSON_ESCAPED;
+
+const START_SIZE = 32;
+
+/** By slot, in columns that serve row after row. */
+export class AddedLabels {
+  count = 0;
+  #ids = new Int32Array(START_SIZE);
+  #values: string[] = [];
+  #hashes = new Int32Array(START_SIZE);
+  #forms = new Uint8Array(START_SIZE);
+  #starts = new Int32Array(START_SIZE);
+  #ends = new Int32Array(START_SIZE);
+  #categories = new Uint8Array(START_SIZE);
+  /** By number of name, its slot + 1. */
+  #slots = new Int32Array(256);
+  readonly #known = new ValueCache();
+  /** The bytes that the values still in bytes are in. */
+  #text: Uint8Array = new Uint8Array(0);
+
+  /** To be called before the line changes: what is still bytes of the old line becomes text. */
+  moveTo(text: Uint8Array): void {
+    for (let slot = 0; slot < this.count; slot++) this.value(slot);
+    this.#text = text;
+  }
+
+  id(slot: number): number {
+    return this.#ids[slot]!;
+  }
+
+  category(slot: number): number {
+    return this.#categories[slot]!;
+  }
+
+  /** Whether the value stands in the line as it is, from `start(slot)` to `end(slot)`. */
+  isPlain(slot: number): boolean {
+    return this.#forms[slot] === CLEAN || this.#forms[slot] === EXACT;
+  }
+
+  start(slot: number): number {
+    return this.#starts[slot]!;
+  }
+
+  end(slot: number): number {
+    return this.#ends[slot]!;
+  }
+
+  value(slot: number): string {
+    if (this.#forms[slot] !== READY) this.#decode(slot);
+    return this.#values[slot]!;
+  }
+
+  /** A hash of the value; `value` was called before. */
+  hash(slot: number): number {
+    return this.#hashes[slot]!;
+  }
+
+  /** Where the label that is seen under a name came from. */
+  originOf(id: number): number {
+    const slot = this.slotOf(id);
+    return slot >= 0 ? this.#categories[slot]! : STREAM;
+  }
+
+  /** A hash of the value that `get` gave last for the label; 0 for what the stream gives. */
+  hashOf(id: number): number {
+    const slot = this.slotOf(id);
+    return slot >= 0 ? this.#hashes[slot]! : 0;
+  }
+
+  /** What `read` makes of the value, if it is still bytes; else NaN. */
+  readBytes(id: number, read: (bytes: Uint8Array, start: number, end: number) => number): number {
+    const slot = this.slotOf(id);
+    if (slot < 0 || this.#forms[slot] === READY || this.#forms[slot] === JSON_ESCAPED) return NaN;
+    return read(this.#text, this.#starts[slot]!, this.#ends[slot]!);
+  }
+
+  /** Sets a label, whatever it was. What stages set counts as parsed. */
+  set(id: number, value: string): void {
+    this.setText(id, value, hashText(value), PARSED);
+  }
+
+  /** Whether a parser or label_format has set the label: the first to come stays. */
+  isParsed(id: number): boolean {
+    const slot = this.slotOf(id);
+    return slot >= 0 && this.#categories[slot] === PARSED;
+  }
+
+  /** Forgets all: the next row has its line in `text`. */
+  protected clear(text: Uint8Array): void {
+    for (let slot = 0; slot < this.count; slot++) this.#slots[this.#ids[slot]!] = 0;
+    this.count = 0;
+    this.#text = text;
+  }
+
+  protected setText(id: number, value: string, hash: number, category: number): void {
+    const slot = this.#slotFor(id);
+    this.#values[slot] = value;
+    this.#hashes[slot] = hash;
+    this.#forms[slot] = READY;
+    this.#categories[slot] = category;
+  }
+
+  /** What a parser has found in the line. */
+  protected setBytes(id: number, form: ValueForm, start: number, end: number): void {
+    const slot = this.#slotFor(id);
+    this.#forms[slot] = form;
+    this.#starts[slot] = start;
+    this.#ends[slot] = end;
+    this.#categories[slot] = PARSED;
+  }
+
+  /** Of a value that is plain. */
+  protected hasBytes(slot: number, bytes: Uint8Array): boolean {
+    const start = this.#starts[slot]!;
+    if (this.#ends[slot]! - start !== bytes.length) return false;
+    for (let index = 0; index < bytes.length; index++) {
+      if (this.#text[start + index] !== bytes[index]) return false;
+    }
+    return true;
+  }
+
+  /** -1 for a name that was not added. */
+  protected slotOf(id: number): number {
+    return id < this.#slots.length ? this.#slots[id]! - 1 : -1;
+  }
+
+  #slotFor(id: number): number {
+    const known = this.slotOf(id);
+    if (known >= 0) return known;
+    const slot = this.count++;
+    if (slot >= this.#ids.length) this.#grow();
+    if (id >= this.#slots.length) this.#growSlots(id);
+    this.#ids[slot] = id;
+    this.#slots[id] = slot + 1;
+    return slot;
+  }
+
+  /** The last slot moves into the gap. */
+  protected remove(slot: number): void {
+    const last = --this.count;
+    this.#slots[this.#ids[slot]!] = 0;
+    if (slot === last) return;
+    this.#ids[slot] = this.#ids[last]!;
+    this.#values[slot] = this.#values[last]!;
+    this.#hashes[slot] = this.#hashes[last]!;
+    this.#forms[slot] = this.#forms[last]!;
+    this.#starts[slot] = this.#starts[last]!;
+    this.#ends[slot] = this.#ends[last]!;
+    this.#categories[slot] = this.#categories[last]!;
+    this.#slots[this.#ids[slot]!] = slot + 1;
+  }
+
+  #decode(slot: number): void {
+    const start = this.#starts[slot]!;
+    const end = this.#ends[slot]!;
+    const form = this.#forms[slot];
+    if (form === JSON_ESCAPED) {
+      const text = cleanText(unescapeText(this.#text, start, end) ?? "");
+      this.#values[slot] = text;
+      this.#hashes[slot] = hashText(text);
+    } else {
+      this.#values[slot] =
+        form === EXACT
+          ? this.#known.exact(this.#text, start, end)
+          : this.#known.clean(this.#text, start, end);
+      this.#hashes[slot] = this.#known.hash;
+    }
+    this.#forms[slot] = READY;
+  }
+
+  #grow(): void {
+    this.#ids = grown(this.#ids);
+    this.#hashes = grown(this.#hashes);
+    this.#starts = grown(this.#starts);
+    this.#ends = grown(this.#ends);
+    this.#forms = grown(this.#forms);
+    this.#categories = grown(this.#categories);
+  }
+
+  #growSlots(id: number): void {
+    this.#slots = grown(this.#slots, 2 * Math.max(id, this.#slots.length));
+  }
+}
