@@ -1,3 +1,4 @@
+/** Requests to S3 as commands of Amazon's client. */
 import {
   AbortMultipartUploadCommand,
   CompleteMultipartUploadCommand,

@@ -1,3 +1,4 @@
+/** The parts that a process starts for its roles, by the names that Loki has for them. */
 import type { Role } from "../../core/config/targets.ts";
 import type { AppSettings } from "./config.ts";
 import { sharesRings } from "./rings.ts";

@@ -1,3 +1,4 @@
+/** Finds the rows of a block that are the same entry as an earlier one (same-entry.ts). */
 import { lanesOf } from "../bytes/lanes.ts";
 import type { Block, MetadataColumn } from "../model/block.ts";
 import { hashEntry, NO_ROW, RowIndex } from "./row-index.ts";

@@ -1,3 +1,4 @@
+/** What expire.ts is given for the index of one tenant in one table, and what it answers. */
 import type { Cutoffs } from "../deletes/cutoffs.ts";
 import type { IndexReader } from "../index/reader.ts";
 import type { Table } from "../index/table.ts";

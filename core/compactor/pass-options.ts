@@ -1,3 +1,4 @@
+/** What one run of the compactor is given. */
 import type { LimitsOf } from "../model/limits.ts";
 import type { Schema } from "../model/schema.ts";
 import type { ByteSearch } from "../ports/byte-search.ts";

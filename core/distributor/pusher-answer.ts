@@ -1,3 +1,4 @@
+/** What the ingester says of a push, joined with what the distributor refused of it. */
 import { BadRequest } from "../model/errors.ts";
 import type { Validated } from "./validate.ts";
 

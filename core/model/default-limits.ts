@@ -1,3 +1,4 @@
+/** The limits of a tenant of which no configuration says anything. */
 import type { Limits } from "./limits.ts";
 
 /** Attributes of resources that are labels when nobody says otherwise. */

@@ -1,3 +1,4 @@
+/** Sets of a program's instructions, and its edges turned round, for whoever walks it backwards. */
 import { OP, type Program } from "./program.ts";
 
 /** A set of instructions, a bit each. */

@@ -1,3 +1,4 @@
+/** A query while it waits in a scheduler, and as a querier is sent it. */
 import { printGoDuration } from "../golang/duration.ts";
 import type { DraftOf, MessageOf } from "../rpc/message.ts";
 import type { FRONTEND_TO_SCHEDULER, SCHEDULER_TO_QUERIER } from "../rpc/queue.ts";

@@ -1,3 +1,4 @@
+/** Queriers as a frontend reaches them through schedulers. */
 import { unlessAborted } from "../concurrency/unless-aborted.ts";
 import type { HttpRequestDraft, HttpResponseMessage } from "../frontend/http-messages.ts";
 import { type Queriers, queueIsFull, queuePathOf } from "../frontend/queriers.ts";

@@ -1,3 +1,4 @@
+/** The side of the simulated network that answers calls. */
 import {
   RPC_CODES,
   RpcFailure,

@@ -1,3 +1,4 @@
+/** Which labels a row ends with and in which order, worked out once for all rows of a kind. */
 import { compareText } from "../../bytes/text.ts";
 import { STREAM } from "./added-labels.ts";
 import type { Names } from "./names.ts";
