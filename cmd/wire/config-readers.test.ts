@@ -141,7 +141,7 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
       "addresses circuit_breaker_consecutive_failures circuit_breaker_timeout host max_item_size service timeout update_interval",
     ),
   },
-  "cmd/wire/app.ts": { querier: "query_ingesters_within" },
+  "cmd/wire/reading-parts.ts": { querier: "query_ingesters_within" },
   "cmd/wire/index-gateways.ts": {
     "storage_config.tsdb_shipper.index_gateway_client": "server_address",
     "storage_config.boltdb_shipper.index_gateway_client": "server_address",
