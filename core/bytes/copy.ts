@@ -13,11 +13,16 @@ export function viewOf({ buffer, byteOffset, byteLength }: Uint8Array): DataView
 /** Copies `source[start, end)` to `at` of another buffer, which has room for it. */
 export function copyBytes(
   source: DataView,
-  start: number,
-  end: number,
+  sourceStart: number,
+  sourceEnd: number,
   target: DataView,
-  at: number,
+  targetStart: number,
 ): void {
+  // Bun keeps some whole numbers as doubles, such as those of a Float64Array. Once views have been given those here, it
+  // compiles every caller with calls into the runtime, for as long as the process lives: ten times as slow.
+  const start = sourceStart >>> 0;
+  const end = sourceEnd >>> 0;
+  const at = targetStart >>> 0;
   const size = end - start;
   if (size > BY_WORDS_MAX) {
     const bytes = new Uint8Array(source.buffer, source.byteOffset + start, size);
