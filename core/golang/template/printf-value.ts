@@ -94,9 +94,9 @@ function formatString(verb: string, text: string, arg: Value, spec: Spec): strin
   }
 }
 
-/** A byte that is no UTF-8 stands in our text as a lone surrogate. With `+` all is ASCII. */
+/** With `+` all is ASCII. */
 function quoted(text: string, flags: string): string {
-  const whole = quote(text).replace(/\\udc([89a-f][\da-f])/g, "\\x$1");
+  const whole = quote(text);
   return flags.includes("+") ? whole.replace(/[^\0-\x7f]/gu, codeEscape) : whole;
 }
 

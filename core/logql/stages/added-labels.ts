@@ -2,7 +2,9 @@
  * The labels that structured metadata and stages have added to the row at hand. Values that parsers found stay bytes until
  * somebody asks for them; most rows are dropped before that.
  */
+
 import { grown } from "../../bytes/copy.ts";
+import { matchesAt } from "./bytes-find.ts";
 import { unescapeText } from "./json-text.ts";
 import { cleanText, hashText, ValueCache } from "./text.ts";
 
@@ -133,11 +135,7 @@ export class AddedLabels {
   /** Of a value that is plain. */
   protected hasBytes(slot: number, bytes: Uint8Array): boolean {
     const start = this.#starts[slot]!;
-    if (this.#ends[slot]! - start !== bytes.length) return false;
-    for (let index = 0; index < bytes.length; index++) {
-      if (this.#text[start + index] !== bytes[index]) return false;
-    }
-    return true;
+    return this.#ends[slot]! - start === bytes.length && matchesAt(this.#text, bytes, start);
   }
 
   /** -1 for a name that was not added. */
