@@ -5,7 +5,7 @@
  *     a missed one         v2
  *     b has both       v1  v2        together v1 v2, also with a first
  *
- * Of two entries that no replica has both of, nobody knows which came first.
+ * Entries that are placed stay in their order: two that came from different replicas are not turned by a third that has both.
  */
 import { compareTimes } from "../bytes/lanes.ts";
 import { NO_ROW } from "./row-index.ts";
