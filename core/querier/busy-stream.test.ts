@@ -49,6 +49,27 @@ test("chunks that share a millisecond and no moment are counted without their te
   assert.ok(chunksRef > 5);
 });
 
+test("lines of one millisecond are counted and weighed by outlines as by their text", async () => {
+  const queries = [
+    'count_over_time({app="x"}[5s])',
+    'bytes_over_time({app="x"}[5s])',
+    'sum by (level) (bytes_over_time({app="x"} | logfmt [5s]))',
+    'count_over_time({app="x"} |= "warn" [5s])',
+  ];
+  for (let seed = 1; seed <= rounds(10); seed++) {
+    const random = new Random(seed);
+    const given = lines(() => random.pick([1, 1, 1, 90_000, 200_000, 1e6]));
+    const whole = await querierOf(given, MEMORY);
+    const stored = await querierOf(given, { ...STORED, targetSize: 400 * seed }, 1000);
+    assert.equal((await counted(stored)).blocksRead, 0);
+    for (const query of queries)
+      assert.ok(
+        isSameMatrix(await ask(stored, query), await ask(whole, query)),
+        `${seed}: ${query}`,
+      );
+  }
+});
+
 test("of chunks that overlap at their ends no more than those is read", async () => {
   const given = repeated(lines(() => 3_000_000));
   const cut = { ...STORED, targetSize: 1500, asGiven: true };

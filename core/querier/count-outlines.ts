@@ -109,5 +109,5 @@ export function mostlyAlone(spans: readonly OrderedSpan[]): OrderedSpan[] {
 
 /** One without rows has no bounds. */
 function withRows(outline: Outline | undefined): Outline | undefined {
-  return outline?.times.length === 0 ? undefined : outline;
+  return outline?.rows === 0 ? undefined : outline;
 }

@@ -9,6 +9,7 @@ import { neededPairsOf } from "../logql/stages/needed-pairs.ts";
 import { type Needles, needlesOf } from "../logql/stages/needles.ts";
 import { templateFields } from "../logql/stages/template.ts";
 import type { RangeAggregation, RangeOp } from "../logql/syntax/ast.ts";
+import { countsBytes } from "../logql/syntax/ast.ts";
 import type { Stage } from "../logql/syntax/ast-stages.ts";
 import type { Labels } from "../model/labels.ts";
 import type { FieldsNeed, OutlineNeed } from "../model/outline.ts";
@@ -48,7 +49,8 @@ export function outlineNeedOf({ scan }: MetricWork): OutlineNeed | undefined {
     if (fields !== undefined && textOf(fields.parser) !== textOf(parser)) return undefined;
     fields = { parser, names: united(fields?.names ?? new Set(), names) };
   }
-  return { metadata, words, ...(fields && { fields }) };
+  const bytes = scan.reads.some(({ aggregation }) => countsBytes(aggregation.op));
+  return { bytes, metadata, words, ...(fields && { fields }) };
 }
 
 /** What all lines that count have in their text. */

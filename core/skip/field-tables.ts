@@ -11,10 +11,7 @@ import type { FieldsHead } from "./fields.ts";
 import { isAnyOf, mayClash } from "./needed-names.ts";
 import { type Packed, writePacked } from "./packed.ts";
 import type { Slots } from "./slots.ts";
-import { counted, readColumn } from "./value-column.ts";
-
-/** Memory for each byte of a column: values become strings, and rows get kinds by them. */
-export const COLUMN_GROWTH = 4;
+import { counted, memoryOfColumn, readColumn } from "./value-column.ts";
 
 type Names = ReadonlySet<string> | "all";
 
@@ -51,16 +48,13 @@ export function readFieldTable<Head>(
 ): FieldTable<Head> | undefined {
   const head = section((bytes) => decodeHead(bytes, rows));
   const columns = new Map<string, Packed<ValueColumn>>();
+  const memoryOf = (size: number) => memoryOfColumn(size, rows);
   for (let left = counted(cursor); left > 0; left--) {
     const name = cursor.string();
     const decode = (bytes: Uint8Array) => readColumn(new ByteCursor(bytes), name, rows);
-    columns.set(name, section(decode, memoryOfColumn));
+    columns.set(name, section(decode, memoryOf));
   }
   return head.size === 0 ? undefined : { head, columns };
-}
-
-function memoryOfColumn(size: number): number {
-  return COLUMN_GROWTH * size;
 }
 
 /** About how many bytes of these columns are yet to be decoded. */

@@ -1,12 +1,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { ByteCursor } from "../bytes/cursor.ts";
 import { utf8 } from "../bytes/text.ts";
+import { ByteWriter } from "../bytes/writer.ts";
+import { portableCodecs } from "../compress/table.ts";
 import type { Block } from "../model/block.ts";
 import { Corrupt } from "../model/errors.ts";
 import type { Outline } from "../model/outline.ts";
 import { msCeilOf } from "../model/time.ts";
 import { Random } from "../sim/random.ts";
-import { decodeOutline, encodeOutline, inTimeOrder } from "./outline.ts";
+import { encodeOutline, inTimeOrder } from "./outline.ts";
+import { OutlineReader } from "./outline-reader.ts";
+import { Section, writePacked } from "./packed.ts";
 
 type Row = { time: bigint; line: string; metadata?: Record<string, string> };
 
@@ -42,16 +47,29 @@ function shownRows(rows: readonly Row[]): string[] {
     });
 }
 
-function shown({ times, startMs, bytes, metadata }: Outline): string[] {
-  return Array.from(times, (time, row) => {
+async function readerOf(bytes: Uint8Array, grown = (_: number) => {}): Promise<OutlineReader> {
+  const out = new ByteWriter();
+  await writePacked(out, bytes, portableCodecs);
+  return new OutlineReader(new Section(new ByteCursor(out.take())), grown);
+}
+
+const ALL = { bytes: true, metadata: "all" } as const;
+
+async function decodeOutline(bytes: Uint8Array): Promise<Outline> {
+  return await (await readerOf(bytes)).read(ALL, portableCodecs);
+}
+
+function shown({ rows, times, firsts, startMs, bytes, metadata }: Outline): string[] {
+  return Array.from({ length: rows }, (_, row) => {
+    const time = times[firsts?.findLastIndex((first) => first <= row) ?? row]!;
     const own = metadata.flatMap(({ name, values, numbers }) =>
       numbers[row] === 0 ? [] : [`${name},${values[numbers[row]! - 1]}`],
     );
-    return `${startMs + time} ${bytes[row + 1]! - bytes[row]!} ${own}`;
+    return `${startMs + time} ${bytes![row + 1]! - bytes![row]!} ${own}`;
   });
 }
 
-test("an outline has the times, sizes and metadata of all rows in order", () => {
+test("an outline has the times, sizes and metadata of all rows in order", async () => {
   for (let seed = 1; seed <= 50; seed++) {
     const random = new Random(seed);
     const unit = random.pick([1n, 1000n, 1_000_000n, 7n]);
@@ -65,18 +83,18 @@ test("an outline has the times, sizes and metadata of all rows in order", () => 
         return { time, line: "x".repeat(random.int(0, 300)), metadata };
       });
     });
-    const outline = decodeOutline(encodeOutline(inTimeOrder(all.map(blockOf)))!.bytes);
+    const outline = await decodeOutline(encodeOutline(inTimeOrder(all.map(blockOf)))!.bytes);
     assert.deepEqual(shown(outline), shownRows(all.flat()), `seed ${seed}`);
   }
 });
 
-test("names with many values are left out, and known to be missing", () => {
+test("names with many values are left out, and known to be missing", async () => {
   const rows = Array.from({ length: 300 }, (_, row) => {
     return { time: BigInt(row), line: "", metadata: { trace: `t${row}`, level: "info" } };
   });
   const { bytes, missing } = encodeOutline([blockOf(rows)])!;
   assert.deepEqual(missing, ["trace"]);
-  assert.equal(shown(decodeOutline(bytes))[299], "1 0 level,info");
+  assert.equal(shown(await decodeOutline(bytes))[299], "1 0 level,info");
 });
 
 test("lines that lie years apart have no outline", () => {
@@ -92,24 +110,49 @@ test("lines that lie years apart have no outline", () => {
   );
 });
 
-test("a cut outline is refused", () => {
+test("a cut outline is refused", async () => {
   const { bytes } = encodeOutline([blockOf([{ time: 5n, line: "abc", metadata: { a: "b" } }])])!;
   for (let size = 0; size < bytes.length; size++) {
-    assert.throws(() => decodeOutline(bytes.subarray(0, size)), Corrupt);
+    await assert.rejects(decodeOutline(bytes.subarray(0, size)), Corrupt);
   }
 });
 
-test("of ever new names of metadata the first have columns, and the others are known to be missing", () => {
+test("of ever new names of metadata the first have columns, and the others are known to be missing", async () => {
   const rows = Array.from({ length: 1000 }, (_, at) => ({
     time: BigInt(at),
     line: "",
     metadata: { [`k${at}`]: "v" },
   }));
   const { bytes, missing } = encodeOutline([blockOf(rows)])!;
-  const names = decodeOutline(bytes).metadata.map(({ name }) => name);
+  const names = (await decodeOutline(bytes)).metadata.map(({ name }) => name);
   assert.equal(names.length, 128);
   assert.deepEqual(
     [...names, ...missing],
     rows.map((_, at) => `k${at}`),
   );
+});
+
+test("an outline takes memory for what was asked of it, once, and for moments where rows share them", async () => {
+  const rows = Array.from({ length: 1000 }, (_, at) => ({
+    time: BigInt(Math.floor(at / 100)) * 1_000_000_000n,
+    line: "x".repeat(at % 200),
+    metadata: { a: "1", b: `${at % 3}` },
+  }));
+  let memory = 0;
+  const reader = await readerOf(encodeOutline([blockOf(rows)])!.bytes, (more) => {
+    memory += more;
+  });
+  const read = (...names: string[]) => reader.read({ metadata: new Set(names) }, portableCodecs);
+  const bytesOfRow = () => Math.round(memory / rows.length);
+  assert.deepEqual((await read("app")).metadata, []);
+  assert.equal(bytesOfRow(), 0);
+  const [one, other] = await Promise.all([read("b"), read("b")]);
+  assert.deepEqual(one.metadata[0]?.values, ["0", "1", "2"]);
+  assert.equal(one.metadata[0], other.metadata[0]);
+  assert.equal(bytesOfRow(), 1);
+  assert.ok(reader.unread(ALL) > 0);
+  const all = await reader.read(ALL, portableCodecs);
+  assert.deepEqual(shown(all), shownRows(rows));
+  assert.deepEqual([bytesOfRow(), reader.unread(ALL)], [6, 0]);
+  assert.deepEqual((await read("a")).metadata, [all.metadata[0]]);
 });

@@ -1,19 +1,18 @@
-/** The bytes of a chunk's outline, which are drawn in FORMAT.md beside this file. */
-import { ByteCursor } from "../bytes/cursor.ts";
+/** Writes a chunk's outline, whose bytes are drawn in FORMAT.md beside this file. */
 import { lanesOf } from "../bytes/lanes.ts";
 import { ByteWriter } from "../bytes/writer.ts";
 import { mergeBlocks } from "../chunk/merge.ts";
 import type { Block } from "../model/block.ts";
-import { Corrupt } from "../model/errors.ts";
 import type { Outline } from "../model/outline.ts";
 import { msCeilOf } from "../model/time.ts";
-import { readColumns, valueColumns, writeColumns } from "./value-column.ts";
+import { valueColumns, writeColumns } from "./value-column.ts";
 
 /** Numbers of 32 bits hold no more. */
 const NUMBER_MAX = 0xffffffff;
 const LOW = 4_294_967_296;
 const NS_PER_MS = 1_000_000;
 
+/** With a time for each row. */
 export type RowTimes = Pick<Outline, "startMs" | "times">;
 
 export interface EncodedOutline {
@@ -45,24 +44,6 @@ export function encodeOutline(all: readonly Block[]): EncodedOutline | undefined
   const { columns, missing } = valueColumns(all);
   writeColumns(out, columns);
   return { bytes: out.take(), rows, times, missing };
-}
-
-/** Throws Corrupt when the bytes are not those of an outline. */
-export function decodeOutline(encoded: Uint8Array): Outline {
-  const cursor = new ByteCursor(encoded);
-  const rows = cursor.uvarint();
-  // A row takes two bytes at least.
-  if (2 * rows > cursor.left) throw new Corrupt(`outline claims ${rows} rows`);
-  const minTime = rows === 0 ? 0n : cursor.varint64();
-  const maxTime = rows === 0 ? 0n : cursor.varint64();
-  const [times, bytes] = [new Uint32Array(rows), new Uint32Array(rows + 1)];
-  let sum = 0;
-  for (let row = 0; row < rows; row++) times[row] = sum += cursor.uvarint();
-  sum = 0;
-  for (let row = 1; row <= rows; row++) bytes[row] = sum += cursor.uvarint();
-  const metadata = readColumns(cursor, rows);
-  if (cursor.left > 0) throw new Corrupt(`${cursor.left} bytes after the outline`);
-  return { times, startMs: msCeilOf(minTime), minTime, maxTime, bytes, metadata };
 }
 
 /** Blocks whose rows are in time order one after the other: put together as a query does it where they overlap. */

@@ -36,7 +36,7 @@ async function pack(
   }
 }
 
-export class Packed<T> {
+export class Section {
   /** Unpacked; 0 for a section that is not there. */
   readonly size: number;
   readonly #encoding: Encoding = ENCODINGS.none;
@@ -44,14 +44,11 @@ export class Packed<T> {
   readonly #file: Uint8Array;
   readonly #start: number = 0;
   readonly #end: number = 0;
-  readonly #decode: (bytes: Uint8Array) => T;
-  #value: Promise<T> | undefined;
 
   /** Throws Corrupt. */
-  constructor(cursor: ByteCursor, decode: (bytes: Uint8Array) => T) {
+  constructor(cursor: ByteCursor) {
     this.size = cursor.uvarint();
     this.#file = cursor.bytes;
-    this.#decode = decode;
     if (this.size > UNPACKED_MAX) throw new Corrupt(`skip file claims ${this.size} bytes`);
     if (this.size === 0) return;
     const size = cursor.uvarint();
@@ -61,20 +58,37 @@ export class Packed<T> {
     this.#end = cursor.at;
   }
 
+  /** Anew each time. Rejects with Corrupt. */
+  async unpack(codecs: Codecs): Promise<Uint8Array> {
+    const options = { sizeMax: this.size, sizeHint: this.size };
+    const bytes = this.#file.subarray(this.#start, this.#end);
+    return await codecs.decompress(this.#encoding, bytes, options);
+  }
+}
+
+/** A section that is decoded as a whole, and once. */
+export class Packed<T> {
+  readonly #section: Section;
+  readonly #decode: (bytes: Uint8Array) => T;
+  #value: Promise<T> | undefined;
+
+  constructor(cursor: ByteCursor, decode: (bytes: Uint8Array) => T) {
+    this.#section = new Section(cursor);
+    this.#decode = decode;
+  }
+
+  get size(): number {
+    return this.#section.size;
+  }
+
   /** Bytes that `value` has yet to decode. */
   get unread(): number {
     return this.#value === undefined ? this.size : 0;
   }
 
-  /** Decoded once. Rejects with Corrupt. */
+  /** Rejects with Corrupt. */
   value(codecs: Codecs): Promise<T> {
-    this.#value ??= this.#unpack(codecs);
+    this.#value ??= this.#section.unpack(codecs).then(this.#decode);
     return this.#value;
-  }
-
-  async #unpack(codecs: Codecs): Promise<T> {
-    const options = { sizeMax: this.size, sizeHint: this.size };
-    const bytes = this.#file.subarray(this.#start, this.#end);
-    return this.#decode(await codecs.decompress(this.#encoding, bytes, options));
   }
 }

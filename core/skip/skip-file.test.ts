@@ -21,7 +21,7 @@ test("a file of version 7 knows the block, the size and the fields of each line 
   const table = readTable(chunk);
   const fields = { parser: "logfmt", names: new Set(["took"]) } as const;
   const outline = (await skip.outline(
-    { metadata: "all", words: new Set(["error"]), fields },
+    { bytes: true, metadata: "all", words: new Set(["error"]), fields },
     codecs,
   ))!;
   const { values, numbers } = outline.fields!.columns[0]!;
@@ -32,7 +32,7 @@ test("a file of version 7 knows the block, the size and the fields of each line 
       const line = fromUtf8(text, starts[row]!, ends[row]!);
       assert.deepEqual(candidatesOf(skip.filters, wantedOf([[line]])), [number]);
       assert.ok(line.includes(` took=${values[numbers[at]! - 1]} `));
-      assert.equal(outline.bytes[at + 1]! - outline.bytes[at]!, line.length);
+      assert.equal(outline.bytes![at + 1]! - outline.bytes![at]!, line.length);
       assert.equal(outline.words![0]!.numbers[at], Number(line.includes("error")));
     }
   }

@@ -11,7 +11,6 @@ import type { Codecs } from "../ports/codecs.ts";
 import { FileFilters } from "./block-filters.ts";
 import { decodeDigests } from "./digests.ts";
 import {
-  COLUMN_GROWTH,
   capturedFields,
   type FieldTable,
   namedFields,
@@ -21,8 +20,8 @@ import {
 } from "./field-tables.ts";
 import { decodeFields, type FieldsHead } from "./fields.ts";
 import { isAnyOf } from "./needed-names.ts";
-import { decodeOutline } from "./outline.ts";
-import { Packed } from "./packed.ts";
+import { OutlineReader } from "./outline-reader.ts";
+import { Packed, Section } from "./packed.ts";
 import { decodeSlots, type Slots } from "./slots.ts";
 import { counted } from "./value-column.ts";
 import { mayHaveValue } from "./value-filter.ts";
@@ -37,8 +36,6 @@ export function isSkipFile(head: Uint8Array): boolean {
   return head.length >= 4 && new ByteCursor(head).u32() === MAGIC;
 }
 
-/** Memory that a row of an outline takes, but for its metadata: its time, its size, and its place among the rows of its kind. */
-const ROW_BYTES = 12;
 /** Memory of the objects that hold a file's sections. */
 const FILE_BYTES = 2048;
 
@@ -46,10 +43,10 @@ export class SkipFile {
   /** Bytes of memory, with what has been unpacked so far. */
   size: number;
   readonly filters: FileFilters;
-  readonly #grown: () => void;
+  readonly #grown: Outline["grown"];
   /** Names of metadata that the outline lacks. */
   readonly #missing: ReadonlySet<string>;
-  readonly #outline: Packed<Outline>;
+  readonly #outline: OutlineReader;
   readonly #words: Packed<WordRows>;
   readonly #fields: FieldTable<FieldsHead> | undefined;
   /** Earlier files of this version end before these three. */
@@ -59,10 +56,13 @@ export class SkipFile {
   /** How many of the outline's rows each block has; 0 for all where they overlap. */
   readonly #blockRows: number[] = [];
 
-  /** Throws Corrupt. `grown` is told when `size` has become more. */
+  /** Throws Corrupt. `grown` is told when `size` has changed. */
   constructor(bytes: Uint8Array, grown: () => void = () => {}) {
     this.size = FILE_BYTES + bytes.length;
-    this.#grown = grown;
+    this.#grown = (more) => {
+      this.size += more;
+      grown();
+    };
     this.filters = new FileFilters(bytes);
     const cursor = new ByteCursor(bytes);
     const magic = cursor.u32();
@@ -70,12 +70,8 @@ export class SkipFile {
     if (cursor.u32() !== crc32c(bytes, HEAD_SIZE)) throw new Corrupt("skip file is damaged");
     const rows = cursor.uvarint();
     this.#missing = new Set(Array.from({ length: counted(cursor) }, () => cursor.string()));
-    this.#outline = this.#section(cursor, decodeOutline, (size) => size + ROW_BYTES * rows);
-    this.#words = this.#section(
-      cursor,
-      (own) => new WordRows(own, rows),
-      () => COLUMN_GROWTH * rows,
-    );
+    this.#outline = new OutlineReader(new Section(cursor), this.#grown);
+    this.#words = this.#section(cursor, (own) => new WordRows(own, rows, this.#grown));
     const reading = {
       rows,
       section: this.#section.bind(this, cursor) as TableReading<never>["section"],
@@ -97,8 +93,7 @@ export class SkipFile {
     memoryOf = (size: number) => size,
   ): Packed<T> {
     return new Packed(cursor, (bytes) => {
-      this.size += memoryOf(bytes.length);
-      this.#grown();
+      this.#grown(memoryOf(bytes.length));
       return decode(bytes);
     });
   }
@@ -125,12 +120,13 @@ export class SkipFile {
   }
 
   /** About how many bytes `outline` has yet to decode. */
-  unread({ fields }: OutlineNeed): number {
-    const bytes = this.#outline.unread;
+  unread(need: OutlineNeed): number {
+    const { fields } = need;
+    const bytes = this.#outline.unread(need);
     if (fields === undefined) return bytes;
     // Which slots a pattern wants is not known yet: a column has a byte a row, as the outline has two.
     if (typeof fields.parser !== "string")
-      return bytes + (this.#slots?.head.unread ? this.#outline.size : 0);
+      return bytes + (this.#slots?.head.unread ? this.#outline.section.size : 0);
     return bytes + unreadOf(this.#fields, fields.names);
   }
 
@@ -142,7 +138,7 @@ export class SkipFile {
       if (need.fields !== undefined && fields === undefined) return undefined;
       const words: ValueColumn[] = [];
       for (const word of need.words) words.push((await this.#words.value(codecs)).column(word));
-      return { ...(await this.#outline.value(codecs)), words, ...(fields && { fields }) };
+      return { ...(await this.#outline.read(need, codecs)), words, ...(fields && { fields }) };
     } catch (error) {
       if (error instanceof Corrupt) return undefined;
       throw error;

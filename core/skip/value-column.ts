@@ -84,11 +84,22 @@ export function writeNumbers(out: ByteWriter, numbers: ValueColumn["numbers"]): 
   out.raw(numbers instanceof Uint8Array ? numbers : encodeWide(numbers));
 }
 
-/** Throws Corrupt when there are no such columns. */
-export function readColumns(cursor: ByteCursor, rows: number): ValueColumn[] {
-  return Array.from({ length: counted(cursor) }, () => readColumn(cursor, cursor.string(), rows));
+/** Memory for each byte of a column's values, which become strings. */
+const VALUE_GROWTH = 4;
+
+/** About what a column of so many bytes takes when it is read. */
+export function memoryOfColumn(size: number, rows: number): number {
+  return rows + VALUE_GROWTH * (size - rows);
 }
 
+/** Throws Corrupt when there is no such column. */
+export function passColumn(cursor: ByteCursor, rows: number): void {
+  const count = counted(cursor);
+  for (let left = count; left > 0; left--) cursor.skip(cursor.uvarint());
+  cursor.skip(count > VALUES_MAX ? 2 * rows : rows);
+}
+
+/** Throws Corrupt when there is no such column. */
 export function readColumn(cursor: ByteCursor, name: string, rows: number): ValueColumn {
   const values = Array.from({ length: counted(cursor) }, () => cursor.string());
   const isWide = values.length > VALUES_MAX;

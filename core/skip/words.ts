@@ -68,9 +68,12 @@ function mark(bits: Uint8Array, { block, first, needle, search }: Look): number 
 export class WordRows {
   readonly #bytes: Uint8Array;
   readonly #rows: number;
+  readonly #grown: (bytes: number) => void;
   readonly #columns = new Map<string, ValueColumn>();
 
-  constructor(bytes: Uint8Array, rows: number) {
+  /** `grown` is told of the memory that each column takes. */
+  constructor(bytes: Uint8Array, rows: number, grown: (bytes: number) => void) {
+    this.#grown = grown;
     this.#bytes = bytes;
     this.#rows = rows;
   }
@@ -81,6 +84,7 @@ export class WordRows {
     if (column === undefined) {
       column = { name: word, values: [word], numbers: this.#numbers(word) };
       this.#columns.set(word, column);
+      this.#grown(this.#rows);
     }
     return column;
   }

@@ -44,7 +44,12 @@ export interface MsWindow {
   readonly lastMs: number;
 }
 
-export function rowsIn({ times, startMs }: Outline, { afterMs, lastMs }: MsWindow): RowRange {
+/** The first row of a moment; of the one behind the last, how many rows there are. */
+export function rowOf({ firsts }: Outline, moment: number): number {
+  return firsts === undefined ? moment : firsts[moment]!;
+}
+
+export function momentsIn({ times, startMs }: Outline, { afterMs, lastMs }: MsWindow): RowRange {
   const all = { first: 0, end: times.length };
   return {
     first: firstAfter(times, afterMs - startMs, 0, all),
@@ -53,35 +58,35 @@ export function rowsIn({ times, startMs }: Outline, { afterMs, lastMs }: MsWindo
 }
 
 /** Undefined when some row cannot be told. */
-export function cutRows(outline: Outline, rows: RowRange, edges: MsEdges): RowRuns | undefined {
+export function cutRows(outline: Outline, moments: RowRange, edges: MsEdges): RowRuns | undefined {
   const { startMs, times } = outline;
-  const searched = { first: 0, end: rows.end };
-  const [panes, starts]: [number[], number[]] = [[], [rows.first]];
-  let row = rows.first;
+  const searched = { first: 0, end: moments.end };
+  const [panes, starts]: [number[], number[]] = [[], [rowOf(outline, moments.first)]];
+  let moment = moments.first;
   let pane = -1;
   let size = 0;
-  while (row < rows.end) {
-    const ms = startMs + times[row]!;
-    const first = row;
+  while (moment < moments.end) {
+    const ms = startMs + times[moment]!;
+    const first = moment;
     pane =
       pane + 1 < edges.ms.length && ms <= edges.ms[pane + 1]!
         ? pane + 1
         : firstAtLeast(edges.ms, ms);
     if (pane === edges.ms.length) {
-      row = rows.end;
+      moment = moments.end;
     } else {
-      row = firstAfter(
+      moment = firstAfter(
         times,
         edges.ms[pane]! - startMs,
-        Math.min(row + size, rows.end - 1),
+        Math.min(moment + size, moments.end - 1),
         searched,
       );
-      size = row - first;
-      const isUnsure = !edges.areWhole && times[row - 1]! + startMs === edges.ms[pane];
+      size = moment - first;
+      const isUnsure = !edges.areWhole && times[moment - 1]! + startMs === edges.ms[pane];
       if (isUnsure) return undefined;
     }
     panes.push(pane);
-    starts.push(row);
+    starts.push(rowOf(outline, moment));
   }
   return { panes, starts };
 }

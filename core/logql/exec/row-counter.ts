@@ -14,12 +14,12 @@ import { compileExtractor, type Extractor } from "../stages/extract.ts";
 import { LabelSet } from "../stages/label-set.ts";
 import { PipelineError } from "../stages/pipeline-error.ts";
 import type { Samples } from "../stages/samples.ts";
-import type { RangeAggregation } from "../syntax/ast.ts";
+import { countsBytes, type RangeAggregation } from "../syntax/ast.ts";
 import { addAlike, addKinds } from "./add-rows.ts";
-import { cutRows, type MsEdges, type MsWindow, msEdgesOf, rowsIn } from "./cut-rows.ts";
+import { cutRows, type MsEdges, type MsWindow, momentsIn, msEdgesOf, rowOf } from "./cut-rows.ts";
 import type { LeafRun } from "./leaf.ts";
 import type { MetricWork } from "./metric-work.ts";
-import { type KindSamples, kindsOf, neededColumns, type RowKinds } from "./row-kinds.ts";
+import { type KindSamples, kindsOf, type RowKinds } from "./row-kinds.ts";
 import { StandIns } from "./stand-ins.ts";
 import { type UnwrappedColumn, unwrappedColumn } from "./unwrapped-values.ts";
 import { type WordFilter, wordFilters, wordTest } from "./word-filters.ts";
@@ -43,14 +43,12 @@ export class RowCounter {
   readonly #leaves: readonly LeafRun[];
   readonly #edges: readonly MsEdges[];
   readonly #reads: readonly CountedRead[];
-  readonly #need: OutlineNeed;
   readonly #search: ByteSearch;
   readonly #standIns: StandIns;
 
   constructor({ scan }: MetricWork, need: OutlineNeed, { search, clock, leaves }: RowCounterTools) {
     this.#leaves = leaves;
     this.#edges = this.#leaves.map(({ panes }) => msEdgesOf(panes));
-    this.#need = need;
     this.#search = search;
     this.#standIns = new StandIns(need.metadata);
     this.#reads = scan.reads.map(({ aggregation, leaves: own }) => {
@@ -61,7 +59,7 @@ export class RowCounter {
         filters,
         aggregation: rest,
         extractor: compileExtractor(rest, { search, now: () => clock.now() }),
-        isBytes: aggregation.op === "bytes_over_time" || aggregation.op === "bytes_rate",
+        isBytes: countsBytes(aggregation.op),
         leaves: own,
       };
     });
@@ -69,7 +67,7 @@ export class RowCounter {
 
   /** Gives how many rows the window has; undefined when their text has to be read after all: nothing was taken then. */
   take(stream: StreamId, outline: Outline, window: MsWindow): number | undefined {
-    const range = rowsIn(outline, window);
+    const range = momentsIn(outline, window);
     const runs = this.#edges.map((edges) => cutRows(outline, range, edges));
     if (!runs.every((each) => each !== undefined)) return undefined;
     const own = this.#unwrappedOf(stream, outline);
@@ -83,7 +81,7 @@ export class RowCounter {
         else addKinds(this.#leaves[leaf]!, runs[leaf]!, rows, kinds!.ofRows);
       }
     });
-    return range.end - range.first;
+    return rowOf(outline, range.end) - rowOf(outline, range.first);
   }
 
   /** Undefined when a line fails in a stage: whether that counts depends on its time. */
@@ -131,16 +129,13 @@ export class RowCounter {
   }
 
   #kindsOf(outline: Outline, unwrapped: UnwrappedColumn | undefined): RowKinds | undefined {
-    const needed = neededColumns(outline, this.#need);
-    const { fields } = needed;
-    if (fields === undefined || unwrapped === undefined) {
-      return kindsOf(outline, needed);
-    }
+    const { fields } = outline;
+    if (fields === undefined || unwrapped === undefined) return kindsOf(outline);
     // Of a column whose values are taken by themselves a kind has to know whether there is one.
     const columns = fields.columns.map((column) =>
       column === unwrapped.column ? unwrapped.presence : column,
     );
-    return kindsOf(outline, { ...needed, fields: { ...fields, columns } });
+    return kindsOf({ ...outline, fields: { ...fields, columns } });
   }
 }
 

@@ -4,10 +4,10 @@
  */
 import type { Block } from "../../model/block.ts";
 import { NO_ODD_LINES } from "../../model/fields.ts";
-import type { Outline, OutlineNeed } from "../../model/outline.ts";
+import type { Outline } from "../../model/outline.ts";
 import type { ValueColumn } from "../../model/value-column.ts";
 import type { LabelSet } from "../stages/label-set.ts";
-import { type Kind, type LineColumns, linesOfKinds } from "./kind-lines.ts";
+import { type Kind, linesOfKinds } from "./kind-lines.ts";
 
 export type KindNumbers = Uint16Array | Uint32Array;
 
@@ -39,56 +39,48 @@ export interface RowKinds {
   hasWord(kind: number, word: number): boolean;
 }
 
-/** The columns that matter. */
-export interface KindColumns extends LineColumns {
-  readonly words: readonly ValueColumn[];
-}
-
-/** What an outline has of what is needed. */
-export function neededColumns(
-  { metadata, fields, words = [] }: Outline,
-  need: OutlineNeed,
-): KindColumns {
-  return { metadata: named(metadata, need.metadata), words, ...(fields && { fields }) };
-}
-
-function named(columns: readonly ValueColumn[], names: ReadonlySet<string> | "all") {
-  return columns.filter(({ name }) => names === "all" || names.has(name));
-}
-
 /** Pairs of a kind and a value of another column that a table has room for. */
 const TABLE_MAX = 1 << 22;
 
 /** What the rows of a chunk were parted by lately, and into what. It goes with their outline. */
 const lately = new WeakMap<Outline["times"], { by: readonly unknown[]; kinds: RowKinds }[]>();
-const LATELY_MAX = 2;
+/** Panels of a dashboard ask in turn: with one more than these, each pushes out what the next one wants. */
+const LATELY_MAX = 6;
+/** Memory of a row, for its kind and its place among the rows of that; and of a kind, but for its line. */
+const [ROW_BYTES, KIND_BYTES] = [6, 32];
 /** More kinds than these take too much memory to be kept. */
 const KEPT_KINDS_MAX = 1024;
 
 /** Undefined when there are too many to be worth it. Kinds depend on columns alone, not on what is asked of them. */
-export function kindsOf({ times }: Outline, given: KindColumns): RowKinds | undefined {
-  const { metadata, fields, words } = given;
+export function kindsOf(outline: Outline): RowKinds | undefined {
+  const { times, metadata, fields, words = [], grown } = outline;
   const by = [...metadata, fields?.odd, ...(fields?.columns ?? []), ...words];
   const known = lately.get(times) ?? [];
   const same = known.find(
     (own) => own.by.length === by.length && own.by.every((it, at) => it === by[at]),
   );
   if (same !== undefined) return same.kinds;
-  const found = partRows(times.length, given);
+  const found = partRows(outline);
   if (found?.ofRows === undefined || found.lines.rows > KEPT_KINDS_MAX) return found;
   const kinds = { ...found, ofRows: { numbers: new Uint16Array(found.ofRows.numbers) } };
-  lately.set(times, [{ by, kinds }, ...known].slice(0, LATELY_MAX));
+  const oldest = known.length < LATELY_MAX ? undefined : known.pop();
+  lately.set(times, [{ by, kinds }, ...known]);
+  grown(memoryOf(kinds) - (oldest ? memoryOf(oldest.kinds) : 0));
   return kinds;
 }
 
-function partRows(rows: number, given: KindColumns): RowKinds | undefined {
-  const { metadata, fields, words } = given;
+function memoryOf({ ofRows, lines }: RowKinds): number {
+  return ROW_BYTES * ofRows!.numbers.length + KIND_BYTES * lines.rows + lines.text.length;
+}
+
+function partRows(outline: Outline): RowKinds | undefined {
+  const { rows, metadata, fields, words = [] } = outline;
   const { columns: ofFields = [], odd = NO_ODD_LINES } = fields ?? {};
   const columns = [...metadata, ...ofFields, ...words];
   const firstWord = columns.length - words.length;
   let kinds: Kind[] = [{ values: columns.map(() => 0) }];
   const found = () => ({
-    lines: linesOfKinds(kinds, given),
+    lines: linesOfKinds(kinds, outline),
     hasWord: wordsOf(kinds, firstWord, words.length),
   });
   if (columns.length === 0 && odd.rows.length === 0) return found();

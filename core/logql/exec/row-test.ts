@@ -11,7 +11,7 @@ import { metricHints } from "../stages/hints.ts";
 import { compilePipeline, type Pipeline } from "../stages/pipeline.ts";
 import { templateFields } from "../stages/template.ts";
 import type { Stage } from "../syntax/ast-stages.ts";
-import { kindsOf, neededColumns } from "./row-kinds.ts";
+import { kindsOf } from "./row-kinds.ts";
 import { type WordFilter, wordFilters, wordTest } from "./word-filters.ts";
 
 /** Undefined when the stages say nothing of lines that an outline could tell. */
@@ -67,7 +67,7 @@ class StagesTest implements RowTest {
   }
 
   wanted(stream: StreamId, outline: Outline): Uint8Array | undefined {
-    const kinds = kindsOf(outline, neededColumns(outline, this.need));
+    const kinds = kindsOf(outline);
     if (kinds?.ofRows === undefined) return undefined;
     const { lines } = kinds;
     const { numbers } = kinds.ofRows;

@@ -5,7 +5,7 @@
  */
 import { printMatchers } from "../../labels/matcher.ts";
 import type { Matcher } from "../../model/matcher.ts";
-import type { Grouping, RangeAggregation, RangeOp } from "../syntax/ast.ts";
+import { countsBytes, type Grouping, type RangeAggregation, type RangeOp } from "../syntax/ast.ts";
 import { indexMatchers } from "./push-down.ts";
 import { lastStep, type Steps } from "./steps.ts";
 
@@ -56,7 +56,7 @@ export class LeafSet {
     const { log, unwrap, range, offset } = logRange;
     const leaf = { op, ...(parameter === undefined ? {} : { parameter }), range, offset };
     const grouping = op === "absent_over_time" ? NO_NAMES : aggregation.grouping;
-    const readKey = keyOf({ log, unwrap, grouping, bytes: BYTES.has(op) });
+    const readKey = keyOf({ log, unwrap, grouping, bytes: countsBytes(op) });
     const key = `${readKey}${keyOf(leaf)}`;
     const known = this.#demands.findIndex((demand) => demand.key === key);
     if (known >= 0) return known;
@@ -94,8 +94,6 @@ interface Demand {
 
 /** Absence has no labels. */
 const NO_NAMES: Grouping = { without: false, names: [] };
-
-const BYTES: ReadonlySet<RangeOp> = new Set(["bytes_over_time", "bytes_rate"]);
 
 /** Demands on the same streams whose times overlap. Times far apart are read apart: between them nothing is wanted. */
 function clusters(demands: readonly Demand[]): Demand[][] {

@@ -6,6 +6,7 @@ import { shortened } from "../../bytes/copy.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Grouping, RangeAggregation, RangeOp, VectorAggregation } from "../syntax/ast.ts";
+import { countsBytes } from "../syntax/ast.ts";
 import { metricHints } from "./hints.ts";
 import type { LabelSet } from "./label-set.ts";
 import type { Projection } from "./label-shape.ts";
@@ -74,7 +75,7 @@ export class Extractor {
     const { range } = aggregation;
     const { stages: all, tail } = splitTail(range.log.stages);
     if (tail.length > 0) throw new BadRequest(`${tail[0]!.kind} cannot be part of a metric query`);
-    const isBytes = aggregation.op === "bytes_rate" || aggregation.op === "bytes_over_time";
+    const isBytes = countsBytes(aggregation.op);
     const stages = isBytes ? all : withoutIdleFormats(all);
     const grouping = sampleGrouping(aggregation);
     const { unwrap } = range;

@@ -46,6 +46,11 @@ export type RangeOp =
   | "last_over_time"
   | "absent_over_time";
 
+/** Whether the sample of a line is its size. */
+export function countsBytes(op: RangeOp): boolean {
+  return op === "bytes_over_time" || op === "bytes_rate";
+}
+
 export interface RangeAggregation {
   readonly kind: "range";
   readonly op: RangeOp;
