@@ -29,8 +29,11 @@ const NONE_BYTES = 1000;
 /** What was not there is looked for again after this: other processes make skip files too. */
 const NONE_MS = 60_000;
 
-/** Beyond so many bytes, files leave memory when nobody has asked for them for a while: most queries follow the newest lines. */
-const [KEPT_BYTES, UNUSED_MS] = [64 << 20, 120_000];
+/**
+ * Beyond so many bytes, files leave memory when nobody has asked for them for a while: most queries follow the newest lines.
+ * Rules and dashboards that ask each minute keep theirs.
+ */
+const [KEPT_BYTES, UNUSED_MS] = [64 << 20, 75_000];
 
 /**
  * A file that was asked for within this time is worth more than one that is fetched. Else a dashboard over a little more than
