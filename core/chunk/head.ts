@@ -7,13 +7,12 @@
  * no entry has metadata.
  */
 
-import { copyBytes, viewOf } from "../bytes/copy.ts";
+import { viewOf } from "../bytes/copy.ts";
 import { compareTimes, lanesOf } from "../bytes/lanes.ts";
-import { returnBuffer, takeBuffer } from "../bytes/spare.ts";
-import { writeUvarint, writeVarint64 } from "../bytes/varint.ts";
 import type { Block } from "../model/block.ts";
 import type { Loan } from "../model/loan.ts";
-import { HeadPairs, pairsBytesMax, writePairs } from "./head-pairs.ts";
+import { HeadPairs } from "./head-pairs.ts";
+import { HeadText } from "./head-text.ts";
 import { PAIR_SIZE, type WrittenFormat } from "./layout.ts";
 import { Repeats } from "./repeats.ts";
 import { NO_PAIRS, type Pairs } from "./same-entry.ts";
@@ -30,7 +29,6 @@ interface Room {
 const ROOM_MIN: Room = { textSize: 256, rows: 4, pairs: 32 };
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
-const NO_VIEW = viewOf(NO_BYTES);
 const NO_TIMES: BigInt64Array = new BigInt64Array(0);
 const NO_NUMBERS: Uint32Array = new Uint32Array(0);
 
@@ -42,11 +40,7 @@ export class HeadBlock {
   #rows = 0;
   /** Bytes of lines, and eight a pair of metadata. */
   #size = 0;
-  #text = NO_BYTES;
-  #view = NO_VIEW;
-  #textSize = 0;
-  /** Whether the text is not ours to return: somebody may have a view of it for good, or it is returned already. */
-  #isGivenAway = false;
+  readonly #text: HeadText;
   #times = NO_TIMES;
   #lanes = NO_NUMBERS;
   #starts = NO_NUMBERS;
@@ -66,6 +60,7 @@ export class HeadBlock {
     this.#format = format;
     this.#symbols = symbols;
     this.room = room;
+    this.#text = new HeadText(room.textSize);
   }
 
   get rows(): number {
@@ -80,14 +75,14 @@ export class HeadBlock {
   /** Bytes of the buffers. */
   get memoryBytes(): number {
     const columns = this.#starts.byteLength + this.#ends.byteLength + this.#times.byteLength;
-    return this.#text.length + columns + (this.#pairs?.memoryBytes ?? 0);
+    return this.#text.bytes.length + columns + (this.#pairs?.memoryBytes ?? 0);
   }
 
   /** A stream that filled one block most often fills the next with about as much. */
   get nextRoom(): Room {
     const more = (count: number) => Math.ceil(1.1 * count);
     return {
-      textSize: more(this.#textSize),
+      textSize: more(this.#text.size),
       rows: more(this.#rows),
       pairs: more(this.#pairs?.count ?? 0),
     };
@@ -112,8 +107,12 @@ export class HeadBlock {
     const lanes = this.#lanes;
     lanes[2 * here] = low;
     lanes[2 * here + 1] = high;
-    const textSize = this.#textSize;
-    this.#writeRow(source.text, rows.starts[row]!, rows.ends[row]!, here, low, high);
+    const text = this.#text;
+    const textSize = text.size;
+    // Even a duplicate may move the text to a larger buffer.
+    this.#snapshot = undefined;
+    this.#starts[here] = text.writeRow(source.text, rows.starts[row]!, rows.ends[row]!, low, high);
+    this.#ends[here] = text.size;
     const pairs =
       rows.metadata === undefined || this.#format < 4
         ? NO_PAIRS.pairs
@@ -122,7 +121,7 @@ export class HeadBlock {
     // What is later than all cannot be a repetition.
     const order = here === 0 ? 1 : compareTimes(lanes, here, lanes, this.#latest);
     if (order <= 0 && this.#isDuplicate(here, order, pairs)) {
-      this.#textSize = textSize;
+      text.size = textSize;
       return "duplicate";
     }
     this.#keep(here, order, pairs, this.#ends[here]! - this.#starts[here]!);
@@ -131,7 +130,7 @@ export class HeadBlock {
 
   /** The rows in time order. Text is shared, and stays as it is while more is appended: for good, or while the loan lasts. */
   block(loan?: Loan): Block {
-    if (!loan?.add(this.#text)) this.#isGivenAway = true;
+    this.#text.show(loan);
     this.#snapshot ??= sortedByTime(this.#arrived());
     return this.#snapshot;
   }
@@ -143,8 +142,12 @@ export class HeadBlock {
 
   /** The bytes of a block of these rows, before compression. A view, unless rows came out of order. */
   payload(): Uint8Array {
-    if (this.#ascending) return this.#text.subarray(0, this.#textSize);
-    const room = { textSize: this.#text.length, rows: this.#rows, pairs: this.#pairs?.count ?? 0 };
+    if (this.#ascending) return this.#text.written();
+    const room = {
+      textSize: this.#text.bytes.length,
+      rows: this.#rows,
+      pairs: this.#pairs?.count ?? 0,
+    };
     const sorted = new HeadBlock(this.#format, this.#symbols, room);
     // Not `block`, which would keep the text from being released.
     const block = sortedByTime(this.#arrived());
@@ -154,9 +157,7 @@ export class HeadBlock {
 
   /** Gives the memory of the text back, unless `block` has shown it to somebody for good. Its payload is void afterwards. */
   release(): void {
-    if (!this.#isGivenAway) returnBuffer(this.#text);
-    // A second call would end a loan in its place.
-    this.#isGivenAway = true;
+    this.#text.release();
   }
 
   /** The row is written; makes it count. */
@@ -169,7 +170,6 @@ export class HeadBlock {
     }
     this.#rows = row + 1;
     this.#size += lineSize + (PAIR_SIZE * pairs.length) / 2;
-    this.#snapshot = undefined;
     if (this.#repeats?.isIndexing) this.#repeats.add(this.#columns(), row, this.#pairsOf(row));
   }
 
@@ -185,7 +185,7 @@ export class HeadBlock {
   }
 
   #columns() {
-    return { lanes: this.#lanes, text: this.#text, starts: this.#starts, ends: this.#ends };
+    return { lanes: this.#lanes, text: this.#text.bytes, starts: this.#starts, ends: this.#ends };
   }
 
   /** The rows as they came. */
@@ -195,53 +195,18 @@ export class HeadBlock {
     return {
       rows,
       times: this.#times.subarray(0, rows),
-      text: this.#text.subarray(0, this.#textSize),
+      text: this.#text.written(),
       starts: this.#starts.subarray(0, rows),
       ends: this.#ends.subarray(0, rows),
       ...(metadata && { metadata }),
     };
   }
 
-  /** Time, length and line, as FORMAT.md has them. */
-  #writeRow(
-    source: DataView,
-    start: number,
-    end: number,
-    row: number,
-    lowLane: number,
-    highLane: number,
-  ): void {
-    const size = end - start;
-    let at = this.#reserve(size + 16);
-    const text = this.#text;
-    at = writeUvarint(text, writeVarint64(text, at, lowLane | 0, highLane | 0), size);
-    copyBytes(source, start, end, this.#view, at);
-    this.#starts[row] = at;
-    this.#ends[row] = at + size;
-    this.#textSize = at + size;
-  }
-
   #writePairs(row: number, pairs: Uint32Array): void {
-    const at = this.#reserve(pairsBytesMax(pairs));
-    this.#textSize = writePairs(this.#text, at, pairs);
+    this.#text.writePairs(pairs);
     if (pairs.length > 0)
       this.#pairs ??= new HeadPairs(this.#symbols, { ...this.room, rows: this.#times.length });
     this.#pairs?.add(row, pairs);
-  }
-
-  /** Makes room for `size` bytes of text; gives where they go. */
-  #reserve(size: number): number {
-    const end = this.#textSize + size;
-    if (end > this.#text.length) {
-      const text = takeBuffer(Math.max(end, 2 * this.#text.length, this.room.textSize));
-      text.set(this.#text.subarray(0, this.#textSize));
-      this.release();
-      this.#text = text;
-      this.#view = viewOf(text);
-      this.#isGivenAway = false;
-      this.#snapshot = undefined;
-    }
-    return this.#textSize;
   }
 
   #growRows(): void {
@@ -259,7 +224,7 @@ export class HeadBlock {
 }
 
 /** Views of the block that rows were appended from last: they come by the hundred, and a view costs more than a row. */
-let last = { times: NO_TIMES, bytes: NO_BYTES, lanes: NO_NUMBERS, text: NO_VIEW };
+let last = { times: NO_TIMES, bytes: NO_BYTES, lanes: NO_NUMBERS, text: viewOf(NO_BYTES) };
 
 function columnsOf({ times, text }: Block): { lanes: Uint32Array; text: DataView } {
   if (times !== last.times || text !== last.bytes) {
