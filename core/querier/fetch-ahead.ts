@@ -7,7 +7,15 @@ export interface FetchBounds {
   readonly bytes: number;
   /** Spans of one scan being fetched at once. */
   readonly spans: number;
+  /**
+   * For a scan that may have enough soon: the bytes that it will surely want. Beyond those it fetches ahead about as much as it
+   * has taken, or the newest thousand lines would cost thirty chunks.
+   */
+  readonly sureBytes?: number;
 }
+
+/** What such a scan may fetch before it has taken any: little to waste, and many chunks where they are small. */
+const START_BYTES = 4 << 20;
 
 export const FETCH_BOUNDS: FetchBounds = { bytes: 48 << 20, spans: 32 };
 
@@ -25,6 +33,9 @@ export class FetchAhead {
   readonly #taken = new Set<Span>();
   #next = 0;
   #bytes = 0;
+  /** Both since the start. */
+  #openedBytes = 0;
+  #takenBytes = 0;
 
   /** Spans in the order in which they will be taken, more or less. */
   constructor(spans: readonly Span[], bounds = FETCH_BOUNDS, memory?: MemoryShare) {
@@ -36,6 +47,7 @@ export class FetchAhead {
   /** The blocks of a span. Each span may be taken once. Throws MemoryShort when others leave no room for it. */
   async take(span: Span): Promise<readonly BlockHandle[]> {
     this.#taken.add(span);
+    this.#takenBytes += span.bytes;
     const opening = this.#opening.get(span) ?? this.#needed(span);
     this.#ahead();
     try {
@@ -53,11 +65,14 @@ export class FetchAhead {
   }
 
   #ahead(): void {
+    const { sureBytes = Number.POSITIVE_INFINITY } = this.#bounds;
+    const openedMax = Math.max(sureBytes, START_BYTES + 2 * this.#takenBytes);
     for (; this.#next < this.#spans.length; this.#next++) {
       const span = this.#spans[this.#next]!;
       if (this.#taken.has(span) || this.#opening.has(span)) continue;
       const hasRoom = this.#bytes + span.bytes <= this.#bounds.bytes;
       if (!hasRoom || this.#opening.size >= this.#bounds.spans) return;
+      if (this.#openedBytes + span.bytes > openedMax) return;
       if (span.bytes > 0 && this.#memory?.holdSpare(span.bytes) === false) return;
       this.#open(span);
     }
@@ -67,6 +82,7 @@ export class FetchAhead {
     const opening: Opening = { blocks: span.open(), bytes: span.bytes };
     this.#opening.set(span, opening);
     this.#bytes += opening.bytes;
+    this.#openedBytes += span.bytes;
     // Whoever takes it sees the failure; until then it must not count as unhandled.
     opening.blocks.then(
       () => this.#correct(span, opening),

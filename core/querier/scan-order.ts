@@ -116,6 +116,12 @@ export function lowOfBlock({ times, rows }: Block, { direction }: ScanWindow): b
   return direction === "forward" ? times[0]! : -times[rows - 1]!;
 }
 
+/** Of the spans that reach the moment at which a scan starts: each may have its first row. */
+export function bytesAtStart(spans: readonly OrderedSpan[], window: ScanWindow): number {
+  const start = window.direction === "forward" ? window.from : 1n - window.through;
+  return spans.reduce((sum, { low, span }) => sum + (low <= start ? span.bytes : 0), 0);
+}
+
 /** Adds the blocks of an opened span to what is pending. */
 export function addPending(
   progress: StreamProgress,

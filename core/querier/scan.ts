@@ -24,6 +24,7 @@ import {
   addPending,
   byAge,
   byLow,
+  bytesAtStart,
   joinStreams,
   lowOf,
   lowOfBlock,
@@ -124,9 +125,10 @@ export class SourceScanner implements Scanner {
     const streams = await joinStreams(answers, request, pacer);
     await pacer?.step();
     const spans = streams.flatMap((progress) => progress.spans).sort(byLow);
+    const keepsAll = reader !== undefined && !drops(reader);
     const ahead = new FetchAhead(
       spans.map(({ span }) => span),
-      this.#bounds,
+      keepsAll ? { ...this.#bounds, sureBytes: bytesAtStart(spans, request) } : this.#bounds,
       request.memory,
     );
 
