@@ -31,6 +31,7 @@ export class OutlineReader {
   readonly #grown: Outline["grown"];
   #head: Head | undefined;
   #bytes: Uint32Array | undefined;
+  #unpacking: Promise<Uint8Array> | undefined;
 
   constructor(section: Section, grown: Outline["grown"]) {
     this.section = section;
@@ -48,10 +49,18 @@ export class OutlineReader {
   /** Rejects with Corrupt when the section is no outline. */
   async read(need: Need, codecs: Codecs): Promise<Outline> {
     if (this.#head === undefined || this.unread(need) > 0)
-      this.#decode(await this.section.unpack(codecs), need);
+      this.#decode(await this.#unpacked(codecs), need);
     const { times, columns } = this.#head!;
     const metadata = columns.filter((place) => isNeeded(place, need)).map(({ column }) => column!);
     return { ...times, bytes: this.#bytes, metadata, grown: this.#grown };
+  }
+
+  /** Once for all who wait meanwhile, as the panels of a dashboard do. */
+  #unpacked(codecs: Codecs): Promise<Uint8Array> {
+    this.#unpacking ??= this.section.unpack(codecs).finally(() => {
+      this.#unpacking = undefined;
+    });
+    return this.#unpacking;
   }
 
   /** What another query has decoded meanwhile stays: kinds of rows are kept by the very columns. */

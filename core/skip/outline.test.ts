@@ -156,3 +156,22 @@ test("an outline takes memory for what was asked of it, once, and for moments wh
   assert.deepEqual([bytesOfRow(), reader.unread(ALL)], [6, 0]);
   assert.deepEqual((await read("a")).metadata, [all.metadata[0]]);
 });
+
+test("queries that come together unpack an outline once, and its bytes are not kept", async () => {
+  const rows = [{ time: 5n, line: "abc", metadata: { a: "1", b: "2" } }];
+  const reader = await readerOf(encodeOutline([blockOf(rows)])!.bytes);
+  let unpacked = 0;
+  const codecs: typeof portableCodecs = {
+    ...portableCodecs,
+    decompress: (...given) => {
+      unpacked++;
+      return portableCodecs.decompress(...given);
+    },
+  };
+  const read = async (name: string) =>
+    (await reader.read({ metadata: new Set([name]) }, codecs)).metadata[0]?.values;
+  assert.deepEqual(await Promise.all(["a", "b", "a"].map(read)), [["1"], ["2"], ["1"]]);
+  assert.equal(unpacked, 1);
+  assert.deepEqual(shown(await reader.read(ALL, codecs)), shownRows(rows));
+  assert.equal(unpacked, 2);
+});
