@@ -118,7 +118,7 @@ export function lowOfBlock({ times, rows }: Block, { direction }: ScanWindow): b
 
 /** Of the spans that reach the moment at which a scan starts: each may have its first row. */
 export function bytesAtStart(spans: readonly OrderedSpan[], window: ScanWindow): number {
-  const start = window.direction === "forward" ? window.from : 1n - window.through;
+  const start = boundsOf({ minTime: window.from, maxTime: window.through - 1n }, window).low;
   return spans.reduce((sum, { low, span }) => sum + (low <= start ? span.bytes : 0), 0);
 }
 

@@ -11,7 +11,7 @@ export interface Kind {
   readonly odd?: Uint8Array;
 }
 
-export interface LineColumns {
+interface LineColumns {
   readonly metadata: readonly ValueColumn[];
   readonly fields?: Fields;
 }
