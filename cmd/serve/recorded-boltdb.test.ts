@@ -10,6 +10,7 @@ import {
   corpusEntries,
   printedEntries,
   SHARED,
+  sharedTool,
   withoutShared,
 } from "../testing/corpus.ts";
 import { inFolder, lokits, startServer } from "../testing/process.ts";
@@ -57,7 +58,7 @@ schema_config: {configs: [${periods.join(", ")}]}
 /** How many of the recorded questions of each group get Loki's answer. */
 async function answered(cwd: string, answers: string): Promise<string> {
   const server = await startServer(["-config.file=loki.yaml"], { cwd });
-  const program = resolve(SHARED, "tools/compare.mjs");
+  const program = sharedTool("compare.mjs");
   const args = [program, server.url, join(GOLDEN, `${answers}.answers.json`), "--show", "3"];
   const { stdout } = spawnSync("node", args, { encoding: "utf8" });
   await server.stop();

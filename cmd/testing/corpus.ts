@@ -10,6 +10,11 @@ export const withoutShared = existsSync(resolve(SHARED, "golden"))
   ? false
   : "shared/golden is not beside the repository";
 
+/** The path of a program of shared/tools. Called through a link it does not know that it is the program, and prints nothing. */
+export function sharedTool(name: string): string {
+  return realpathSync(resolve(SHARED, "tools", name));
+}
+
 export interface CorpusOptions {
   readonly seed: number;
   readonly lines: number;
@@ -34,8 +39,7 @@ export function corpusOf(bucket: string): CorpusOptions {
 export function corpusEntries({ seed, lines, pods, span, meta = false }: CorpusOptions): string[] {
   const args = ["--seed", String(seed), "--lines", String(lines), "--pods", String(pods)];
   if (span !== undefined) args.push("--span", String(span));
-  // Called through a link it does not know that it is the program, and prints nothing.
-  const tool = realpathSync(resolve(SHARED, "tools/corpus.mjs"));
+  const tool = sharedTool("corpus.mjs");
   const run = spawnSync("node", [tool, ...args], {
     encoding: "utf8",
     maxBuffer: 1 << 28,
