@@ -1,8 +1,8 @@
 /** Compresses blocks of chunks on other threads: the one that takes pushes has two thirds of the work left. */
 
 import { compressBeside } from "../../adapters/bun/codecs.ts";
-import { shared } from "../../core/bytes/copy.ts";
 import { release } from "../../core/bytes/release.ts";
+import { takeSharedCopy } from "../../core/bytes/spare.ts";
 import { type Codecs, ENCODINGS, type Encoding } from "../../core/ports/codecs.ts";
 import type { PackResult, PackTask, PartWorkers } from "../../core/querier/tasks.ts";
 
@@ -61,7 +61,7 @@ function sending(codecs: Codecs, send: Send): Codecs {
 }
 
 function moveToShared(bytes: Uint8Array): Uint8Array {
-  const copy = shared(bytes);
+  const copy = takeSharedCopy(bytes);
   if (copy !== bytes) release(bytes);
   return copy;
 }

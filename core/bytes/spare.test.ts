@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { BufferLoan, releaseUnwanted, returnBuffer, takeBuffer } from "./spare.ts";
+import { sameBytes } from "./same.ts";
+import { BufferLoan, releaseUnwanted, returnBuffer, takeBuffer, takeSharedCopy } from "./spare.ts";
 
 const SIZE = 300_000;
 /** After so many no loan is remembered. */
@@ -104,4 +105,15 @@ test("releaseUnwanted() leaves spare buffers while some are taken, and those in 
   releaseUnwanted();
   assert.notEqual(takeBuffer(SIZE).buffer, buffer);
   assert.ok(used.length >= SIZE);
+});
+
+test("takeSharedCopy() has the bytes and no more, in shared memory that comes back for its own kind alone", () => {
+  const first = takeSharedCopy(new Uint8Array(SIZE).fill(1));
+  assert.ok(first.buffer instanceof SharedArrayBuffer);
+  returnBuffer(first);
+  assert.notEqual(takeBuffer(SIZE).buffer, first.buffer);
+  const bytes = new Uint8Array(SIZE - 1000).fill(2);
+  const second = takeSharedCopy(bytes);
+  assert.equal(second.buffer, first.buffer);
+  assert.ok(sameBytes(second, bytes));
 });

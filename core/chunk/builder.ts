@@ -192,7 +192,7 @@ export class ChunkBuilder {
 
   /** The blocks in the order they were cut, and the head, for queries while the chunk is in memory. */
   handles(loan?: Loan): BlockHandle[] {
-    const handles = this.cutHandles();
+    const handles = this.cutHandles(loan);
     const head = this.#head;
     if (head.rows > 0) {
       // The head as it is now: rows that come later may lie outside of these bounds.
@@ -205,8 +205,8 @@ export class ChunkBuilder {
   }
 
   /** The same without the head. */
-  cutHandles(): BlockHandle[] {
-    return this.#blocks.list.map((block) => block.handle(this.#symbols.list));
+  cutHandles(loan?: Loan): BlockHandle[] {
+    return this.#blocks.list.map((block) => block.handle(this.#symbols.list, loan));
   }
 
   /** The chunk and its head as a checkpoint has them. Where the codec is asynchronous, `settle` comes before. */

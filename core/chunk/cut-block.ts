@@ -1,6 +1,8 @@
 /** A block of a chunk in memory that takes no more rows. It has its payload until that is compressed, which may take a while. */
+import { isTaken, returnBuffer } from "../bytes/spare.ts";
 import type { Block } from "../model/block.ts";
 import { assert } from "../model/errors.ts";
+import type { Loan } from "../model/loan.ts";
 import { type Codecs, ENCODINGS, type Encoding } from "../ports/codecs.ts";
 import type { BlockHandle, PackedRows } from "../ports/log-source.ts";
 import { decodeBlock } from "./decode.ts";
@@ -36,6 +38,8 @@ export class CutBlock {
   readonly #form: BlockForm;
   #bytes: Uint8Array;
   #unpacked: Unpacked | undefined;
+  /** Whose the packed bytes are: a reader without a loan may have them for good. */
+  #keeping: "own" | "given away" | "returned" = "own";
 
   /** The bytes are compressed already, unless `unpacked` is given. */
   constructor(bounds: Bounds, bytes: Uint8Array, form: BlockForm, unpacked?: Unpacked) {
@@ -79,12 +83,19 @@ export class CutBlock {
 
   packed(): PackedBlock {
     assert(this.isPacked, "a block is still being compressed");
+    assert(this.#keeping !== "returned", "a block has left memory");
     const { rows, minTime, maxTime, uncompressedSize } = this;
     return { rows, minTime, maxTime, uncompressedSize, packed: this.#bytes };
   }
 
-  /** `symbols` are those that it was written with: a chunk that is put in order numbers them anew. */
-  handle(symbols: readonly string[]): BlockHandle {
+  /**
+   * It can be read while the loan lasts, or for good. `symbols` are those that it was written with: a chunk that is put in order
+   * numbers them anew.
+   */
+  handle(symbols: readonly string[], loan?: Loan): BlockHandle {
+    assert(this.#keeping !== "returned", "a block has left memory");
+    // Bytes that are yet to come cannot be lent.
+    if (!this.isPacked || !loan?.add(this.#bytes)) this.#keeping = "given away";
     const { minTime, maxTime, rows, uncompressedSize: bytes } = this;
     return {
       minTime,
@@ -99,6 +110,12 @@ export class CutBlock {
   read(symbols: readonly string[]): Block | Promise<Block> {
     const { packed, ...rest } = this.#content(symbols);
     return decodeBlock(packed, this, { ...rest, codecs: this.#form.codecs });
+  }
+
+  /** Its buffer is for another block from now on, or when the last loan ends. Nobody may ask for a handle afterwards. */
+  release(): void {
+    if (this.#keeping === "own" && this.isPacked && isTaken(this.#bytes)) returnBuffer(this.#bytes);
+    this.#keeping = "returned";
   }
 
   #content(symbols: readonly string[]): PackedRows {

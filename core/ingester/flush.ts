@@ -15,6 +15,7 @@ import { type DueStream, dueStreams, flushReason, largestChunk, portionsOf } fro
 import type { Ingester } from "./ingester.ts";
 import { gaugeFlushQueue, meterFlushed } from "./meters.ts";
 import { type ChunkOfStream, putChunk } from "./put-chunk.ts";
+import { RetainedChunks } from "./retained.ts";
 
 /** Packed bytes of the chunks that are being stored at once: each is there twice meanwhile. */
 const FLUSHING_BYTES = 8 << 20;
@@ -35,10 +36,6 @@ export interface FlushProgress {
   readonly due: number;
 }
 
-interface IndexedChunk extends ChunkOfStream {
-  readonly indexedMs: number;
-}
-
 export class Flusher {
   readonly #ingester: Ingester;
   readonly #sink: ChunkSink;
@@ -46,8 +43,7 @@ export class Flusher {
   /** Stored, and not yet named by an index file. */
   #unindexed: ChunkOfStream[] = [];
   #unindexedBytes = 0;
-  /** Named by one, and in memory for as long as `chunk_retain_period` says; first stored first. */
-  #retained: IndexedChunk[] = [];
+  readonly #retained: RetainedChunks;
   #indexedAtMs: number;
   #sweeping: Promise<unknown> = Promise.resolve();
   #progress = { stored: 0, due: 0 };
@@ -62,6 +58,7 @@ export class Flusher {
     this.#ingester = ingester;
     this.#sink = sink;
     this.#indexed = indexed;
+    this.#retained = new RetainedChunks(ingester, sink);
     this.#indexedAtMs = ingester.parts.clock.nowMs();
   }
 
@@ -109,7 +106,7 @@ export class Flusher {
     const upload = async () => {
       const some = await this.#uploadIndex().catch((error) => void failures.push(error));
       uploaded ||= some === true;
-      await this.#release(keepStreams, pacer);
+      await this.#retained.release({ force, pacer, empty });
     };
     for (const portion of portionsOf(due, { size, bytes })) {
       if (signal?.aborted) break;
@@ -118,7 +115,7 @@ export class Flusher {
     }
     const onTime = force || this.#indexIsOld();
     if (onTime) await upload();
-    else await this.#release(keepStreams, pacer);
+    else await this.#retained.release({ force, pacer, empty });
     if (onTime && uploaded) await this.#indexed();
     if (failures.length === 0) return;
     const [first] = failures;
@@ -201,32 +198,12 @@ export class Flusher {
     // No flush runs beside the upload, so what is waiting now is what was waiting then.
     for (const stored of this.#unindexed) {
       stored.chunk.indexed = true;
-      this.#retained.push({ ...stored, indexedMs });
+      this.#retained.add(stored, indexedMs);
     }
     this.#unindexed = [];
     this.#unindexedBytes = 0;
     this.#indexedAtMs = indexedMs;
     return true;
-  }
-
-  /** Lets go of chunks that the store has, and of streams that have none left. */
-  async #release(keepStreams: boolean, pacer: Pacer): Promise<void> {
-    const { settings, clock } = this.#ingester.parts;
-    const nowMs = clock.nowMs();
-    const [oldest, seen] = [nowMs - settings.chunkRetainPeriodMs, nowMs - settings.indexSeenMs];
-    let [released, bytes] = [0, 0];
-    for (const { instance, stream, chunk, indexedMs } of this.#retained) {
-      if (chunk.flushedMs! > oldest || indexedMs > seen) break;
-      released++;
-      bytes += chunk.builder.memoryBytes;
-      const at = stream.chunks.indexOf(chunk);
-      if (at >= 0) stream.chunks.splice(at, 1);
-      stream.held = undefined;
-      if (stream.chunks.length === 0 && !keepStreams) this.#remove({ instance, stream });
-      await pacer.step();
-    }
-    this.#retained.splice(0, released);
-    if (bytes > 0) this.#ingester.parts.released?.(bytes);
   }
 
   #remove({ instance, stream }: DueStream): void {

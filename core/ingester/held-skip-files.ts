@@ -6,6 +6,7 @@
  *               run                 run     not yet
  */
 
+import { BufferLoan } from "../bytes/spare.ts";
 import type { CutBlock } from "../chunk/cut-block.ts";
 import type { MakeFilter } from "../chunk/cut-blocks.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
@@ -109,8 +110,9 @@ export class HeldSkipFiles {
     const first = endOf(runs);
     const end = endOfRun(blocks, first);
     const filters = blocks.slice(first, end).map(({ filter }) => filter);
-    const lines = builder.cutHandles().slice(first, end).map(heldBlock);
-    const bytes = await this.#parts.make(lines, filters);
+    const loan = new BufferLoan();
+    const lines = builder.cutHandles(loan).slice(first, end).map(heldBlock);
+    const bytes = await this.#parts.make(lines, filters).finally(() => loan.end());
     let counted = 0;
     const count = () => {
       this.#bytes += (file?.size ?? 0) - counted;

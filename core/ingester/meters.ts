@@ -34,7 +34,7 @@ export function meterFlushed(meter: Meter, chunk: FlushedChunk): void {
   meter.observe("loki_ingester_chunk_compression_ratio", builder.uncompressedSize / bytes);
   meter.observe("loki_ingester_chunk_bounds_hours", (msOf(maxTime) - msOf(minTime)) / HOUR_MS);
   meter.observe("loki_ingester_chunk_encode_time_seconds", encodeMs / 1000);
-  meter.observe("loki_ingester_blocks_per_chunk", builder.handles().length);
+  meter.observe("loki_ingester_blocks_per_chunk", builder.blocks.length);
 }
 
 /** Gauges of what is in memory: a walk over all streams, for whoever prints them now and then. */

@@ -23,7 +23,7 @@ import { Indexes } from "./indexes.ts";
 import { MeteredStore } from "./metered.ts";
 import { MeteredSource } from "./metered-source.ts";
 import { packIndex } from "./packed-index.ts";
-import type { ChunkSink, StoredChunk } from "./sink.ts";
+import type { ChunkPlace, ChunkSink, StoredChunk } from "./sink.ts";
 import type { MakeSkipFile } from "./skip-files.ts";
 import { StoreSource } from "./source.ts";
 
@@ -170,6 +170,10 @@ export class Bucket implements ChunkSink {
   async put(chunk: StoredChunk): Promise<void> {
     await this.chunks.put(chunk);
     this.remember(chunk);
+  }
+
+  awaitsSkipFile(place: ChunkPlace): boolean {
+    return this.chunks.awaitsSkipFile(place);
   }
 
   /** Names a chunk that was put in the next index file, and to queries from now on. */

@@ -3,6 +3,7 @@
 import { shared } from "../bytes/copy.ts";
 import { release } from "../bytes/release.ts";
 import { type ChunkObject, openObject } from "../chunk/object.ts";
+import { TokenBucket } from "../concurrency/token-bucket.ts";
 import { Corrupt } from "../model/errors.ts";
 import type { Schema, SchemaVersion } from "../model/schema.ts";
 import type { Clock } from "../ports/clock.ts";
@@ -34,6 +35,8 @@ export interface ChunkStoreOptions {
 const MISSES = 16;
 /** Deleted chunks whose names are looked for. */
 const PROBES = 16;
+/** Chunks that are put may fill the cache once in so many seconds. More would be gone before they are asked for, and take the rest along. */
+const TURNOVER_SECONDS = 120;
 
 export class ChunkStore {
   /** What lies beside the chunks: it comes and goes with them. */
@@ -48,6 +51,8 @@ export class ChunkStore {
   #misses = 0;
   /** Chunks that get their skip files when there is time; one that a stop leaves out has its file from the compactor. */
   readonly #skipless: Later<ChunkPlace>;
+  /** Bytes that puts may add to the cache. */
+  readonly #putRoom: TokenBucket;
 
   constructor(options: ChunkStoreOptions) {
     this.#options = options;
@@ -59,6 +64,7 @@ export class ChunkStore {
     this.#skipless = new Later((place) => this.#skipStored(place), { clock, waitsMax });
     const { cacheBytes = 0 } = options;
     this.#cache = cacheBytes > 0 ? new ChunkCache(cacheBytes) : undefined;
+    this.#putRoom = new TokenBucket(cacheBytes, clock?.ticksMs() ?? 0);
   }
 
   /** The same chunks through another way to the same store, such as one that refuses writes. */
@@ -73,10 +79,24 @@ export class ChunkStore {
     meter?.count("loki_chunk_store_stored_chunk_bytes_total", object.length, { user: tenant });
     const place = { tenant, fingerprint, ref };
     // While queries run, the next ones will want what is about to leave the ingester's memory.
-    if (this.skips.areWanted) await this.#cache?.get(cacheKeyOf(place), async () => copyOf(object));
+    if (this.skips.areWanted && this.#takesPut(object.length))
+      await this.#cache?.get(cacheKeyOf(place), async () => copyOf(object));
     if (filters !== undefined) this.skips.expect(place, filters);
     if (this.#options.skipFilesLater && this.skips.areMade) this.#skipless.add(place);
     else await this.#skip(place, object);
+  }
+
+  #takesPut(bytes: number): boolean {
+    const { cacheBytes: burst = 0, clock } = this.#options;
+    const limits = { rate: burst / TURNOVER_SECONDS, burst };
+    return this.#putRoom.take(bytes, limits, clock?.ticksMs() ?? 0);
+  }
+
+  /** Whether queries are about, and would read the text of a chunk that was put, since its skip file is yet to be made. */
+  awaitsSkipFile({ fingerprint, ref }: ChunkPlace): boolean {
+    const isIt = (other: ChunkPlace) =>
+      other.ref.checksum === ref.checksum && other.fingerprint === fingerprint;
+    return this.skips.areWanted && this.#skipless.has(isIt);
   }
 
   async #skipStored(place: ChunkPlace): Promise<void> {

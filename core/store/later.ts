@@ -17,6 +17,7 @@ export class Later<T> {
   readonly #manner: LaterManner;
   readonly #waiting: T[] = [];
   #isWorking = false;
+  #current: T | undefined;
 
   /** Failures of `work` are dropped. */
   constructor(work: (item: T) => Promise<void>, manner: LaterManner) {
@@ -29,6 +30,11 @@ export class Later<T> {
     if (!this.#isWorking) void this.#catchUp();
   }
 
+  /** Whether one that fits waits, or is being worked on. */
+  has(fits: (item: T) => boolean): boolean {
+    return (this.#current !== undefined && fits(this.#current)) || this.#waiting.some(fits);
+  }
+
   async #catchUp(): Promise<void> {
     this.#isWorking = true;
     const { clock, waitsMax } = this.#manner;
@@ -36,7 +42,8 @@ export class Later<T> {
       seen = this.#waiting.length;
       await clock?.sleep(QUIET_MS);
     }
-    while (this.#waiting.length > 0) await this.#work(this.#waiting.pop()!).catch(() => {});
+    while ((this.#current = this.#waiting.pop()) !== undefined)
+      await this.#work(this.#current).catch(() => {});
     this.#isWorking = false;
   }
 }

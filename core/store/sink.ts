@@ -31,4 +31,6 @@ export interface ChunkSink {
   put(chunk: StoredChunk): Promise<void>;
   /** Writes the index of everything put so far. When it resolves, other processes find it too. */
   uploadIndex(): Promise<void>;
+  /** Whether queries are about, and would read the text of a chunk that was put, since its skip file is yet to be made. */
+  awaitsSkipFile?(place: ChunkPlace): boolean;
 }

@@ -195,3 +195,20 @@ test("a chunk that is put while queries come is in the cache, with bytes of its 
   chunks.skips.held(place);
   assert.deepEqual([...(await afterPut())!], [...openObject(object).chunk]);
 });
+
+test("chunks that are put fill the cache once in two minutes at most", async () => {
+  const { objects, place } = await given();
+  const object = (await objects.get(chunkKey("v13", place.tenant, 7n, place.ref)))!;
+  const clock = new SimClock();
+  const chunks = new ChunkStore({ objects, clock, form: "plain", cacheBytes: 2 * object.length });
+  const isCached = async (checksum: number) => {
+    const own = { ...place, ref: { ...place.ref, checksum } };
+    chunks.skips.held(own);
+    await chunks.put({ ...own, tenant: "t" as never, labels: [], object });
+    await objects.delete(chunkKey("v13", own.tenant, 7n, own.ref));
+    return (await chunks.get(own)) !== undefined;
+  };
+  assert.deepEqual([await isCached(1), await isCached(2), await isCached(3)], [true, true, false]);
+  await clock.advance(61_000);
+  assert.deepEqual([await isCached(4), await isCached(5)], [true, false]);
+});
