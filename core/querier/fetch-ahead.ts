@@ -14,7 +14,7 @@ export interface FetchBounds {
   readonly sureBytes?: number;
 }
 
-/** What such a scan may fetch before it has taken any: little to waste, and many chunks where they are small. */
+/** What such a scan may fetch once it needs a first chunk: little to waste, and many chunks where they are small. */
 const START_BYTES = 4 << 20;
 
 export const FETCH_BOUNDS: FetchBounds = { bytes: 48 << 20, spans: 32 };
@@ -66,7 +66,9 @@ export class FetchAhead {
 
   #ahead(): void {
     const { sureBytes = Number.POSITIVE_INFINITY } = this.#bounds;
-    const openedMax = Math.max(sureBytes, START_BYTES + 2 * this.#takenBytes);
+    // Lines in memory count for no bytes: for as long as they are enough, nothing is fetched.
+    const likelyBytes = this.#takenBytes > 0 ? START_BYTES + 2 * this.#takenBytes : 0;
+    const openedMax = Math.max(sureBytes, likelyBytes);
     for (; this.#next < this.#spans.length; this.#next++) {
       const span = this.#spans[this.#next]!;
       if (this.#taken.has(span) || this.#opening.has(span)) continue;

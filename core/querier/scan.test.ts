@@ -9,17 +9,20 @@ import { SourceScanner } from "./scan.ts";
 
 const CHUNKS = 100;
 
-/** How many chunks of 1.5 MB have been fetched as each block comes. Each stream has one in every ten nanoseconds. */
-async function fetched(query: string, direction: "forward" | "backward", streams = 1) {
+/**
+ * How many chunks of 1.5 MB have been fetched as each block comes. Each stream has one in every ten nanoseconds, the last `held`
+ * of them in memory.
+ */
+async function fetched(query: string, direction: "forward" | "backward", streams = 1, held = 0) {
   let count = 0;
   const spanOf = (_: unknown, at: number): Span => {
     const [minTime, maxTime] = [BigInt(10 * at), BigInt(10 * at + 9)];
     const lines = { text: new Uint8Array(0), starts: new Uint32Array(2), ends: new Uint32Array(2) };
     const open = async () => {
-      count++;
+      if (at < CHUNKS - held) count++;
       return [handleOf({ rows: 2, times: BigInt64Array.of(minTime, maxTime), ...lines })];
     };
-    return { minTime, maxTime, bytes: 1_500_000, open };
+    return { minTime, maxTime, bytes: at < CHUNKS - held ? 1_500_000 : 0, open };
   };
   const found = Array.from({ length: streams }, (_, at) => ({
     stream: { labels: labelsOf({ pod: `${at}` }), fingerprint: BigInt(at) },
@@ -49,3 +52,9 @@ for (const direction of ["forward", "backward"] as const) {
     assert.equal((await fetched('{app="x"} |= "y"', direction))[0], 32);
   });
 }
+
+test("nothing is fetched for the newest lines while those in memory are enough", async () => {
+  const counts = await fetched('{app="x"}', "backward", 1, 3);
+  assert.deepEqual(counts.slice(0, 3), [0, 0, 0]);
+  assert.ok(counts[3]! > 1, "the first chunk comes with others");
+});
