@@ -28,6 +28,8 @@ export class FileFilters {
   }
 
   mayHave(block: number, wanted: Wanted): boolean {
+    // A file that was released has no bytes, which would read as filters without a bit.
+    if (this.#file.length === 0) return true;
     return mayHave(this.#file, wanted, this.#starts[block], this.#sizes[block]);
   }
 }

@@ -58,10 +58,12 @@ export class Section {
     this.#end = cursor.at;
   }
 
-  /** Anew each time. Rejects with Corrupt. */
+  /** Anew each time, and no view of the file. Rejects with Corrupt, also when that has been released. */
   async unpack(codecs: Codecs): Promise<Uint8Array> {
     const options = { sizeMax: this.size, sizeHint: this.size };
-    const bytes = this.#file.subarray(this.#start, this.#end);
+    if (this.#file.length === 0) throw new Corrupt("skip file has left memory");
+    // A copy: the file may be released while this is unpacked, or is in use as it is.
+    const bytes = new Uint8Array(this.#file.subarray(this.#start, this.#end));
     return await codecs.decompress(this.#encoding, bytes, options);
   }
 }

@@ -95,3 +95,28 @@ test("the filter of values has every trace id and few others, and a file without
   assert.ok(found(1000) < 20, `${found(1000)}`);
   assert.ok(new SkipFile(fixture("version-7-slots")).mayHave(["trace_id", "any"]));
 });
+
+test("a file that is released hides no line: it keeps what was unpacked, and knows nothing of the rest", async () => {
+  const entries = Array.from({ length: 20_000 }, (_, at) => ({
+    ...{ time: BigInt(at), line: `level=info id=${Math.imul(at, 0x9e3779b1)} code=${at % 2}` },
+    metadata: [["trace_id", `t${at}`]] as [string, string][],
+  }));
+  const bytes = (await skipFileOf([blockOf(entries)], { codecs, search: portableSearch }, {}))!;
+  const skip = new SkipFile(bytes);
+  const need = (name: string) => {
+    const fields = { parser: "logfmt", names: new Set([name]) } as const;
+    return { metadata: new Set<string>(), words: new Set(["error"]), fields };
+  };
+  const absent = () => [
+    candidatesOf(skip.filters, wantedOf([["connection refused by the peer"]])),
+    skip.mayHave(["trace_id", "none"]),
+  ];
+  assert.deepEqual(absent(), [[], false]);
+  const before = structuredClone((await skip.outline(need("level"), codecs))!.fields);
+  skip.release();
+  assert.equal(bytes.length, 0);
+  assert.deepEqual(absent(), [[0], true]);
+  assert.deepEqual((await skip.outline(need("level"), codecs))!.fields, before);
+  assert.equal(await skip.outline(need("code"), codecs), undefined);
+  assert.equal(await skip.outline({ ...need("level"), bytes: true }, codecs), undefined);
+});

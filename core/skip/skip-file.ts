@@ -1,6 +1,7 @@
 /** A skip file as it is read: the outline of a chunk, its fields, and which texts its blocks may have. Drawn in FORMAT.md. */
 import { crc32c } from "../bytes/crc32c.ts";
 import { ByteCursor } from "../bytes/cursor.ts";
+import { release } from "../bytes/release.ts";
 import type { Digests } from "../model/digests.ts";
 import { Corrupt } from "../model/errors.ts";
 import type { Fields } from "../model/fields.ts";
@@ -43,6 +44,7 @@ export class SkipFile {
   /** Bytes of memory, with what has been unpacked so far. */
   size: number;
   readonly filters: FileFilters;
+  readonly #bytes: Uint8Array;
   readonly #grown: Outline["grown"];
   /** Names of metadata that the outline lacks. */
   readonly #missing: ReadonlySet<string>;
@@ -59,6 +61,7 @@ export class SkipFile {
   /** Throws Corrupt. `grown` is told when `size` has changed. */
   constructor(bytes: Uint8Array, grown: () => void = () => {}) {
     this.size = FILE_BYTES + bytes.length;
+    this.#bytes = bytes;
     this.#grown = (more) => {
       this.size += more;
       grown();
@@ -96,6 +99,11 @@ export class SkipFile {
       this.#grown(memoryOf(bytes.length));
       return decode(bytes);
     });
+  }
+
+  /** Gives its bytes back at once. It may still be asked: what was unpacked stays, and of the rest it then knows nothing. */
+  release(): void {
+    release(this.#bytes);
   }
 
   get blocks(): number {

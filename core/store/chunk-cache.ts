@@ -21,12 +21,19 @@ interface Entry<T> {
 /** Whether the value that was used longest ago is worth more than the one that has just come. */
 type Stays<T> = (oldest: T, newcomer: T) => boolean;
 
+export interface CacheManner<T> {
+  readonly stays?: Stays<T>;
+  /** Told of each value that the cache has no more. Whoever got it before may still have it. */
+  readonly gone?: (value: T) => void;
+}
+
 /** Of the space, for values that are not worth a place: the pieces of a query want the same ones a moment apart. */
 const PASSING_SHARE = 1 / 3;
 
 export class ChunkCache<T extends Sized> {
   readonly #bytesMax: number;
   readonly #stays: Stays<T>;
+  readonly #gone: CacheManner<T>["gone"];
   /** By key, the one that was used last at the end. */
   readonly #entries = new Map<string, Entry<T>>();
   /** Keys of those that make room for each other, first come first. */
@@ -34,9 +41,10 @@ export class ChunkCache<T extends Sized> {
   #bytes = 0;
   #passingBytes = 0;
 
-  constructor(bytesMax: number, stays: Stays<T> = () => false) {
+  constructor(bytesMax: number, { stays = () => false, gone }: CacheManner<T> = {}) {
     this.#bytesMax = bytesMax;
     this.#stays = stays;
+    this.#gone = gone;
   }
 
   /** What `fetch` gives, at most once at a time for each key. Neither failures nor what is not there are kept. */
@@ -72,6 +80,7 @@ export class ChunkCache<T extends Sized> {
     this.#entries.delete(key);
     this.#count(key, entry, 0);
     this.#passing.delete(key);
+    if (entry.value !== undefined) this.#gone?.(entry.value);
   }
 
   /** To be called when a value has become larger. */

@@ -212,3 +212,19 @@ test("chunks that are put fill the cache once in two minutes at most", async () 
   await clock.advance(61_000);
   assert.deepEqual([await isCached(4), await isCached(5)], [true, false]);
 });
+
+test("a file that leaves the cache is released, unless it was asked for lately", async () => {
+  const { objects, place, keys } = await given();
+  const bytes = (await objects.get((await keys())[0]!))!;
+  const clock = new SimClock();
+  const parts = { objects, clock, cacheBytes: new SkipFile(bytes).size, isQueried: true };
+  const skips = new SkipFiles({ ...parts, make: async () => bytes.slice() });
+  let released = 0;
+  for (const [checksum, waitMs] of [0, 31_000, 0].entries()) {
+    const own = { ...place, ref: { ...place.ref, checksum } };
+    await skips.add(own, new Uint8Array());
+    assert.equal(released, checksum < 2 ? 0 : 1);
+    skips.held(own)!.release = () => void released++;
+    await clock.advance(waitMs);
+  }
+});

@@ -72,11 +72,14 @@ export class SkipFiles {
 
   constructor(parts: SkipFilesParts) {
     this.#parts = parts;
-    this.#known = new ChunkCache(
-      parts.cacheBytes ?? CACHE_BYTES,
-      ({ usedMs }, { atMs, isMadeHere }) =>
+    this.#known = new ChunkCache(parts.cacheBytes ?? CACHE_BYTES, {
+      stays: ({ usedMs }, { atMs, isMadeHere }) =>
         parts.clock !== undefined && !isMadeHere && atMs - usedMs < WANTED_MS,
-    );
+      // As garbage it would lie until a full collection. A query that has had it for so long reads the chunk in its place.
+      gone: ({ file, usedMs }) => {
+        if (this.#nowMs() - usedMs > WANTED_MS) file?.release();
+      },
+    });
   }
 
   /** Whether chunks get any here. */
