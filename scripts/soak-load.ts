@@ -7,8 +7,9 @@
  * A server that does nothing is asked as often as `/ready`: what that takes is the machine's doing.
  *
  * The load is the benchmark's with the times of now. What is stored takes about a third of what
- * is sent, below the folder for temporary files. Exit code 1 when resident memory after the first fifth of the time,
- * five minutes at most, grows by over 5 %, or when a push or query fails.
+ * is sent, below the folder for temporary files. The first fifth of the time, five minutes at most, does not count. Exit
+ * code 1 when resident memory grows by over 5 %, `/ready` takes over 50 ms once, the needle's p99 is over three times its median,
+ * or a push or query fails.
  */
 
 import { mkdtempSync, rmSync } from "node:fs";
@@ -25,6 +26,7 @@ const { values } = parseArgs({ options: { seconds: { type: "string", default: "1
 const seconds = Number(values.seconds);
 const GROWTH_MAX = 1.05;
 const READY_MS = 50;
+const NEEDLE_RATIO_MAX = 3;
 const WARM_SECONDS = Math.min(300, seconds / 5);
 /** As fast as the server takes them without queries, to know how much that is. */
 const TOP_SECONDS = 20;
@@ -94,7 +96,8 @@ idle.child.kill();
 child.kill();
 await new Promise((done) => child.once("exit", done));
 rmSync(folder, { recursive: true, force: true });
-process.exit(growth > GROWTH_MAX || failures.size > 0 ? 1 : 0);
+const isMissed = growth > GROWTH_MAX || quantile(ready, 1) > READY_MS || ratio > NEEDLE_RATIO_MAX;
+process.exit(isMissed || failures.size > 0 ? 1 : 0);
 
 async function push(): Promise<void> {
   while (!stop.signal.aborted) {
