@@ -3,7 +3,7 @@
  * as there is in use. Node and Deno are left to themselves.
  */
 
-import { releaseUnwanted } from "../../core/bytes/spare.ts";
+import { dropSharedSpares, releaseUnwanted } from "../../core/bytes/spare.ts";
 
 /** The first run finds what is young, or sees some of it still in use; then there is another. */
 const AGAIN_MS = 100;
@@ -93,6 +93,7 @@ export function noteOldGarbage(bytes: number): void {
     if (now < SMALL_BYTES) {
       // A flush lets go in portions, of which none may be enough by itself.
       if (oldBytes < OLD_PART * now) return;
+      dropSharedSpares();
       collectGarbage(true);
     }
     oldBytes = 0;

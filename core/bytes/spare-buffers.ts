@@ -46,8 +46,12 @@ export class SpareBuffers {
 
   /** All go when none was asked for since the call before. */
   releaseUnwanted(): void {
-    if (!this.#wasTaken) this.#shrink(0);
+    if (!this.#wasTaken) this.clear();
     this.#wasTaken = false;
+  }
+
+  clear(): void {
+    this.#shrink(0);
   }
 
   #shrink(bytesMax: number): void {

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { blockOf, rowsOf } from "../../fixtures/chunk/rows.ts";
 import { portableSearch as search } from "../bytes/search.ts";
-import { releaseUnwanted, takeSharedCopy } from "../bytes/spare.ts";
+import { dropSharedSpares, takeSharedCopy } from "../bytes/spare.ts";
 import { portableCodecs as codecs } from "../compress/table.ts";
 import { EPOCH, elsewhere, SECOND } from "../http/testing/kept-lines.ts";
 import { labelsOf, printLabels } from "../labels/labels.ts";
@@ -37,9 +37,7 @@ const [START, END] = [EPOCH, EPOCH + 60n * SECOND];
 const IDLE_MS = 1000;
 
 async function given({ fullChunksBytes = 1 << 20 } = {}) {
-  // Twice: all spare buffers go.
-  releaseUnwanted();
-  releaseUnwanted();
+  dropSharedSpares();
   const clock = new SimClock(EPOCH + 600n * SECOND);
   const limits = { of: () => DEFAULT_LIMITS };
   const parts = { schema: SIM_SCHEMA, limits, codecs, clock, journal: SILENT };
