@@ -92,6 +92,7 @@ export class BufferLoan implements Loan {
     return true;
   }
 
+  /** A part that was called off may still read them on its thread, and find other bytes: nobody takes its result or its error. */
   end(): void {
     for (const buffer of this.#buffers ?? []) {
       returnsSinceLoan = 0;
