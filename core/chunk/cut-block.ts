@@ -114,6 +114,7 @@ export class CutBlock {
 
   /** Its buffer is for another block from now on, or when the last loan ends. Nobody may ask for a handle afterwards. */
   release(): void {
+    // Until it is packed its bytes are the head's, which returns them itself.
     if (this.#keeping === "own" && this.isPacked && isTaken(this.#bytes)) returnBuffer(this.#bytes);
     this.#keeping = "returned";
   }

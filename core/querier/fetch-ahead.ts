@@ -66,7 +66,7 @@ export class FetchAhead {
 
   #ahead(): void {
     const { sureBytes = Number.POSITIVE_INFINITY } = this.#bounds;
-    // Lines in memory count for no bytes: for as long as they are enough, nothing is fetched.
+    // Lines in the memory of this process count for no bytes: for as long as they are enough, nothing is fetched.
     const likelyBytes = this.#takenBytes > 0 ? START_BYTES + 2 * this.#takenBytes : 0;
     const openedMax = Math.max(sureBytes, likelyBytes);
     for (; this.#next < this.#spans.length; this.#next++) {

@@ -62,7 +62,7 @@ export class Section {
   async unpack(codecs: Codecs): Promise<Uint8Array> {
     const options = { sizeMax: this.size, sizeHint: this.size };
     if (this.#file.length === 0) throw new Corrupt("skip file has left memory");
-    // A copy: the file may be released while this is unpacked, or is in use as it is.
+    // A copy: the file may be released meanwhile, and a section that is not compressed comes back as these very bytes.
     const bytes = new Uint8Array(this.#file.subarray(this.#start, this.#end));
     return await codecs.decompress(this.#encoding, bytes, options);
   }
