@@ -13,10 +13,10 @@ import { parseFlags, UsageError } from "./common/flags.ts";
 import { LineFormat } from "./common/line-format.ts";
 import { Output } from "./common/output.ts";
 import { LINE_ARGS, LINE_REPEATABLE, lineOptions } from "./query/query-flags.ts";
-import { writableBuckets } from "./wire/bucket.ts";
-import { COMMAND_LIMITS } from "./wire/command-limits.ts";
-import { stderrJournal } from "./wire/journal.ts";
+import { COMMAND_LIMITS } from "./wire/query/command-limits.ts";
 import { runtime } from "./wire/runtime.ts";
+import { writableBuckets } from "./wire/storage/bucket.ts";
+import { stderrJournal } from "./wire/telemetry/journal.ts";
 
 const args: ArgsDef = {
   dir: { type: "positional", description: "Folder of the WAL", required: true },

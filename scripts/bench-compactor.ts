@@ -28,7 +28,7 @@ import { DAY_MS, type Schema } from "../core/model/schema.ts";
 import { SILENT } from "../core/ports/journal.ts";
 import { UNMETERED } from "../core/ports/meter.ts";
 import { Random } from "../core/sim/random.ts";
-import { ChunkStore } from "../core/store/chunks.ts";
+import { ChunkStore } from "../core/store/chunks/chunks.ts";
 
 const SERIES = 10_000;
 const TENANT = "bench";

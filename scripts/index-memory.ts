@@ -8,8 +8,8 @@ import { IndexWriter } from "../core/index/writer.ts";
 import { fingerprint } from "../core/labels/fingerprint.ts";
 import { labelsOf } from "../core/labels/labels.ts";
 import { SINGLE_TENANT } from "../core/model/tenant.ts";
-import type { Found } from "../core/store/found.ts";
-import { OpenIndex } from "../core/store/open-index.ts";
+import type { Found } from "../core/store/index/found.ts";
+import { OpenIndex } from "../core/store/index/open-index.ts";
 
 const [series = 50_000] = process.argv.slice(2).map(Number);
 const EVERYTHING = { tenant: SINGLE_TENANT, matchers: [], fromMs: 0, throughMs: 1e13 };

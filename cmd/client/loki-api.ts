@@ -24,11 +24,11 @@ import { lastHour, windowOf } from "../common/times.ts";
 import { withAdvice } from "../query/advice.ts";
 import { onlyTenant } from "../query/bucket.ts";
 import { OUTPUT_ARG, STORE_ARGS, WINDOW_ARGS } from "../query/query-flags.ts";
-import { openBuckets } from "../wire/bucket.ts";
-import { withoutDeletedLines } from "../wire/bucket-deletes.ts";
-import { COMMAND_LIMITS } from "../wire/command-limits.ts";
-import { configReader } from "../wire/remote-schema.ts";
+import { withoutDeletedLines } from "../wire/compactor/bucket-deletes.ts";
+import { COMMAND_LIMITS } from "../wire/query/command-limits.ts";
 import { runtime } from "../wire/runtime.ts";
+import { openBuckets } from "../wire/storage/bucket.ts";
+import { configReader } from "../wire/storage/remote-schema.ts";
 import { Client } from "./client.ts";
 import { CLIENT_ARGS, CLIENT_ENVIRONMENT, CLIENT_REPEATABLE, GLOBAL_ARGS } from "./client-flags.ts";
 

@@ -3,12 +3,12 @@ import type { ArgsDef } from "citty";
 import { toHex } from "../../core/bytes/text.ts";
 import { type Journal, SILENT } from "../../core/ports/journal.ts";
 import type { Bucket } from "../../core/store/bucket.ts";
-import { Buckets } from "../../core/store/buckets.ts";
+import { Buckets } from "../../core/store/objects/buckets.ts";
 import { type Flags, type FlagsOptions, parseFlags, UsageError } from "../common/flags.ts";
 import { Output, print } from "../common/output.ts";
 import type { Progress } from "../common/progress.ts";
 import { INTERRUPTED, onStop } from "../common/stop-signals.ts";
-import { openBucket, openNamedBuckets } from "../wire/bucket.ts";
+import { openBucket, openNamedBuckets } from "../wire/storage/bucket.ts";
 
 export const REPORT_ARGS: ArgsDef = {
   output: {

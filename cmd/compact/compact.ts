@@ -2,7 +2,7 @@
 import { type ArgsDef, type CommandContext, type CommandDef, defineCommand } from "citty";
 import { SILENT } from "../../core/ports/journal.ts";
 import { parseFlags, UsageError } from "../common/flags.ts";
-import { openBuckets } from "../wire/bucket.ts";
+import { openBuckets } from "../wire/storage/bucket.ts";
 import { command as run } from "./pass.ts";
 
 const tools: Record<string, () => Promise<CommandDef>> = {

@@ -14,7 +14,7 @@ import { migratedConfig } from "../../core/settings/schema-config.ts";
 import { type Flags, UsageError } from "../common/flags.ts";
 import { Progress } from "../common/progress.ts";
 import { INTERRUPTED } from "../common/stop-signals.ts";
-import { stderrJournal } from "../wire/journal.ts";
+import { stderrJournal } from "../wire/telemetry/journal.ts";
 import { readTextFile } from "../wire/text-file.ts";
 import { reportWriter } from "./bucket-tools.ts";
 import { BUSY, leased, passOptions } from "./pass.ts";

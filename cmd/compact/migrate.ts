@@ -6,14 +6,14 @@ import { ENCODINGS, type EncodingName } from "../../core/ports/codecs.ts";
 import { SILENT } from "../../core/ports/journal.ts";
 import { type MigrateReport, type MigrateState, migrateBucket } from "../../core/repair/migrate.ts";
 import type { Bucket } from "../../core/store/bucket.ts";
-import { discoverSchema } from "../../core/store/discover.ts";
+import { discoverSchema } from "../../core/store/index/discover.ts";
 import { type Flags, UsageError } from "../common/flags.ts";
 import { Progress } from "../common/progress.ts";
 import { INTERRUPTED } from "../common/stop-signals.ts";
 import { parseTime } from "../common/times.ts";
-import { openBucket, storesAt } from "../wire/bucket.ts";
-import { isInsideBucket } from "../wire/bucket-inside.ts";
 import { runtime } from "../wire/runtime.ts";
+import { openBucket, storesAt } from "../wire/storage/bucket.ts";
+import { isInsideBucket } from "../wire/storage/bucket-inside.ts";
 import {
   assertTenants,
   BUCKET_ARGS,

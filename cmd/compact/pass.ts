@@ -10,15 +10,20 @@ import { UNMETERED } from "../../core/ports/meter.ts";
 import { type Flags, parseFlags, UsageError } from "../common/flags.ts";
 import { print } from "../common/output.ts";
 import { parseDuration } from "../common/times.ts";
-import { bucketsOf, writableBuckets } from "../wire/bucket.ts";
-import { COMMAND_LIMITS } from "../wire/command-limits.ts";
-import { compactorSettings, leaseHolder, packingAfter, sitesOf } from "../wire/compactor.ts";
+import {
+  compactorSettings,
+  leaseHolder,
+  packingAfter,
+  sitesOf,
+} from "../wire/compactor/compactor.ts";
+import { bucketRequests } from "../wire/compactor/deletes.ts";
 import { checkedSettings } from "../wire/config.ts";
-import { bucketRequests } from "../wire/deletes.ts";
-import { stderrJournal } from "../wire/journal.ts";
+import { COMMAND_LIMITS } from "../wire/query/command-limits.ts";
 import { runtime } from "../wire/runtime.ts";
-import { skippingOf } from "../wire/skip-files.ts";
-import { storeOfConfig } from "../wire/store-config.ts";
+import { bucketsOf, writableBuckets } from "../wire/storage/bucket.ts";
+import { skippingOf } from "../wire/storage/skip-files.ts";
+import { storeOfConfig } from "../wire/storage/store-config.ts";
+import { stderrJournal } from "../wire/telemetry/journal.ts";
 import { REPORT_ARGS, untilInterrupted } from "./bucket-tools.ts";
 import { jsonReport, textReport } from "./report.ts";
 

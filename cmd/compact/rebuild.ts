@@ -3,7 +3,7 @@ import { type ArgsDef, defineCommand } from "citty";
 import { DAY_MS, isBolt, type Schema, type SchemaVersion } from "../../core/model/schema.ts";
 import { type RebuildReport, rebuildIndex } from "../../core/repair/rebuild.ts";
 import type { Bucket } from "../../core/store/bucket.ts";
-import { discoverSchema } from "../../core/store/discover.ts";
+import { discoverSchema } from "../../core/store/index/discover.ts";
 import type { Flags } from "../common/flags.ts";
 import { Progress } from "../common/progress.ts";
 import { INTERRUPTED } from "../common/stop-signals.ts";

@@ -6,7 +6,7 @@ import { SkipFiles } from "../../core/store/skip-files.ts";
 import type { Flags } from "../common/flags.ts";
 import { Progress } from "../common/progress.ts";
 import { INTERRUPTED } from "../common/stop-signals.ts";
-import { makeSkipFile } from "../wire/skip-files.ts";
+import { makeSkipFile } from "../wire/storage/skip-files.ts";
 import {
   BUCKET_ARGS,
   bytesText,

@@ -15,7 +15,7 @@ import { BadRequest } from "../../core/model/errors.ts";
 import { SINGLE_TENANT } from "../../core/model/tenant.ts";
 import type { Journal } from "../../core/ports/journal.ts";
 import type { Meter } from "../../core/ports/meter.ts";
-import { SignInFiles } from "../wire/sign-in.ts";
+import { SignInFiles } from "../wire/auth/sign-in.ts";
 import { type Bindings, readerOf, textOf } from "./bindings.ts";
 
 const OPEN =

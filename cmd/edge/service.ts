@@ -19,7 +19,7 @@ import { httpSettings } from "../../core/settings/http-settings.ts";
 import { limitsPage } from "../../core/settings/limits-page.ts";
 import { TenantLimits } from "../../core/settings/tenant-limits.ts";
 import { Bucket } from "../../core/store/bucket.ts";
-import { discoverSchema } from "../../core/store/discover.ts";
+import { discoverSchema } from "../../core/store/index/discover.ts";
 import { makeJournal } from "../../core/telemetry/journal.ts";
 import { FAMILIES } from "../../core/telemetry/metric-families.ts";
 import { Metrics } from "../../core/telemetry/metrics.ts";

@@ -12,9 +12,9 @@ import type { ObjectStore } from "../../core/ports/object-store.ts";
 import { readAzureSettings } from "../../core/remote/azure-settings.ts";
 import { credentialsOf, readGcsSettings } from "../../core/remote/gcs-settings.ts";
 import { readS3Settings } from "../../core/remote/s3-settings.ts";
-import { PrefixedStore } from "../../core/store/prefixed.ts";
-import { bucketAddress } from "../wire/bucket-address.ts";
-import { readS3Address } from "../wire/s3-address.ts";
+import { PrefixedStore } from "../../core/store/objects/prefixed.ts";
+import { bucketAddress } from "../wire/storage/bucket-address.ts";
+import { readS3Address } from "../wire/storage/s3-address.ts";
 import { type Bindings, bucketOf, textOf } from "./bindings.ts";
 
 const WANTED =

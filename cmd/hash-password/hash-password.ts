@@ -3,7 +3,7 @@ import { type ArgsDef, defineCommand } from "citty";
 import type { HashOptions } from "../../core/ports/sign-in.ts";
 import { parseFlags, UsageError } from "../common/flags.ts";
 import { writeStdout } from "../common/output.ts";
-import { hashPassword } from "../wire/passwords.ts";
+import { hashPassword } from "../wire/auth/passwords.ts";
 import { askSecret } from "./secret-prompt.ts";
 
 const ALGORITHMS = ["argon2id", "bcrypt"] as const;

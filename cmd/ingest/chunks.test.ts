@@ -7,7 +7,7 @@ import { labelsOf } from "../../core/labels/labels.ts";
 import { SINGLE_TENANT } from "../../core/model/tenant.ts";
 import { nsOf } from "../../core/model/time.ts";
 import { MemoryObjectStore } from "../../core/sim/store.ts";
-import { NEW_SCHEMA } from "../../core/store/discover.ts";
+import { NEW_SCHEMA } from "../../core/store/index/discover.ts";
 import { bucketOver, linesOf } from "../../fixtures/repair/small-bucket.ts";
 import { ChunkWriter } from "./chunks.ts";
 import { rowsOf } from "./rows.ts";

@@ -12,8 +12,8 @@ import { chunkFormatOf, DAY_MS, periodAt, type Schema } from "../../core/model/s
 import type { Tenant } from "../../core/model/tenant.ts";
 import { msCeilOf, msOf, nsOf } from "../../core/model/time.ts";
 import { type Codecs, ENCODINGS } from "../../core/ports/codecs.ts";
+import { kbOf } from "../../core/store/index/weigh.ts";
 import type { ChunkSink } from "../../core/store/sink.ts";
-import { kbOf } from "../../core/store/weigh.ts";
 
 export interface ChunkWriterParts {
   readonly sink: ChunkSink;

@@ -2,11 +2,11 @@
 import { literalTenant, SINGLE_TENANT, type Tenant } from "../../core/model/tenant.ts";
 import { nsOf } from "../../core/model/time.ts";
 import { SILENT } from "../../core/ports/journal.ts";
-import type { Buckets } from "../../core/store/buckets.ts";
+import type { Buckets } from "../../core/store/objects/buckets.ts";
 import { type Flags, UsageError } from "../common/flags.ts";
-import { openBuckets } from "../wire/bucket.ts";
-import { withoutDeletedLines } from "../wire/bucket-deletes.ts";
-import { configReader } from "../wire/remote-schema.ts";
+import { withoutDeletedLines } from "../wire/compactor/bucket-deletes.ts";
+import { openBuckets } from "../wire/storage/bucket.ts";
+import { configReader } from "../wire/storage/remote-schema.ts";
 import { queryInProcess } from "./in-process.ts";
 import type { QueryResponse, UserQuery } from "./user-query.ts";
 

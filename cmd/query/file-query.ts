@@ -13,7 +13,7 @@ import { queryFiles } from "../../core/querier/file-query.ts";
 import { FileSource } from "../../core/querier/file-source.ts";
 import { Querier } from "../../core/querier/service.ts";
 import type { OutputEntry } from "../common/output.ts";
-import { COMMAND_LIMITS } from "../wire/command-limits.ts";
+import { COMMAND_LIMITS } from "../wire/query/command-limits.ts";
 import { runtime } from "../wire/runtime.ts";
 import { stepsOf } from "./file-steps.ts";
 import { diagnosticsOf, EVER, NEVER } from "./in-process.ts";

@@ -11,7 +11,7 @@ import type {
 } from "../../core/ports/query-service.ts";
 import { Querier } from "../../core/querier/service.ts";
 import type { OutputEntry } from "../common/output.ts";
-import { COMMAND_LIMITS } from "../wire/command-limits.ts";
+import { COMMAND_LIMITS } from "../wire/query/command-limits.ts";
 import { runtime } from "../wire/runtime.ts";
 import type { WireStats } from "./statistics.ts";
 import { type Diagnostics, defaultStep, type QueryResponse, type UserQuery } from "./user-query.ts";

@@ -5,7 +5,7 @@ import type { Point } from "../../core/ruler/evaluation/moment.ts";
 import { deliver, type Endpoint, endpointOf } from "../../core/ruler/send/endpoint.ts";
 import { WRITE_HEADERS, writeRequest } from "../../core/ruler/send/write-request.ts";
 import { type Flags, UsageError } from "../common/flags.ts";
-import { rulerNetwork } from "../wire/ruler-network.ts";
+import { rulerNetwork } from "../wire/ruler/ruler-network.ts";
 
 export const REMOTE_WRITE_ARGS: ArgsDef = {
   "remote-write": {

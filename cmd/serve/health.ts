@@ -2,8 +2,8 @@
 import { connectionFailure } from "../client/response.ts";
 import { fetchBy } from "../common/network.ts";
 import { reachThisMachine } from "../common/proxy.ts";
+import { readTls, speaksTls } from "../wire/auth/listener-tls.ts";
 import type { CheckedSettings } from "../wire/config.ts";
-import { readTls, speaksTls } from "../wire/listener-tls.ts";
 import { readTextFile } from "../wire/text-file.ts";
 
 /** Less than the five seconds that such checks have as a rule. */

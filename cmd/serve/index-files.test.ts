@@ -17,7 +17,7 @@ import {
   type RunningServer,
   startServer,
 } from "../testing/process.ts";
-import { openS3 } from "../wire/s3.ts";
+import { openS3 } from "../wire/storage/s3.ts";
 
 process.env["AWS_ACCESS_KEY_ID"] = TEST_KEYS.accessKeyId;
 process.env["AWS_SECRET_ACCESS_KEY"] = TEST_KEYS.secretAccessKey;

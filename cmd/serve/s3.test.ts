@@ -9,7 +9,7 @@ import { TEST_KEYS } from "../../scripts/services/s3-service.ts";
 import { startS3rver } from "../../scripts/services/s3rver.ts";
 import { corpusEntries, printedEntries, SHARED, withoutShared } from "../testing/corpus.ts";
 import { inFolder, lokits, pushLines, startServer } from "../testing/process.ts";
-import { openS3 } from "../wire/s3.ts";
+import { openS3 } from "../wire/storage/s3.ts";
 
 // The commands find the keys where Amazon's tools look for them.
 process.env["AWS_ACCESS_KEY_ID"] = TEST_KEYS.accessKeyId;

@@ -6,10 +6,10 @@ import { STARTED, targetProblem, targetsPage } from "../../core/config/targets.t
 import { print } from "../common/output.ts";
 import { onStop } from "../common/stop-signals.ts";
 import { type App, startApp } from "../wire/app.ts";
+import { startGateway } from "../wire/cluster/gateway.ts";
 import { loadSettings, type VerifiedSettings } from "../wire/config.ts";
-import { startGateway } from "../wire/gateway.ts";
-import { stderrJournal } from "../wire/journal.ts";
 import { startProblems } from "../wire/start-files.ts";
+import { stderrJournal } from "../wire/telemetry/journal.ts";
 
 export const command = defineCommand({
   meta: {

@@ -8,7 +8,7 @@ import { type StoredPlace, settingsOf } from "../../fixtures/stored/settings.ts"
 import { startMoto } from "../../scripts/services/moto.ts";
 import { TEST_KEYS } from "../../scripts/services/s3-service.ts";
 import { inFolder, lokits, type RunningServer, startServer } from "../testing/process.ts";
-import { openS3 } from "../wire/s3.ts";
+import { openS3 } from "../wire/storage/s3.ts";
 
 const STORED = join(import.meta.dirname, "../../fixtures/stored");
 const FORMATS = (await readdir(STORED)).filter((name) => /^format-\d+$/.test(name));

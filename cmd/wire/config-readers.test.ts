@@ -51,11 +51,11 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     server:
       "http_listen_address http_listen_port http_path_prefix http_server_read_timeout log_request_at_info_level_enabled",
   },
-  "cmd/wire/auth.ts": {
+  "cmd/wire/auth/auth.ts": {
     auth: "open_paths",
     server: "admin_routes files_reload_period trusted_proxies",
   },
-  "cmd/wire/compactor.ts": {
+  "cmd/wire/compactor/compactor.ts": {
     compactor: "apply_retention_interval compaction_interval pack_after",
   },
   "cmd/wire/config.ts": {
@@ -70,46 +70,46 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     runtime_config: "file period",
     server: "graceful_shutdown_timeout log_format log_level",
   },
-  "cmd/wire/deletes.ts": {
+  "cmd/wire/compactor/deletes.ts": {
     compactor:
       "delete_max_interval delete_request_store delete_request_store_key_prefix retention_enabled working_directory",
   },
-  "cmd/wire/listener-tls.ts": {
+  "cmd/wire/auth/listener-tls.ts": {
     server: "http_tls_config tls_cipher_suites tls_min_version",
   },
-  "cmd/wire/named-store.ts": {
+  "cmd/wire/storage/named-store.ts": {
     "storage_config.filesystem": "directory",
     "storage_config.named_stores": "aws filesystem",
     storage_config: "object_prefix",
   },
-  "cmd/wire/skip-files.ts": { storage_config: "skip_files skip_cache_bytes" },
+  "cmd/wire/storage/skip-files.ts": { storage_config: "skip_files skip_cache_bytes" },
   "core/settings/otlp-config.ts": {
     "distributor.otlp_config": "default_resource_attributes_as_index_labels",
   },
-  "cmd/wire/patterns.ts": {
+  "cmd/wire/query/patterns.ts": {
     pattern_ingester: "enabled max_allowed_line_length max_clusters max_memory retain_for",
   },
   "core/settings/policies.ts": {
     distributor: "default_policy_stream_mappings",
   },
-  "cmd/wire/cluster.ts": {
+  "cmd/wire/cluster/cluster.ts": {
     index_gateway: "mode",
     "ingester_client.pool_config": "client_cleanup_period health_check_ingesters remote_timeout",
     query_scheduler: "use_scheduler_ring",
   },
-  "cmd/wire/distributor.ts": {
+  "cmd/wire/ingest/distributor.ts": {
     "distributor.rate_store": "ingester_request_timeout",
     ingester_client: "remote_timeout",
   },
-  "cmd/wire/gossip.ts": {
+  "cmd/wire/cluster/gossip.ts": {
     memberlist:
       "abort_if_cluster_join_fails advertise_addr advertise_port bind_addr bind_port broadcast_timeout_for_local_updates_on_shutdown cluster_label cluster_label_verification_disabled compression_enabled dead_node_reclaim_time gossip_interval gossip_nodes gossip_to_dead_nodes_time join_members leave_timeout left_ingesters_timeout max_join_backoff max_join_retries min_join_backoff node_name packet_dial_timeout packet_write_timeout pull_push_interval randomize_node_name rejoin_interval retransmit_factor stream_timeout",
   },
-  "cmd/wire/ring-stores.ts": {
+  "cmd/wire/cluster/ring-stores.ts": {
     ...each(KVSTORES, ".consul", "host acl_token http_client_timeout consistent_reads"),
     ...each(KVSTORES, ".etcd", "endpoints dial_timeout username password"),
   },
-  "cmd/wire/grpc.ts": {
+  "cmd/wire/cluster/grpc.ts": {
     ...each(
       KVSTORES,
       ".etcd",
@@ -132,7 +132,7 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     server:
       "grpc_listen_address grpc_listen_port grpc_server_max_concurrent_streams grpc_server_max_recv_msg_size grpc_server_max_send_msg_size grpc_tls_config",
   },
-  "cmd/wire/caches.ts": {
+  "cmd/wire/storage/caches.ts": {
     ...each(RESULT_CACHES, ".embedded_cache", "max_size_mb ttl"),
     ...each(CACHES, "", "default_validity memcached.batch_size memcached.expiration"),
     ...each(
@@ -141,13 +141,13 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
       "addresses circuit_breaker_consecutive_failures circuit_breaker_timeout host max_item_size service timeout update_interval",
     ),
   },
-  "cmd/wire/reading-parts.ts": { querier: "query_ingesters_within" },
-  "cmd/wire/index-gateways.ts": {
+  "cmd/wire/query/reading-parts.ts": { querier: "query_ingesters_within" },
+  "cmd/wire/cluster/index-gateways.ts": {
     "storage_config.tsdb_shipper.index_gateway_client": "server_address",
     "storage_config.boltdb_shipper.index_gateway_client": "server_address",
   },
-  "cmd/wire/deletes-elsewhere.ts": { common: "compactor_address compactor_grpc_address" },
-  "cmd/wire/frontend.ts": {
+  "cmd/wire/compactor/deletes-elsewhere.ts": { common: "compactor_address compactor_grpc_address" },
+  "cmd/wire/query/frontend.ts": {
     frontend: "tail_proxy_url",
     query_range:
       "cache_index_stats_results cache_label_results cache_series_results cache_volume_results cache_results max_retries parallelise_shardable_queries",
@@ -155,8 +155,8 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   "core/roles/gateway.ts": {
     gateway: "compactor_url distributor_url querier_url query_frontend_url ruler_url",
   },
-  "cmd/wire/query-memory.ts": { querier: "max_inflight_query_bytes memory_wait" },
-  "cmd/wire/query-queue.ts": {
+  "cmd/wire/query/query-memory.ts": { querier: "max_inflight_query_bytes memory_wait" },
+  "cmd/wire/query/query-queue.ts": {
     frontend:
       "address instance_interface_names max_outstanding_per_tenant port scheduler_dns_lookup_period scheduler_worker_concurrency",
     frontend_worker: "dns_lookup_duration id",
@@ -167,11 +167,11 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     frontend: "downstream_url scheduler_address",
     frontend_worker: "frontend_address scheduler_address",
   },
-  "cmd/wire/ingester.ts": {
+  "cmd/wire/ingest/ingester.ts": {
     ingester: "shutdown_marker_path",
     "ingester.lifecycler": "min_ready_duration readiness_check_ring_health",
   },
-  "cmd/wire/member-tls.ts": {
+  "cmd/wire/cluster/member-tls.ts": {
     memberlist:
       "tls_ca_path tls_cert_path tls_cipher_suites tls_enabled tls_insecure_skip_verify tls_key_path tls_min_version tls_server_name",
   },
@@ -194,22 +194,22 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
       ),
     ),
   },
-  "cmd/wire/served-store.ts": {
+  "cmd/wire/storage/served-store.ts": {
     storage_config: "max_bytes_in_flight max_parallel_get_chunk chunk_cache_bytes",
     "storage_config.tsdb_shipper":
       "active_index_directory cache_location cache_ttl open_files_bytes query_ready_num_days resync_interval",
     "storage_config.boltdb_shipper":
       "active_index_directory cache_location cache_ttl query_ready_num_days resync_interval",
   },
-  "cmd/wire/remote-types.ts": {
+  "cmd/wire/storage/remote-types.ts": {
     "storage_config.named_stores": "azure bos gcs alibabacloud cos",
   },
-  "cmd/wire/ruler.ts": { ruler: "enable_api enable_sharding evaluation.mode" },
-  "cmd/wire/rule-place.ts": {
+  "cmd/wire/ruler/ruler.ts": { ruler: "enable_api enable_sharding evaluation.mode" },
+  "cmd/wire/ruler/rule-place.ts": {
     "": "ruler_storage",
     "ruler.storage": "type local.directory local.writable",
   },
-  "cmd/wire/ruler-parts.ts": {
+  "cmd/wire/ruler/ruler-parts.ts": {
     ruler: "sharding_algo query_stats_enabled wal.dir evaluation.query_frontend.address",
   },
   "core/ruler/settings.ts": {
@@ -229,22 +229,22 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     page: "enabled",
     server: "http_server_idle_timeout http_server_write_timeout",
   },
-  "cmd/wire/sign-in.ts": {
+  "cmd/wire/auth/sign-in.ts": {
     auth: "certificates client_certificate failures_max failures_window jwt realm tokens users",
   },
   "cmd/compact/migrate-index.ts": { "storage_config.boltdb": "directory" },
-  "cmd/wire/store-config.ts": {
+  "cmd/wire/storage/store-config.ts": {
     schema_config: "configs",
     "storage_config.tsdb_shipper": "shared_store shared_store_key_prefix",
     "storage_config.boltdb_shipper": "shared_store shared_store_key_prefix",
   },
-  "cmd/wire/stream-rates.ts": {
+  "cmd/wire/cluster/stream-rates.ts": {
     "distributor.rate_store": "stream_rate_update_interval",
   },
   "core/settings/limits-page.ts": {
     "": "tenant_limits_allow_publish",
   },
-  "cmd/wire/tracing.ts": {
+  "cmd/wire/telemetry/tracing.ts": {
     tracing: "enabled otlp_endpoint sample_ratio",
   },
   "core/config/compatibility.ts": {
@@ -318,7 +318,7 @@ function sourceOf(file: string): string {
 }
 
 const WIRE = ["cmd/wire", "core/settings", "core/ruler", "core/ruler/send"].flatMap((folder) =>
-  readdirSync(join(ROOT, folder))
+  readdirSync(join(ROOT, folder), { recursive: folder === "cmd/wire", encoding: "utf8" })
     .filter((name) => name.endsWith(".ts") && !name.endsWith(".test.ts"))
     .map((name) => `${folder}/${name}`),
 );

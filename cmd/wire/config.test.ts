@@ -12,12 +12,12 @@ import { checkTenant } from "../../core/model/tenant.ts";
 import { SILENT } from "../../core/ports/journal.ts";
 import type { LogSource } from "../../core/ports/log-source.ts";
 import { querierSources } from "../../core/settings/querier-sources.ts";
-import { PrefixedStore } from "../../core/store/prefixed.ts";
+import { PrefixedStore } from "../../core/store/objects/prefixed.ts";
 import { UsageError } from "../common/flags.ts";
-import { openBucket, openBuckets } from "./bucket.ts";
 import { loadSettings } from "./config.ts";
 import { memoryLimit } from "./memory.ts";
-import { type PeriodStore, storeOfConfig } from "./store-config.ts";
+import { openBucket, openBuckets } from "./storage/bucket.ts";
+import { type PeriodStore, storeOfConfig } from "./storage/store-config.ts";
 
 const TENANT = checkTenant("a");
 const SCHEMA = `schema_config:

@@ -12,17 +12,17 @@ import { httpSettings, type ListenerSettings } from "../../core/settings/http-se
 import { storeProblem } from "../../core/settings/ring-settings.ts";
 import { moveAdvice, schemaOf, unreadOf } from "../../core/settings/schema-config.ts";
 import { limitsFrom, TenantLimits } from "../../core/settings/tenant-limits.ts";
-import { LISTING_MS } from "../../core/store/listings.ts";
-import { describeUnread } from "../../core/store/unread-periods.ts";
+import { LISTING_MS } from "../../core/store/index/listings.ts";
+import { describeUnread } from "../../core/store/index/unread-periods.ts";
 import { BUILD, versionPage } from "../common/version.ts";
+import { sharesRings } from "./cluster/rings.ts";
 import { isNewFolder } from "./data-folder.ts";
-import { withKeysInError } from "./error-keys.ts";
-import { stderrJournal } from "./journal.ts";
 import { memoryLimit } from "./memory.ts";
-import { sharesRings } from "./rings.ts";
-import { checkRuler } from "./ruler-check.ts";
+import { checkRuler } from "./ruler/ruler-check.ts";
 import { runtime } from "./runtime.ts";
-import { type ConfiguredStore, openConfigured } from "./store-config.ts";
+import { type ConfiguredStore, openConfigured } from "./storage/store-config.ts";
+import { withKeysInError } from "./telemetry/error-keys.ts";
+import { stderrJournal } from "./telemetry/journal.ts";
 import { readTextFile } from "./text-file.ts";
 
 /** Everything but the store, which is opened only when the program is to run. */

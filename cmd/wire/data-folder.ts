@@ -12,7 +12,7 @@ import { undefinedOn } from "../../adapters/disk/files.ts";
 import { DiskObjectStore } from "../../adapters/disk/object-store.ts";
 import { decodeOwn, encodeOwn } from "../../core/bytes/own-json.ts";
 import { Corrupt } from "../../core/model/errors.ts";
-import { withKeysInError } from "./error-keys.ts";
+import { withKeysInError } from "./telemetry/error-keys.ts";
 
 const FILE = "begun.json";
 /** Of Loki 3, as far as Logs Drilldown wants them. */

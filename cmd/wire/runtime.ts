@@ -7,7 +7,7 @@ import type { ByteSearch } from "../../core/ports/byte-search.ts";
 import type { Clock, Random } from "../../core/ports/clock.ts";
 import type { Codecs } from "../../core/ports/codecs.ts";
 import type { PartWorkers } from "../../core/querier/tasks.ts";
-import { partWorkers } from "./workers.ts";
+import { partWorkers } from "./query/workers.ts";
 
 export interface Runtime {
   readonly clock: Clock;

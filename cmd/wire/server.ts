@@ -12,16 +12,16 @@ import type { QueryService } from "../../core/ports/query-service.ts";
 import type { Tracer } from "../../core/ports/tracer.ts";
 import { limitsPage } from "../../core/settings/limits-page.ts";
 import type { Metrics } from "../../core/telemetry/metrics.ts";
-import { openEntrance } from "./auth.ts";
+import { openEntrance } from "./auth/auth.ts";
+import { sharesRings } from "./cluster/rings.ts";
+import { startRateStore } from "./cluster/stream-rates.ts";
+import type { Deletes } from "./compactor/deletes.ts";
 import type { AppSettings } from "./config.ts";
-import type { Deletes } from "./deletes.ts";
-import type { WayToIngesters } from "./distributor.ts";
-import { type IngesterParts, ingesterAdmin } from "./ingester.ts";
-import { watch } from "./metrics.ts";
+import type { WayToIngesters } from "./ingest/distributor.ts";
+import { type IngesterParts, ingesterAdmin } from "./ingest/ingester.ts";
 import { pageOf } from "./page-files.ts";
-import { sharesRings } from "./rings.ts";
 import { runtime } from "./runtime.ts";
-import { startRateStore } from "./stream-rates.ts";
+import { watch } from "./telemetry/metrics.ts";
 
 /** What this process has of each; a role that is not there is undefined. */
 export interface Served {

@@ -1,7 +1,7 @@
 /** The parts that a process starts for its roles, by the names that Loki has for them. */
 import type { Role } from "../../core/config/targets.ts";
+import { sharesRings } from "./cluster/rings.ts";
 import type { AppSettings } from "./config.ts";
-import { sharesRings } from "./rings.ts";
 
 /** Loki's names of what this process has, in the order in which they start. */
 export function namesOf({ loaded, limitsReloadMs }: AppSettings, roles: readonly Role[]): string[] {

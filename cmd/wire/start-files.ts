@@ -5,14 +5,14 @@ import type { Config } from "../../core/config/config.ts";
 import { targetProblem, unknownTarget } from "../../core/config/targets.ts";
 import { signsIn } from "../../core/config/validate-auth.ts";
 import { SILENT } from "../../core/ports/journal.ts";
+import { readTls, speaksTls, tlsKeys } from "./auth/listener-tls.ts";
+import { SignInFiles } from "./auth/sign-in.ts";
 import { type CheckedSettings, readOverrides } from "./config.ts";
-import { withKeysInError } from "./error-keys.ts";
-import { readTls, speaksTls, tlsKeys } from "./listener-tls.ts";
-import { openNamed } from "./named-store.ts";
 import { runtime } from "./runtime.ts";
-import { SignInFiles } from "./sign-in.ts";
 import { checkFolders } from "./start-folders.ts";
-import { openConfigured } from "./store-config.ts";
+import { openNamed } from "./storage/named-store.ts";
+import { openConfigured } from "./storage/store-config.ts";
+import { withKeysInError } from "./telemetry/error-keys.ts";
 
 /** Each in the words of the start that would fail. */
 export interface StartProblems {

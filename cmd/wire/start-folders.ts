@@ -3,7 +3,7 @@ import { constants } from "node:fs";
 import { access, stat } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import type { CheckedSettings } from "./config.ts";
-import { withKeysInError } from "./error-keys.ts";
+import { withKeysInError } from "./telemetry/error-keys.ts";
 
 /** Throws, naming the key, for the first that could not be made or written to. */
 export async function checkFolders({ loaded, ingester, schema, walDir }: CheckedSettings) {

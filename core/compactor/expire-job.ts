@@ -4,7 +4,7 @@ import type { IndexReader } from "../index/reader.ts";
 import type { Table } from "../index/table.ts";
 import type { Schema } from "../model/schema.ts";
 import type { Tenant } from "../model/tenant.ts";
-import type { ChunkStore } from "../store/chunks.ts";
+import type { ChunkStore } from "../store/chunks/chunks.ts";
 import type { DeleteRun } from "./delete-run.ts";
 import type { IndexParts } from "./index-set.ts";
 import type { Losses } from "./losses.ts";

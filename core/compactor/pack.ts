@@ -22,7 +22,7 @@ import type { Tenant } from "../model/tenant.ts";
 import type { Random } from "../ports/clock.ts";
 import type { Codecs } from "../ports/codecs.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
-import type { ChunkStore } from "../store/chunks.ts";
+import type { ChunkStore } from "../store/chunks/chunks.ts";
 import type { StoredChunk } from "../store/sink.ts";
 import { fetchIndex, type IndexParts, packWhole, removeIndex, uploadIndex } from "./index-set.ts";
 import { listTable } from "./list-table.ts";

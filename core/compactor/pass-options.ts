@@ -8,7 +8,7 @@ import type { DeleteRequests } from "../ports/delete-requests.ts";
 import type { Journal } from "../ports/journal.ts";
 import type { Meter } from "../ports/meter.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
-import type { ChunkStore } from "../store/chunks.ts";
+import type { ChunkStore } from "../store/chunks/chunks.ts";
 import type { DeleteSettings } from "./delete-run.ts";
 import type { PackSettings } from "./pack.ts";
 import type { RetentionOptions, RetentionSettings } from "./retention-options.ts";

@@ -4,7 +4,7 @@ import type { Tenant } from "../model/tenant.ts";
 import type { Random } from "../ports/clock.ts";
 import type { Meter } from "../ports/meter.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
-import type { ChunkStore } from "../store/chunks.ts";
+import type { ChunkStore } from "../store/chunks/chunks.ts";
 import type { DeleteRun } from "./delete-run.ts";
 import type { Losses } from "./losses.ts";
 import type { CompactOptions } from "./run.ts";

@@ -8,9 +8,9 @@ import type { Block } from "../model/block.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
 import { msCeilOf, msOf } from "../model/time.ts";
 import type { Codecs } from "../ports/codecs.ts";
-import type { ChunkStore } from "../store/chunks.ts";
+import type { ChunkStore } from "../store/chunks/chunks.ts";
+import { kbOf } from "../store/index/weigh.ts";
 import type { ChunkPlace } from "../store/sink.ts";
-import { kbOf } from "../store/weigh.ts";
 
 export type Rewritten =
   | { readonly kind: "same" }

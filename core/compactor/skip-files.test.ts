@@ -5,7 +5,7 @@ import { portableSearch } from "../bytes/search.ts";
 import { portableCodecs } from "../compress/table.ts";
 import { DAY_MS } from "../model/schema.ts";
 import { makeSkipFile } from "../skip/make-file.ts";
-import { ChunkStore } from "../store/chunks.ts";
+import { ChunkStore } from "../store/chunks/chunks.ts";
 import { SKIP_PREFIX } from "../store/skip-files.ts";
 import { runPass } from "./pass.ts";
 import { MissingSkipFiles } from "./skip-files.ts";

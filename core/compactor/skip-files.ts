@@ -5,7 +5,7 @@
 import { inFlight } from "../concurrency/in-flight.ts";
 import { TENANT_LABEL } from "../index/table.ts";
 import { Corrupt, Unavailable } from "../model/errors.ts";
-import type { ChunkStore } from "../store/chunks.ts";
+import type { ChunkStore } from "../store/chunks/chunks.ts";
 import type { ChunkPlace } from "../store/sink.ts";
 import { fetchIndex, type IndexParts } from "./index-set.ts";
 import { listTable } from "./list-table.ts";

@@ -12,7 +12,7 @@ import { DAY_MS } from "../model/schema.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type { Meter } from "../ports/meter.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
-import type { ChunkStore } from "../store/chunks.ts";
+import type { ChunkStore } from "../store/chunks/chunks.ts";
 import { fetchIndex, type IndexParts } from "./index-set.ts";
 import { listTable } from "./list-table.ts";
 import { decodeMarks, nameText } from "./marks.ts";

@@ -16,7 +16,7 @@ import { SimClock } from "../sim/clock.ts";
 import { Random } from "../sim/random.ts";
 import { MemoryObjectStore } from "../sim/store.ts";
 import { Bucket } from "../store/bucket.ts";
-import { NEW_SCHEMA } from "../store/discover.ts";
+import { NEW_SCHEMA } from "../store/index/discover.ts";
 import { Inbox } from "./inbox.ts";
 import { PUSHES } from "./push-object.ts";
 import { storePushes } from "./store-pushes.ts";

@@ -5,7 +5,7 @@
  */
 import { msCeilOf, msOf } from "../model/time.ts";
 import type { Select, StreamVolume } from "../ports/log-source.ts";
-import { shareOf } from "../store/weigh.ts";
+import { shareOf } from "../store/index/weigh.ts";
 import type { Ingester } from "./ingester.ts";
 
 export function exactVolume(

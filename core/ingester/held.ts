@@ -5,7 +5,7 @@
  */
 import { msCeilOf, msOf } from "../model/time.ts";
 import type { Select } from "../ports/log-source.ts";
-import { kbOf, SMALL_BYTES } from "../store/weigh.ts";
+import { kbOf, SMALL_BYTES } from "../store/index/weigh.ts";
 import type { Held, Stream } from "./stream.ts";
 
 /** The milliseconds that lie wholly within the time asked for; the end is not part of them. */

@@ -6,8 +6,8 @@ import { Pacer } from "../concurrency/pacer.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
 import { msCeilOf, msOf } from "../model/time.ts";
 import type { Clock } from "../ports/clock.ts";
+import { kbOf } from "../store/index/weigh.ts";
 import type { ChunkSink } from "../store/sink.ts";
-import { kbOf } from "../store/weigh.ts";
 import type { DueStream } from "./due.ts";
 import type { MemChunk } from "./stream.ts";
 

@@ -9,7 +9,7 @@ import { msCeilOf, msOf } from "../model/time.ts";
 import type { LogSource, Select, StreamSpans, StreamVolume } from "../ports/log-source.ts";
 import { isSelective } from "../skip/consult.ts";
 import { wantedBy } from "../skip/text-filter.ts";
-import { weigh } from "../store/weigh.ts";
+import { weigh } from "../store/index/weigh.ts";
 import { heldInside, type Inner, indexedSize, innerOf } from "./held.ts";
 import type { HeldSkipFiles } from "./held-skip-files.ts";
 import { spansOf } from "./held-spans.ts";

@@ -43,7 +43,7 @@ export interface Select {
   readonly isCounting?: boolean;
   /** Other streams are of no use: a source may leave them out. */
   readonly wants?: (stream: StreamId) => boolean;
-  /** The same as text, for another process: store/shard.ts reads it. */
+  /** The same as text, for another process: store/index/shard.ts reads it. */
   readonly shards?: readonly string[];
   /** Spans may be `remote`. Who says so starts over without it after ReaderLost, and aborts the signal in the end. */
   readonly mayDelegate?: boolean;

@@ -6,7 +6,7 @@ import { proveLayout } from "../index/whole.ts";
 import { Corrupt } from "../model/errors.ts";
 import { DAY_MS } from "../model/schema.ts";
 import type { Codecs } from "../ports/codecs.ts";
-import { openIndexFile } from "../store/stored-index.ts";
+import { openIndexFile } from "../store/index/stored-index.ts";
 import type { Finding, FindingKind } from "./finding.ts";
 import { type IndexObject, seriesOf, type TenantSeries } from "./index-walk.ts";
 

@@ -14,7 +14,7 @@ import type { Labels } from "../model/labels.ts";
 import { DAY_MS } from "../model/schema.ts";
 import type { Codecs } from "../ports/codecs.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
-import { fetchStoredIndex, named } from "../store/stored-index.ts";
+import { fetchStoredIndex, named } from "../store/index/stored-index.ts";
 
 export interface IndexObject {
   readonly key: string;

@@ -3,7 +3,7 @@ import type { SeriesRefs } from "../index/reader.ts";
 import { TENANT_LABEL } from "../index/table.ts";
 import { Corrupt } from "../model/errors.ts";
 import type { Codecs } from "../ports/codecs.ts";
-import { openIndexFile } from "../store/stored-index.ts";
+import { openIndexFile } from "../store/index/stored-index.ts";
 
 export interface IndexReport {
   readonly key: string;

@@ -13,7 +13,7 @@ import { Corrupt } from "../model/errors.ts";
 import { DAY_MS, indexVersionOf, type Schema } from "../model/schema.ts";
 import { ENCODINGS } from "../ports/codecs.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
-import type { ChunkStore } from "../store/chunks.ts";
+import type { ChunkStore } from "../store/chunks/chunks.ts";
 import type { Finding } from "./finding.ts";
 import {
   byTable,

@@ -9,7 +9,7 @@ import type { Labels } from "../model/labels.ts";
 import { DAY_MS, indexVersionOf, type Schema } from "../model/schema.ts";
 import { type Codecs, ENCODINGS } from "../ports/codecs.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
-import type { ChunkStore } from "../store/chunks.ts";
+import type { ChunkStore } from "../store/chunks/chunks.ts";
 import { readIndex, seriesOf } from "./index-walk.ts";
 
 export interface MigrateTarget {

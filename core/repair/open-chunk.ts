@@ -14,7 +14,7 @@ import type { Block } from "../model/block.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
 import { Corrupt } from "../model/errors.ts";
 import type { Codecs } from "../ports/codecs.ts";
-import { kbOf } from "../store/weigh.ts";
+import { kbOf } from "../store/index/weigh.ts";
 
 export interface OpenChunk extends ChunkObject {
   /** CRC-32C of the whole object. */

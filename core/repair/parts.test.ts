@@ -5,7 +5,7 @@ import { smallBucket, WRITTEN_MS } from "../../fixtures/repair/small-bucket.ts";
 import { portableCodecs } from "../compress/table.ts";
 import { inFlight } from "../concurrency/in-flight.ts";
 import { DAY_MS } from "../model/schema.ts";
-import { ChunkStore } from "../store/chunks.ts";
+import { ChunkStore } from "../store/chunks/chunks.ts";
 import { DistinctCount } from "./distinct.ts";
 import { inspectChunk } from "./inspect-chunk.ts";
 import { inspectIndex } from "./inspect-index.ts";

@@ -8,7 +8,7 @@ import { chunkKey } from "../chunk/keys.ts";
 import { inFlight } from "../concurrency/in-flight.ts";
 import { Corrupt } from "../model/errors.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
-import type { ChunkStore } from "../store/chunks.ts";
+import type { ChunkStore } from "../store/chunks/chunks.ts";
 import type { ChunkPlace } from "../store/sink.ts";
 import { chunkOfSkipKey, SKIP_PREFIX, type SkipFiles } from "../store/skip-files.ts";
 import { listChunks } from "./chunk-name.ts";

@@ -8,7 +8,7 @@ import { isBoltKey } from "../index/table.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
 import { Corrupt } from "../model/errors.ts";
 import { DAY_MS } from "../model/schema.ts";
-import type { ChunkStore } from "../store/chunks.ts";
+import type { ChunkStore } from "../store/chunks/chunks.ts";
 import { type SkipFilesWeight, weighSkipFiles } from "./check-skip-files.ts";
 import { DistinctCount } from "./distinct.ts";
 import {

@@ -9,7 +9,7 @@ import { pooled } from "../concurrency/pooled.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
 import { Corrupt } from "../model/errors.ts";
 import type { Codecs } from "../ports/codecs.ts";
-import type { ChunkStore } from "../store/chunks.ts";
+import type { ChunkStore } from "../store/chunks/chunks.ts";
 import type { ChunkPlace } from "../store/sink.ts";
 import type { TenantSeries } from "./index-walk.ts";
 import { refOf } from "./open-chunk.ts";

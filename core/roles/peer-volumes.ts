@@ -4,7 +4,7 @@ import type { CallOptions, RpcPeer } from "../ports/rpc.ts";
 import { ask } from "../rpc/call.ts";
 import type { INDEX_GATEWAY, QUERIER } from "../rpc/methods.ts";
 import { boundsOf, selectorOf } from "./asked-of-peers.ts";
-import type { KnownStreams } from "./known-streams.ts";
+import type { KnownStreams } from "./ingester-client/known-streams.ts";
 
 type Methods =
   | Pick<typeof QUERIER, "volume" | "stats">

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { SILENT } from "../ports/journal.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
 import { SimClock } from "../sim/clock.ts";
-import { StoreCalls } from "../store/calls.ts";
+import { StoreCalls } from "../store/objects/calls.ts";
 import { withinTime } from "./stop-time.ts";
 
 function given(isKept: boolean) {

@@ -1,6 +1,6 @@
 /** `server.graceful_shutdown_timeout` is for the whole stop, whatever the store does: supervisors have as little patience. */
 import type { Clock } from "../ports/clock.ts";
-import type { StoreCalls } from "../store/calls.ts";
+import type { StoreCalls } from "../store/objects/calls.ts";
 
 /** How long a silent store holds up a stop that needs nothing of it. Docker kills after ten seconds. */
 const SILENCE_MS = 3000;

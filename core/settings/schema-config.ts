@@ -15,7 +15,7 @@ import {
   type UnreadPeriod,
   unreadPeriods,
   writtenSchema,
-} from "../store/unread-periods.ts";
+} from "../store/index/unread-periods.ts";
 
 export function schemaOf(config: Config): Schema {
   return writtenSchema(configured(config));

@@ -57,7 +57,7 @@ test("each key is read, or setting it gives a warning that says why not", async 
 });
 
 test("each limit that is read is used", async () => {
-  let sources = await readFile(join(ROOT, "cmd/wire/served-store.ts"), "utf8");
+  let sources = await readFile(join(ROOT, "cmd/wire/storage/served-store.ts"), "utf8");
   for (const name of await readdir(join(ROOT, "core"), { recursive: true })) {
     if (!/\.ts$/.test(name) || /\.test\.ts$|model\/limits\.ts$/.test(name)) continue;
     sources += await readFile(join(ROOT, "core", name), "utf8");

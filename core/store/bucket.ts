@@ -1,6 +1,6 @@
 /**
  * One bucket with everything to read it and, when its schema is known, to write it. Of a schema whose
- * periods lie in several stores it has those of its own; core/store/buckets.ts puts such buckets together.
+ * periods lie in several stores it has those of its own; core/store/objects/buckets.ts puts such buckets together.
  */
 import { boltIngesterName, ingesterFileName, tableNamed } from "../index/table.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
@@ -14,15 +14,15 @@ import type { Journal } from "../ports/journal.ts";
 import type { LogSource } from "../ports/log-source.ts";
 import { type Meter, UNMETERED } from "../ports/meter.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
-import type { KeyForm } from "./chunk-namings.ts";
-import { ChunkStore } from "./chunks.ts";
-import { ImpatientStore } from "./impatient.ts";
-import { IndexFiles, type IndexKeeping } from "./index-files.ts";
-import { IndexHead } from "./index-head.ts";
-import { Indexes } from "./indexes.ts";
-import { MeteredStore } from "./metered.ts";
+import type { KeyForm } from "./chunks/chunk-namings.ts";
+import { ChunkStore } from "./chunks/chunks.ts";
+import { IndexFiles, type IndexKeeping } from "./index/index-files.ts";
+import { IndexHead } from "./index/index-head.ts";
+import { Indexes } from "./index/indexes.ts";
+import { packIndex } from "./index/packed-index.ts";
 import { MeteredSource } from "./metered-source.ts";
-import { packIndex } from "./packed-index.ts";
+import { ImpatientStore } from "./objects/impatient.ts";
+import { MeteredStore } from "./objects/metered.ts";
 import type { ChunkPlace, ChunkSink, StoredChunk } from "./sink.ts";
 import type { MakeSkipFile } from "./skip-files.ts";
 import { StoreSource } from "./source.ts";

@@ -15,7 +15,7 @@ import { Corrupt } from "../model/errors.ts";
 import { addWarning, type ScanStats } from "../model/stats.ts";
 import type { Codecs } from "../ports/codecs.ts";
 import type { BlockHandle, HeldBlock, SpanData } from "../ports/log-source.ts";
-import type { RecentBlocks } from "./recent-blocks.ts";
+import type { RecentBlocks } from "./chunks/recent-blocks.ts";
 
 export interface OpenOptions {
   readonly codecs: Codecs;

@@ -15,7 +15,7 @@ import { candidatesOf } from "../skip/block-filters.ts";
 import { makeSkipFile } from "../skip/make-file.ts";
 import { SkipFile } from "../skip/skip-file.ts";
 import { wantedOf } from "../skip/text-filter.ts";
-import { ChunkStore } from "./chunks.ts";
+import { ChunkStore } from "./chunks/chunks.ts";
 import { SKIP_PREFIX, SkipFiles } from "./skip-files.ts";
 
 const LINE = "login failed for user282";

@@ -8,7 +8,7 @@ import type { Clock } from "../ports/clock.ts";
 import type { CallOptions, ObjectStore } from "../ports/object-store.ts";
 import type { AnyFilters, Filters } from "../skip/block-filters.ts";
 import { isSkipFile, SkipFile } from "../skip/skip-file.ts";
-import { ChunkCache } from "./chunk-cache.ts";
+import { ChunkCache } from "./chunks/chunk-cache.ts";
 import { EarlyFilters } from "./early-filters.ts";
 import type { ChunkPlace } from "./sink.ts";
 

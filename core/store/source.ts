@@ -23,13 +23,13 @@ import type { CallOptions } from "../ports/object-store.ts";
 import { blocksLeft, isSelective, outlineInstead, shareLeft } from "../skip/consult.ts";
 import type { SkipFile } from "../skip/skip-file.ts";
 import { wantedBy } from "../skip/text-filter.ts";
-import type { ChunkStore } from "./chunks.ts";
-import type { Indexes, IndexQuery } from "./indexes.ts";
+import type { ChunkStore } from "./chunks/chunks.ts";
+import { RecentBlocks } from "./chunks/recent-blocks.ts";
+import { LOOKED_AT_MAX, SmallChunks } from "./chunks/small-chunks.ts";
+import type { Indexes, IndexQuery } from "./index/indexes.ts";
+import { weigh } from "./index/weigh.ts";
 import { openSpan } from "./open-span.ts";
-import { RecentBlocks } from "./recent-blocks.ts";
 import type { ChunkPlace } from "./sink.ts";
-import { LOOKED_AT_MAX, SmallChunks } from "./small-chunks.ts";
-import { weigh } from "./weigh.ts";
 
 /** Bytes that a chunk object takes for each KiB of lines, for bounding what is fetched ahead. */
 const PACKED_PER_KB = 300;

@@ -46,7 +46,7 @@ export async function executable(platform: Platform): Promise<Executable> {
     executablePath: bunFor(platform, fetched),
   };
   const stage = new Stage();
-  // By this name the program knows that it can start threads of itself (cmd/wire/workers.ts); it may be renamed later.
+  // By this name the program knows that it can start threads of itself (cmd/wire/query/workers.ts); it may be renamed later.
   const path = join(stage.path, `lokits${suffixOf(platform)}`);
   await compile({ outfile: path, ...foreign });
   return { platform, path, [Symbol.dispose]: () => stage[Symbol.dispose]() };

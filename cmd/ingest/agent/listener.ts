@@ -4,8 +4,8 @@ import { msOf, textOf } from "../../../core/agent/config/raw.ts";
 import type { Item } from "../../../core/config/value.ts";
 import type { Listening } from "../../../core/ports/http-server.ts";
 import type { Journal } from "../../../core/ports/journal.ts";
+import { readTls, speaksTls } from "../../wire/auth/listener-tls.ts";
 import { listen } from "../../wire/listen.ts";
-import { readTls, speaksTls } from "../../wire/listener-tls.ts";
 import { readTextFile } from "../../wire/text-file.ts";
 import { reasonOf } from "./sources/source.ts";
 

@@ -24,7 +24,7 @@ import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
 import { Bucket } from "../../store/bucket.ts";
-import { openIndexFile } from "../../store/stored-index.ts";
+import { openIndexFile } from "../../store/index/stored-index.ts";
 import { decodeMarks, nameText } from "../marks.ts";
 import type { PassOptions } from "../pass-options.ts";
 import { MARKS, stampOf } from "../places.ts";

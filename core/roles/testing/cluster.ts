@@ -35,9 +35,9 @@ import { MemberClock } from "../../sim/member-clock.ts";
 import { Random } from "../../sim/random.ts";
 import { type LinkState, SimRpc } from "../../sim/rpc.ts";
 import { SIM_SCHEMA } from "../../sim/schema.ts";
-import { serveIngester } from "../ingester-service.ts";
-import { IngestersSource } from "../ingesters-source.ts";
-import { remotePusher } from "../push-client.ts";
+import { IngestersSource } from "../ingester-client/ingesters-source.ts";
+import { remotePusher } from "../ingester-client/push-client.ts";
+import { serveIngester } from "../ingester-server/ingester-service.ts";
 import {
   type Mistake,
   mistakenCodec,

@@ -22,10 +22,10 @@ import { HEALTH, QUERIER } from "../../rpc/methods.ts";
 import { PeerPool } from "../../rpc/peer-pool.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { type LinkState, SimRpc } from "../../sim/rpc.ts";
-import type { UploadedChunks } from "../../store/uploaded-chunks.ts";
-import { linesOf } from "../ingester-lines.ts";
-import { serveIngester } from "../ingester-service.ts";
-import { IngestersSource } from "../ingesters-source.ts";
+import type { UploadedChunks } from "../../store/index/uploaded-chunks.ts";
+import { IngestersSource } from "../ingester-client/ingesters-source.ts";
+import { linesOf } from "../ingester-server/ingester-lines.ts";
+import { serveIngester } from "../ingester-server/ingester-service.ts";
 
 export const SCHEMA_V13: Schema = [
   {

@@ -1,0 +1,124 @@
+/** What this process has of a cluster: gossip, rings, its places in them, and calls to other processes. */
+import type { Role } from "../../../core/config/targets.ts";
+import { memberlistRoutes } from "../../../core/http/memberlist-routes.ts";
+import type { Route } from "../../../core/http/route.ts";
+import { Bug } from "../../../core/model/errors.ts";
+import type { Journal } from "../../../core/ports/journal.ts";
+import type { Meter } from "../../../core/ports/meter.ts";
+import type { RingName } from "../../../core/ports/ring.ts";
+import type { RpcDialer, RpcHandlers, RpcListener } from "../../../core/ports/rpc.ts";
+import { gaugeRing } from "../../../core/ring/meters.ts";
+import { PeerPool } from "../../../core/rpc/peer-pool.ts";
+import { usesSchedulerRing } from "../../../core/settings/queue-config.ts";
+import { isWhole, NO_RING_HOME, storeProblem } from "../../../core/settings/ring-settings.ts";
+import type { Metrics } from "../../../core/telemetry/metrics.ts";
+import type { AppSettings } from "../config.ts";
+import { runtime } from "../runtime.ts";
+import type { Gossip } from "./gossip.ts";
+import { grpcDialer, serveGrpc } from "./grpc.ts";
+import { openRings, type Rings, sharesRings } from "./rings.ts";
+
+export interface Cluster {
+  readonly rings: Rings;
+  /** Ingesters by their addresses. */
+  readonly peers: PeerPool;
+  readonly routes: readonly Route[];
+  /** Undefined where nobody else can know of this process. */
+  serve(handlers: RpcHandlers): Promise<RpcListener | undefined>;
+  close(): Promise<void>;
+}
+
+interface ClusterTold {
+  readonly journal: Journal;
+  readonly meter: Metrics;
+  readonly roles: readonly Role[];
+  readonly signal: AbortSignal;
+}
+
+const NO_CALLS: RpcDialer = {
+  connect: (address) => {
+    throw new Bug(`a process that is alone calls ${address}`);
+  },
+};
+
+export async function openCluster(settings: AppSettings, told: ClusterTold): Promise<Cluster> {
+  const { config } = settings.loaded;
+  const { journal, roles } = told;
+  const isShared = sharesRings(config);
+  const problem = isWhole(roles) ? undefined : problemOf(settings);
+  if (problem !== undefined) throw new Error(problem);
+  const stores = isShared
+    ? await (await import("./ring-stores.ts")).openRingStores(config, told)
+    : undefined;
+  const gossip = stores?.gossip;
+  const rings = openRings(config, stores?.store, journal);
+  // The ingester joins by itself, when it has read its log.
+  const places = placesOf(settings, roles).map((name) => rings.place(name));
+  await Promise.all(places.map((place) => place.join()));
+  const addresses = () =>
+    rings
+      .ring("ingester")
+      .instances()
+      .map(({ address }) => address);
+  const peers = new PeerPool({
+    dialer: isShared ? await grpcDialer(config, "ingester_client.grpc_client_config") : NO_CALLS,
+    clock: runtime.clock,
+    checkMs: config.bool("ingester_client.pool_config.health_check_ingesters")
+      ? config.ms("ingester_client.pool_config.client_cleanup_period")
+      : 0,
+    checkTimeoutMs: config.ms("ingester_client.pool_config.remote_timeout"),
+    wanted: () => new Set(addresses()),
+  });
+  // Pushes and queries that are under way at a stop still need them.
+  const ending = new AbortController();
+  void peers.run(ending.signal);
+  if (isShared) told.meter.onPrint((meter) => gaugeCluster(meter, rings, gossip));
+  return {
+    ...{ rings, peers },
+    routes: gossip === undefined ? [] : memberlistRoutes(gossip, runtime.clock),
+    serve: async (handlers) =>
+      isShared || !roles.includes("distributor") ? await serveGrpc(config, handlers) : undefined,
+    close: async () => {
+      ending.abort();
+      await Promise.all(places.map((place) => place.leave()));
+      await stores?.close();
+    },
+  };
+}
+
+/** Consul is the default, and is not looked for unless somebody has named it. */
+function problemOf({ loaded: { config, isSet } }: AppSettings): string | undefined {
+  const blocks = ["ingester.lifecycler.ring.kvstore", "common.ring.kvstore"];
+  const isNamed = blocks.some((block) => isSet(`${block}.store`) || !config.isDefaultBelow(block));
+  return isNamed ? storeProblem(config) : NO_RING_HOME;
+}
+
+function gaugeCluster(meter: Meter, rings: Rings, gossip: Gossip | undefined): void {
+  if (gossip !== undefined) {
+    meter.gauge("loki_memberlist_client_cluster_members_count", gossip.member.nodes().length);
+    meter.gauge("loki_memberlist_client_cluster_node_health_score", gossip.member.weakness);
+    meter.gauge("loki_memberlist_client_kv_store_count", gossip.store.keys().length);
+  }
+  const nowMs = runtime.clock.nowMs();
+  for (const name of new Set<RingName>(["ingester", ...rings.places().keys()])) {
+    const { heartbeatTimeoutMs } = rings.config(name).lookup;
+    gaugeRing(meter, name, rings.members(name), { nowMs, heartbeatTimeoutMs });
+  }
+}
+
+/** The rings that a process joins, but for the ingesters'. Others call it for the work of each. */
+export function placesOf({ loaded: { config } }: AppSettings, roles: readonly Role[]): RingName[] {
+  const isGlobal = config.text("limits_config.ingestion_rate_strategy") === "global";
+  return [
+    ...(roles.includes("distributor") && isGlobal ? (["distributor"] as const) : []),
+    ...(roles.includes("compactor") ? (["compactor"] as const) : []),
+    ...((isWhole(roles) && config.bool("query_scheduler.use_scheduler_ring")) ||
+    (roles.includes("query-scheduler") && usesSchedulerRing(config))
+      ? (["query-scheduler"] as const)
+      : []),
+    ...((isWhole(roles) || roles.includes("index-gateway")) &&
+    config.text("index_gateway.mode") === "ring"
+      ? (["index-gateway"] as const)
+      : []),
+  ];
+}

@@ -1,0 +1,173 @@
+/** `memberlist`: this process as a member of the cluster, and what all members know. */
+import { hostname, networkInterfaces } from "node:os";
+import { systemResolver } from "../../../adapters/dns/resolver.ts";
+import { openTcpTransport } from "../../../adapters/memberlist/tcp.ts";
+import type { Config } from "../../../core/config/config.ts";
+import {
+  type JoinParts,
+  joinAtLast,
+  joinOnce,
+  keepJoined,
+} from "../../../core/gossip/keep-joined.ts";
+import { KeyValueStore } from "../../../core/gossip/key-value-store.ts";
+import { GossipMember } from "../../../core/gossip/member.ts";
+import { normalPeerAddress } from "../../../core/gossip/peer-address.ts";
+import { Seal } from "../../../core/gossip/seal.ts";
+import { DSKIT_GOSSIP, type GossipSettings } from "../../../core/gossip/settings.ts";
+import type { Journal } from "../../../core/ports/journal.ts";
+import type { Meter } from "../../../core/ports/meter.ts";
+import type { RingStore } from "../../../core/ports/ring.ts";
+import { findMembers } from "../../../core/remote/members.ts";
+import { GossipRingStore, ringCodec } from "../../../core/ring/gossip-store.ts";
+import { runtime } from "../runtime.ts";
+import { withKeysInError } from "../telemetry/error-keys.ts";
+import { joinHost } from "./member-address.ts";
+import { readMemberTls } from "./member-tls.ts";
+
+export interface Gossip {
+  readonly member: GossipMember;
+  readonly store: KeyValueStore;
+  readonly rings: RingStore;
+  /** Tells the others that this member goes, and closes. */
+  close(): Promise<void>;
+}
+
+export interface GossipTold {
+  readonly journal: Journal;
+  readonly meter: Meter;
+  /** Ends the search for others. */
+  readonly signal: AbortSignal;
+}
+
+/** Loki's members speak these versions of memberlist, and none of anything built on it. */
+const VERSIONS = [1, 5, 2, 0, 0, 0] as const;
+const DEFAULT_PORT = 7946;
+
+export async function openGossip(config: Config, told: GossipTold): Promise<Gossip> {
+  const { clock, random } = runtime;
+  const { journal, meter } = told;
+  const ms = (key: string) => config.ms(`memberlist.${key}`);
+  const codec = ringCodec(clock, ms("left_ingesters_timeout"));
+  const store = new KeyValueStore([codec], journal);
+  const transport = await withKeysInError("memberlist.bind_addr, bind_port", () =>
+    openTransport(config),
+  );
+  const member = new GossipMember({
+    self: {
+      name: nodeName(config),
+      address: normalPeerAddress(transport.address),
+      ...{ meta: new Uint8Array(), versions: VERSIONS },
+    },
+    settings: gossipSettings(config),
+    seal: new Seal({
+      label: config.text("memberlist.cluster_label"),
+      anyLabel: config.bool("memberlist.cluster_label_verification_disabled"),
+    }),
+    compress: config.bool("memberlist.compression_enabled"),
+    streamTimeoutMs: ms("stream_timeout"),
+    ...{ transport, application: store, clock, random, journal, meter },
+  });
+  store.tellBy((broadcast) => member.broadcast(broadcast));
+  await join(config, member, { ...told, own: normalPeerAddress(transport.address) });
+  return {
+    ...{ member, store, rings: new GossipRingStore(store, codec, clock) },
+    close: async () => {
+      await member.told(ms("broadcast_timeout_for_local_updates_on_shutdown"));
+      await member.leave(ms("leave_timeout"));
+      await member.stop();
+    },
+  };
+}
+
+function gossipSettings(config: Config): GossipSettings {
+  const ms = (key: string) => config.ms(`memberlist.${key}`);
+  return {
+    ...DSKIT_GOSSIP,
+    gossipIntervalMs: ms("gossip_interval"),
+    gossipNodes: config.number("memberlist.gossip_nodes"),
+    gossipToDeadMs: ms("gossip_to_dead_nodes_time"),
+    deadReclaimMs: ms("dead_node_reclaim_time"),
+    retransmitFactor: config.number("memberlist.retransmit_factor"),
+    syncIntervalMs: ms("pull_push_interval"),
+  };
+}
+
+/** A process that is started again is another member: the old one may still count as alive. */
+function nodeName(config: Config): string {
+  const name = config.text("memberlist.node_name") || hostname();
+  if (!config.bool("memberlist.randomize_node_name")) return name;
+  const digits = runtime.random
+    .int(0, 2 ** 32)
+    .toString(16)
+    .padStart(8, "0");
+  return `${name}-${digits}`;
+}
+
+async function openTransport(config: Config) {
+  const hosts = config.list("memberlist.bind_addr");
+  const advertised = config.text("memberlist.advertise_addr");
+  const transport = await openTcpTransport({
+    hosts: hosts.length > 0 ? hosts : ["0.0.0.0"],
+    port: config.number("memberlist.bind_port"),
+    dialTimeoutMs: config.ms("memberlist.packet_dial_timeout"),
+    writeTimeoutMs: config.ms("memberlist.packet_write_timeout"),
+    tls: await readMemberTls(config),
+  });
+  const bound = Number(transport.address.slice(transport.address.lastIndexOf(":") + 1));
+  // An address is often given for all that a process listens for; the port is this listener's unless it is given too.
+  const isPortGiven = !config.isDefault("memberlist.advertise_port");
+  const port = isPortGiven ? config.number("memberlist.advertise_port") : bound;
+  if (advertised !== "") transport.address = joinHost(advertised, port);
+  else if (/^(0\.0\.0\.0|\[::\]):/.test(transport.address))
+    transport.address = joinHost(privateAddress(), bound);
+  return transport;
+}
+
+/** The first address of this machine in a private network, else any, else its own. */
+function privateAddress(): string {
+  const all = Object.values(networkInterfaces())
+    .flatMap((addresses) => addresses ?? [])
+    .filter(({ family, internal }) => family === "IPv4" && !internal)
+    .map(({ address }) => address);
+  return all.find((address) => PRIVATE.test(address)) ?? all[0] ?? "127.0.0.1";
+}
+
+const PRIVATE =
+  /^(10\.|192\.168\.|172\.(1[6-9]|2\d|3[01])\.|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7])\.)/;
+
+async function join(
+  config: Config,
+  member: GossipMember,
+  { journal, signal, own }: GossipTold & { readonly own: string },
+): Promise<void> {
+  const seeds = config.list("memberlist.join_members");
+  if (seeds.length === 0) return;
+  const parts: JoinParts = {
+    find: async () => {
+      const found = await Promise.allSettled(
+        seeds.map((seed) => findMembers(seed, systemResolver, DEFAULT_PORT)),
+      );
+      const addresses = found.flatMap((each) => (each.status === "fulfilled" ? each.value : []));
+      const [failure] = found.flatMap((each) => (each.status === "rejected" ? [each.reason] : []));
+      if (addresses.length === 0 && failure !== undefined) throw failure;
+      return [...new Set(addresses)].filter((address) => address !== own);
+    },
+    join: (addresses) => member.join(addresses),
+    isMember: (address) => member.knows(address),
+    settings: {
+      pauseMinMs: config.ms("memberlist.min_join_backoff"),
+      pauseMaxMs: config.ms("memberlist.max_join_backoff"),
+      triesMax: config.number("memberlist.max_join_retries"),
+      rejoinMs: config.ms("memberlist.rejoin_interval"),
+    },
+    ...{ clock: runtime.clock, journal, signal },
+  };
+  const isNeeded = config.bool("memberlist.abort_if_cluster_join_fails");
+  void keepJoined(parts);
+  if ((await joinOnce(parts)) > 0) return;
+  const { promise, reject } = Promise.withResolvers<void>();
+  const found = joinAtLast(parts, reject);
+  // Where the cluster is needed for a start, the start waits for it.
+  if (isNeeded) await Promise.race([found, promise]);
+  else promise.catch(() => {});
+}

@@ -1,0 +1,77 @@
+/** gRPC as the configuration wants it: what this process serves to other roles, and how it calls them. */
+import { readFile } from "node:fs/promises";
+import type { Config } from "../../../core/config/config.ts";
+import type { RpcDialer, RpcHandlers, RpcListener } from "../../../core/ports/rpc.ts";
+import { answering } from "../../../core/rpc/call.ts";
+import { HEALTH } from "../../../core/rpc/methods.ts";
+import { withKeysInError } from "../telemetry/error-keys.ts";
+
+/** Whoever asks for the health of a process that answers hears that it serves. */
+const SERVING = answering(HEALTH.check, async () => ({ status: 1 }));
+
+export async function serveGrpc(config: Config, handlers: RpcHandlers): Promise<RpcListener> {
+  const number = (key: string) => config.number(`server.${key}`);
+  const { listenGrpc } = await import("../../../adapters/grpc/listen.ts");
+  const tls = await serverTls(config);
+  return await withKeysInError("server.grpc_listen_port", () =>
+    listenGrpc(
+      { ...SERVING, ...handlers },
+      {
+        hostname: config.text("server.grpc_listen_address") || "0.0.0.0",
+        port: number("grpc_listen_port"),
+        receiveBytesMax: number("grpc_server_max_recv_msg_size"),
+        sendBytesMax: number("grpc_server_max_send_msg_size"),
+        concurrentStreamsMax: number("grpc_server_max_concurrent_streams"),
+        tls,
+      },
+    ),
+  );
+}
+
+async function serverTls(config: Config) {
+  const block = "server.grpc_tls_config";
+  const read = async (name: string) => {
+    const file = config.text(`${block}.${name}_file`);
+    const text = config.text(`${block}.${name}`);
+    if (file !== "") return readFile(file);
+    return text === "" ? undefined : new TextEncoder().encode(text);
+  };
+  const [cert, key, ca] = await Promise.all(["cert", "key", "client_ca"].map(read));
+  const isRequired = config.text(`${block}.client_auth_type`).startsWith("Require");
+  // Half of the settings must not leave the port open to everybody.
+  if (isRequired && ca === undefined)
+    throw new Error(`${block}: client_auth_type needs client_ca_file`);
+  if ((isRequired || cert || key) && !(cert && key))
+    throw new Error(`${block} needs both cert_file and key_file`);
+  const clientCa = isRequired ? ca : undefined;
+  return cert === undefined || key === undefined ? undefined : { cert, key, clientCa };
+}
+
+/** `client` is the block of a client's settings, such as `ingester_client.grpc_client_config`. */
+export async function grpcDialer(config: Config, client: string): Promise<RpcDialer> {
+  const text = (key: string) => config.text(`${client}.${key}`);
+  // A process that is alone does not load gRPC.
+  const { GrpcDialer } = await import("../../../adapters/grpc/dialer.ts");
+  return new GrpcDialer({
+    receiveBytesMax: config.number(`${client}.max_recv_msg_size`),
+    sendBytesMax: config.number(`${client}.max_send_msg_size`),
+    compression: text("grpc_compression") === "gzip" ? "gzip" : "none",
+    tls: await clientTls(config, client),
+  });
+}
+
+/** Undefined where the block does not ask for TLS. */
+export async function clientTls(config: Config, client: string) {
+  if (!config.bool(`${client}.tls_enabled`)) return undefined;
+  const read = async (key: string) => {
+    const file = config.text(`${client}.${key}`);
+    return file === "" ? undefined : await readFile(file);
+  };
+  const [ca, cert, key] = await Promise.all(
+    ["tls_ca_path", "tls_cert_path", "tls_key_path"].map(read),
+  );
+  return {
+    ...{ ca, cert, key, serverName: config.text(`${client}.tls_server_name`) || undefined },
+    skipVerify: config.bool(`${client}.tls_insecure_skip_verify`),
+  };
+}

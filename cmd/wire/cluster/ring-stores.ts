@@ -1,0 +1,77 @@
+/** Where the rings of a cluster are kept: each in memberlist, Consul or etcd, as its `kvstore` says. */
+import { consulKeyValue } from "../../../adapters/key-value/consul.ts";
+import type { Config } from "../../../core/config/config.ts";
+import type { KeyValue } from "../../../core/ports/key-value.ts";
+import { RING_KEYS, type RingName, type RingStore } from "../../../core/ports/ring.ts";
+import { etcdKeyValue } from "../../../core/ring/etcd.ts";
+import { ServerRingStore } from "../../../core/ring/server-store.ts";
+import { ringHome, ringKey } from "../../../core/settings/ring-settings.ts";
+import { runtime } from "../runtime.ts";
+import { type Gossip, type GossipTold, openGossip } from "./gossip.ts";
+import { clientTls } from "./grpc.ts";
+
+export interface RingStores {
+  /** All of them as one. */
+  readonly store: RingStore;
+  readonly gossip: Gossip | undefined;
+  close(): Promise<void>;
+}
+
+const MESSAGE_BYTES = { receiveBytesMax: 16 << 20, sendBytesMax: 16 << 20 };
+
+/** For a process that shares its rings. Throws when the server of the ingesters' ring does not answer. */
+export async function openRingStores(config: Config, told: GossipTold): Promise<RingStores> {
+  const { clock, random } = runtime;
+  // Places are left after the signal of the part has ended.
+  const ending = new AbortController();
+  const stores = new Map<string, RingStore>();
+  let gossip: Gossip | undefined;
+  for (const name of Object.keys(RING_KEYS) as RingName[]) {
+    const { store, block } = ringHome(config, name)!;
+    if (store === "memberlist") {
+      gossip ??= await openGossip(config, told);
+      stores.set(ringKey(config, name), gossip.rings);
+    } else {
+      const server =
+        store === "etcd" ? await etcdOf(config, block, ending.signal) : consulOf(config, block);
+      stores.set(ringKey(config, name), new ServerRingStore({ ...told, server, clock, random }));
+    }
+  }
+  const store: RingStore = {
+    read: (key) => stores.get(key)!.read(key),
+    update: (key, change) => stores.get(key)!.update(key, change),
+    watch: (key, changed) => stores.get(key)!.watch(key, changed),
+  };
+  await store.update(ringKey(config, "ingester"), () => undefined);
+  const close = async () => {
+    ending.abort();
+    await gossip?.close();
+  };
+  return { store, gossip, close };
+}
+
+function consulOf(config: Config, block: string): KeyValue {
+  return consulKeyValue({
+    host: config.text(`${block}.consul.host`),
+    token: config.text(`${block}.consul.acl_token`),
+    timeoutMs: config.ms(`${block}.consul.http_client_timeout`),
+    isConsistent: config.bool(`${block}.consul.consistent_reads`),
+  });
+}
+
+async function etcdOf(config: Config, block: string, signal: AbortSignal): Promise<KeyValue> {
+  const { GrpcDialer } = await import("../../../adapters/grpc/dialer.ts");
+  const tls = await clientTls(config, `${block}.etcd`);
+  const peers = config.list(`${block}.etcd.endpoints`).map((url) => {
+    const manner = { ...MESSAGE_BYTES, tls: url.startsWith("https://") ? (tls ?? {}) : tls };
+    const peer = new GrpcDialer(manner).connect(url.replaceAll(/^https?:\/\/|\/$/g, ""));
+    signal.addEventListener("abort", () => peer.close(), { once: true });
+    return peer;
+  });
+  return etcdKeyValue({
+    peers,
+    name: config.text(`${block}.etcd.username`),
+    password: config.text(`${block}.etcd.password`),
+    timeoutMs: config.ms(`${block}.etcd.dial_timeout`),
+  });
+}

@@ -1,0 +1,81 @@
+/** The compactor of a configuration: its settings, its sites, and the one that a server starts. */
+import { hostname } from "node:os";
+import type { PackSettings } from "../../../core/compactor/pack.ts";
+import type { Site } from "../../../core/compactor/pass-options.ts";
+import { Compactor } from "../../../core/compactor/service.ts";
+import type { Config } from "../../../core/config/config.ts";
+import type { DeleteRequests } from "../../../core/ports/delete-requests.ts";
+import type { Journal } from "../../../core/ports/journal.ts";
+import type { Meter } from "../../../core/ports/meter.ts";
+import {
+  type CompactorSettings,
+  compactorSettings as settingsOf,
+} from "../../../core/settings/compactor-settings.ts";
+import type { Buckets } from "../../../core/store/objects/buckets.ts";
+import type { Rings } from "../cluster/rings.ts";
+import type { AppSettings } from "../config.ts";
+import { runtime } from "../runtime.ts";
+import { packingElsewhere } from "./packing.ts";
+
+/** With cold chunks packed on other threads. */
+export function compactorSettings(config: Config): CompactorSettings & {
+  readonly packing: PackSettings;
+} {
+  const packing = packingAfter(config.ms("compactor.pack_after"));
+  return { ...settingsOf(config), packing };
+}
+
+export function packingAfter(afterMs: number): PackSettings {
+  return { afterMs, codecs: packingElsewhere(runtime.codecs, runtime.workers) };
+}
+
+export function sitesOf({ all }: Buckets): Site[] {
+  return all.map(({ indexObjects: store, indexPrefix: prefix, objects, chunks }) => {
+    return { store, prefix, objects, chunks };
+  });
+}
+
+/** Tells one process from another in the lease. */
+export function leaseHolder(instance = hostname()): string {
+  return `${instance}-${process.pid}-${runtime.clock.nowMs()}`;
+}
+
+export interface CompactorParts {
+  readonly rings: Rings;
+  readonly buckets: Buckets;
+  /** Undefined when deletes are off. */
+  readonly requests: DeleteRequests | undefined;
+  readonly journal: Journal;
+  readonly meter: Meter;
+}
+
+/** Started, and to be stopped before the ingester is. */
+export function startCompactor(settings: AppSettings, parts: CompactorParts): Compactor {
+  const { config } = settings.loaded;
+  const { buckets, requests, journal, meter } = parts;
+  const { deletes, ...rest } = compactorSettings(config);
+  const compactor = new Compactor({
+    ...runtime,
+    ...rest,
+    journal,
+    meter,
+    sites: sitesOf(buckets),
+    schema: settings.schema,
+    tenantLimits: settings.limits,
+    ...(requests && { deletes: { requests, settings: deletes } }),
+    holder: leaseHolder(settings.instanceId),
+    isChosen: () => leads(parts.rings),
+    compactionIntervalMs: config.ms("compactor.compaction_interval"),
+    retentionIntervalMs: config.ms("compactor.apply_retention_interval"),
+  });
+  compactor.start();
+  return compactor;
+}
+
+/** Of the compactors of a cluster that live the one works that has the first token (spec cluster §8). */
+function leads(rings: Rings): boolean {
+  const living = rings.ring("compactor").healthy("write");
+  const firsts = living.map(({ tokens }) => tokens[0] ?? Number.POSITIVE_INFINITY);
+  const leader = living[firsts.indexOf(Math.min(...firsts))];
+  return leader === undefined || leader.id === rings.place("compactor").id;
+}

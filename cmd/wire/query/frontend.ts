@@ -1,0 +1,65 @@
+/** The query frontend as the configuration wants it: its queue, its caches, its way to tails. */
+import type { Config } from "../../../core/config/config.ts";
+import { QuerierApi } from "../../../core/frontend/querier-api.ts";
+import { ResultsCache } from "../../../core/frontend/results-cache.ts";
+import { Frontend } from "../../../core/frontend/service.ts";
+import type { LimitsOf } from "../../../core/model/limits.ts";
+import type { QueryService } from "../../../core/ports/query-service.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import { compactorClient } from "../compactor/deletes-elsewhere.ts";
+import { runtime } from "../runtime.ts";
+import { type CacheTold, openCache } from "../storage/caches.ts";
+import { type FrontendQueue, openFrontendQueue } from "./query-queue.ts";
+import { tailThrough } from "./tail-through.ts";
+
+export interface OpenedFrontend extends FrontendQueue {
+  readonly service: QueryService;
+  /** For when its last query is answered. */
+  close(): void;
+}
+
+export async function openFrontend(
+  config: Config,
+  cluster: Cluster,
+  parts: Omit<CacheTold, "signal"> & {
+    readonly limits: LimitsOf;
+    readonly querier: QueryService | undefined;
+  },
+): Promise<OpenedFrontend> {
+  const { clock } = runtime;
+  const ending = new AbortController();
+  const told = { ...parts, signal: ending.signal };
+  const queue = await openFrontendQueue(config, cluster, told);
+  const triesMax = Math.max(1, config.number("query_range.max_retries"));
+  const { querier } = told;
+  const compactor = await compactorClient(config, told);
+  const tailUrl = config.text("frontend.tail_proxy_url");
+  const service = new Frontend({
+    ...{ api: new QuerierApi({ queriers: queue.queriers, triesMax }), limits: told.limits, clock },
+    ...cachesOf(config, told),
+    isSharding: config.bool("query_range.parallelise_shardable_queries"),
+    ...(compactor && { generation: (tenants) => compactor.generation(tenants) }),
+    ...(tailUrl !== "" && { tail: tailThrough(tailUrl) }),
+    ...(querier && { tail: querier.tail.bind(querier), lines: querier.lines.bind(querier) }),
+  });
+  return { ...queue, service, close: () => ending.abort() };
+}
+
+/** A kind of answers without a cache of its own is kept with results, where those are. */
+function cachesOf(config: Config, told: CacheTold) {
+  const shared = config.bool("query_range.cache_results")
+    ? openCache(config, "query_range.results_cache.cache", told)
+    : undefined;
+  const of = (wanted: string, name: string) => {
+    const block = `query_range.${name}.cache`;
+    if (!config.bool(`query_range.${wanted}`)) return undefined;
+    return config.isDefaultBelow(block) ? shared : openCache(config, block, told);
+  };
+  const indexCaches = {
+    labels: of("cache_label_results", "label_results_cache"),
+    series: of("cache_series_results", "series_results_cache"),
+    stats: of("cache_index_stats_results", "index_stats_results_cache"),
+    volume: of("cache_volume_results", "volume_results_cache"),
+  };
+  return { results: shared && new ResultsCache(shared), indexCaches };
+}

@@ -1,0 +1,181 @@
+/** The way of queries between frontends and queriers: the parts of it that this process has. */
+import { hostname } from "node:os";
+import type { Config } from "../../../core/config/config.ts";
+import { forFrontends } from "../../../core/frontend/for-frontends.ts";
+import { withGeneration } from "../../../core/frontend/generation.ts";
+import type { Fetch } from "../../../core/frontend/http-messages.ts";
+import { httpQueriers, type Queriers } from "../../../core/frontend/queriers.ts";
+import type { LimitsOf } from "../../../core/model/limits.ts";
+import type { Tenant } from "../../../core/model/tenant.ts";
+import type { Journal } from "../../../core/ports/journal.ts";
+import type { RpcHandlers } from "../../../core/ports/rpc.ts";
+import type { QueueLimits } from "../../../core/roles/query-queue/fair-queue.ts";
+import { QuerierWorker } from "../../../core/roles/query-queue/querier-worker.ts";
+import { QueuedQueriers } from "../../../core/roles/query-queue/queued-queriers.ts";
+import { ScheduledQueriers } from "../../../core/roles/query-queue/scheduled-queriers.ts";
+import { Scheduler } from "../../../core/roles/query-queue/scheduler.ts";
+import { PeerPool } from "../../../core/rpc/peer-pool.ts";
+import type { Part } from "../../../core/service/part.ts";
+import { frontendQueue, querierQueue } from "../../../core/settings/queue-config.ts";
+import type { Metrics } from "../../../core/telemetry/metrics.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import { grpcDialer } from "../cluster/grpc.ts";
+import { firstAddress, joinHost } from "../cluster/member-address.ts";
+import type { Deletes } from "../compactor/deletes.ts";
+import { addressesOf } from "../names.ts";
+import { runtime } from "../runtime.ts";
+
+interface Told {
+  readonly journal: Journal;
+  /** Ends the connections. */
+  readonly signal: AbortSignal;
+}
+
+/** Connections of one kind; `checkMs` 0 leaves them to gRPC's own pings. */
+async function poolOf(config: Config, client: string, signal: AbortSignal, checkMs = 0) {
+  const dialer = await grpcDialer(config, client);
+  const pool = new PeerPool({ dialer, clock: runtime.clock, checkMs, checkTimeoutMs: 1000 });
+  void pool.run(signal);
+  return pool;
+}
+
+const RING_LOOK_MS = 3000;
+
+function schedulersOf(addresses: string | "ring", { rings }: Cluster) {
+  if (addresses !== "ring") return () => addressesOf(addresses);
+  const ring = rings.ring("query-scheduler");
+  // Loki's schedulers work only while they are among the owners of token 0, and its queriers come to no others.
+  return async () =>
+    ring.instances().length === 0
+      ? []
+      : ring.replicas(0, "write").instances.map(({ address }) => address);
+}
+
+export interface FrontendQueue {
+  readonly queriers: Queriers;
+  readonly handlers: RpcHandlers;
+  /** In the words of `/ready`. */
+  readonly unready: () => string | undefined;
+}
+
+export async function openFrontendQueue(
+  config: Config,
+  cluster: Cluster,
+  { limits, journal, signal }: Told & { readonly limits: LimitsOf },
+): Promise<FrontendQueue> {
+  const queue = frontendQueue(config);
+  if (queue.kind === "http") {
+    return { queriers: httpQueriers(queue.url), handlers: {}, unready: () => undefined };
+  }
+  if (queue.kind === "frontend") {
+    const queriers = new QueuedQueriers(
+      queueLimits(config, "frontend.max_outstanding_per_tenant", limits),
+    );
+    const missing = "number of queriers connected to query-frontend is 0";
+    const unready = () => (queriers.isReady ? undefined : notReady(missing));
+    return { queriers, handlers: queriers.handlers(), unready };
+  }
+  const { clock, random } = runtime;
+  const host =
+    config.text("frontend.address") ||
+    firstAddress(config.list("frontend.instance_interface_names"));
+  const port = config.number("frontend.port") || config.number("server.grpc_listen_port");
+  const queriers = new ScheduledQueriers({
+    ...{ clock, random, journal, ownAddress: joinHost(host, port) },
+    addresses: schedulersOf(queue.addresses, cluster),
+    lookupMs:
+      queue.addresses === "ring" ? RING_LOOK_MS : config.ms("frontend.scheduler_dns_lookup_period"),
+    concurrency: config.number("frontend.scheduler_worker_concurrency"),
+    schedulers: await poolOf(config, "frontend.grpc_client_config", signal),
+  });
+  void queriers.run(signal);
+  const missing = "number of schedulers this worker is connected to is 0";
+  const unready = () => (queriers.isReady ? undefined : notReady(missing));
+  return { queriers, handlers: queriers.handlers(), unready };
+}
+
+function notReady(why: string): string {
+  return `Query Frontend not ready: not ready: ${why}`;
+}
+
+function queueLimits(config: Config, waiting: string, limits: LimitsOf): QueueLimits {
+  return {
+    waitingMax: config.number(waiting),
+    queriersOf: (tenants) => {
+      // Of several tenants in one query whoever may have the fewest.
+      const some = tenants.split("|").map((one) => limits.of(one as Tenant).maxQueriersPerTenant);
+      const bounds = some.filter((most) => most > 0);
+      return bounds.length === 0 ? 0 : Math.min(...bounds);
+    },
+  };
+}
+
+export async function openScheduler(
+  config: Config,
+  { limits, journal, meter, signal }: Told & { readonly limits: LimitsOf; readonly meter: Metrics },
+): Promise<Scheduler> {
+  const scheduler = new Scheduler({
+    ...{ clock: runtime.clock, journal, meter },
+    limits: queueLimits(
+      ...([config, "query_scheduler.max_outstanding_requests_per_tenant", limits] as const),
+    ),
+    frontends: await poolOf(config, "query_scheduler.grpc_client_config", signal),
+  });
+  signal.addEventListener("abort", () => scheduler.stop(), { once: true });
+  meter.onPrint((into) => scheduler.gauge(into));
+  return scheduler;
+}
+
+/** Frontends are asked for their health so often while a querier has answers for them. */
+const FRONTEND_CHECK_MS = 5000;
+
+/** The querier as a part that takes queries from a queue: those that it has when the process stops are answered first. */
+export function workerPart(
+  config: Config,
+  parts: {
+    readonly cluster: () => Cluster;
+    readonly server: () => { readonly answerQueued: Fetch };
+    readonly deletes: () => Deletes;
+    readonly journal: Journal;
+  },
+): Part {
+  let working: Promise<void> | undefined;
+  return {
+    name: "querier-worker",
+    needs: ["server", "querier", "grpc"],
+    start: async (signal) => {
+      const answer = forFrontends(parts.server().answerQueued);
+      const { generation } = parts.deletes();
+      const fetch = generation === undefined ? answer : withGeneration(answer, generation);
+      const told = { journal: parts.journal, signal, fetch };
+      working = (await startWorker(config, parts.cluster(), told))?.done;
+    },
+    stop: (waitMs) => Promise.race([working, runtime.clock.sleep(waitMs)]),
+  };
+}
+
+/** Undefined where nobody sends queries. */
+async function startWorker(
+  config: Config,
+  cluster: Cluster,
+  { journal, signal, fetch }: Told & { readonly fetch: Fetch },
+): Promise<{ readonly done: Promise<void> } | undefined> {
+  const queue = querierQueue(config);
+  if (queue.kind === "http" || queue.addresses === "") return undefined;
+  const { addresses } = queue;
+  const ending = new AbortController();
+  const client = "frontend_worker.grpc_client_config";
+  const { clock, random } = runtime;
+  const worker = new QuerierWorker({
+    ...{ queue: queue.kind, clock, random, journal, fetch },
+    addresses:
+      queue.kind === "scheduler" ? schedulersOf(addresses, cluster) : () => addressesOf(addresses),
+    lookupMs: config.ms("frontend_worker.dns_lookup_duration"),
+    concurrency: config.number("querier.max_concurrent"),
+    id: config.text("frontend_worker.id") || hostname(),
+    queues: await poolOf(config, client, ending.signal),
+    frontends: await poolOf(config, client, ending.signal, FRONTEND_CHECK_MS),
+    sendBytesMax: config.number(`${client}.max_send_msg_size`),
+  });
+  return { done: worker.run(signal).finally(() => ending.abort()) };
+}

@@ -1,0 +1,45 @@
+/** A wrong address of an Alertmanager is told at the start, not with the first alert. */
+import type { Config } from "../../../core/config/config.ts";
+import { ConfigError } from "../../../core/config/config-error.ts";
+import { BadRequest } from "../../../core/model/errors.ts";
+import { rulePlace } from "./rule-place.ts";
+
+const RECEIVERS = ["alertmanager_url", "webhook_url", "remote_write.enabled"];
+const OTHERS = [
+  "external_labels",
+  "alert_relabel_configs",
+  "evaluation_interval",
+  "poll_interval",
+  "evaluation.mode",
+];
+
+/** Gives warnings, throws ConfigError. Nothing is loaded for a configuration that says nothing of these. */
+export async function checkRuler(config: Config): Promise<string[]> {
+  const says = (keys: readonly string[]) => keys.some((key) => !config.isDefault(`ruler.${key}`));
+  if (rulePlace(config) === undefined) {
+    return says(RECEIVERS)
+      ? [
+          "the ruler is not started: ruler.storage names no folder, and no bucket of s3, gcs or azure",
+        ]
+      : [];
+  }
+  if (!says([...RECEIVERS, ...OTHERS])) return [];
+  const { rulerSettings, tenantRuling } = await import("../../../core/ruler/settings.ts");
+  try {
+    rulerSettings(config);
+    tenantRuling(config);
+    if (
+      config.text("ruler.evaluation.mode") === "remote" &&
+      config.text("ruler.evaluation.query_frontend.address") === ""
+    ) {
+      throw new BadRequest(
+        "ruler.evaluation.mode is remote, and ruler.evaluation.query_frontend.address is not set",
+      );
+    }
+    return [];
+  } catch (error) {
+    if (!(error instanceof BadRequest)) throw error;
+    const text = `invalid ruler config: ${error.message}`;
+    throw new ConfigError("values", text, [{ text }]);
+  }
+}

@@ -1,0 +1,105 @@
+/** A cache as Loki's blocks describe it: memcached, or memory of this process. */
+import { MemcachedCache } from "../../../adapters/memcached/cache.ts";
+import { MemoryCache } from "../../../core/concurrency/memory-cache.ts";
+import type { Config } from "../../../core/config/config.ts";
+import type { Cache } from "../../../core/ports/cache.ts";
+import type { Journal } from "../../../core/ports/journal.ts";
+import type { Meter } from "../../../core/ports/meter.ts";
+import { cachedObjects } from "../../../core/store/objects/cached-objects.ts";
+import { addressesOf } from "../names.ts";
+import { runtime } from "../runtime.ts";
+import { type ConfiguredStore, throughCalls } from "./store-config.ts";
+
+const MEMCACHED_PORT = 11211;
+/** Bytes that may wait for one server. */
+const WAITING_BYTES_MAX = 32 << 20;
+/** memcached takes more seconds than these for a date. */
+const EXPIRATION_MAX = 30 * 86_400;
+/** Servers that were not found are looked for again so soon. */
+const MISSING_MS = 5000;
+
+export interface CacheTold {
+  readonly journal: Journal;
+  readonly meter: Meter;
+  /** Ends connections. */
+  readonly signal: AbortSignal;
+}
+
+/** Stores behind the memcached servers of the configuration. A process has chunks and index files in its memory anyway. */
+export function behindCaches(
+  config: Config,
+  storage: ConfiguredStore,
+  told: CacheTold & { readonly compacts: boolean },
+): ConfiguredStore {
+  const shared = (block: string) =>
+    serverNames(config, block) === "" ? undefined : openCache(config, block, told);
+  const chunks = shared("chunk_store_config.chunk_cache_config");
+  const written = shared("chunk_store_config.write_dedupe_cache_config");
+  // A compactor has to see which files are gone.
+  const index = told.compacts ? undefined : shared("storage_config.index_queries_cache_config");
+  if (!chunks && !written && !index) return storage;
+  const caches = { chunks, written, index, meter: told.meter };
+  return throughCalls(storage, { through: (objects) => cachedObjects(objects, caches) });
+}
+
+/** `block` is such as `query_range.results_cache.cache`, and is its name in metrics. */
+export function openCache(config: Config, block: string, told: CacheTold): Cache {
+  const cache = cacheOf(config, block, told);
+  const count = (metric: string, keys: number) => told.meter.count(metric, keys, { name: block });
+  return {
+    put: (key, value) => cache.put(key, value),
+    get: async (keys) => {
+      const found = await cache.get(keys);
+      count("loki_cache_fetched_keys", keys.length);
+      count("loki_cache_hits", found.filter((value) => value !== undefined).length);
+      return found;
+    },
+  };
+}
+
+function cacheOf(config: Config, block: string, { journal, signal }: CacheTold): Cache {
+  const client = `${block}.memcached_client`;
+  const number = (key: string) => config.number(`${client}.${key}`);
+  const ms = (key: string) => config.ms(`${client}.${key}`);
+  const names = serverNames(config, block);
+  if (names === "") {
+    const megabytes = config.number(`${block}.embedded_cache.max_size_mb`);
+    const ttlMs = config.ms(`${block}.embedded_cache.ttl`);
+    return new MemoryCache({ bytesMax: megabytes * 2 ** 20, ttlMs, clock: runtime.clock });
+  }
+  let servers: readonly string[] = [];
+  const look = async () => {
+    for (let failures = 0; !signal.aborted; ) {
+      try {
+        servers = await addressesOf(names, MEMCACHED_PORT);
+        failures = 0;
+      } catch (err) {
+        if (failures++ === 0) journal.log("warn", "memcached not found", { names, err });
+      }
+      await runtime.clock.sleep(failures > 0 ? MISSING_MS : ms("update_interval"), signal);
+    }
+  };
+  void look();
+  const keptMs =
+    config.ms(`${block}.memcached.expiration`) || config.ms(`${block}.default_validity`);
+  const cache = new MemcachedCache({
+    servers: () => servers,
+    expirationSeconds: Math.min(EXPIRATION_MAX, Math.ceil(keptMs / 1000)),
+    timeoutMs: ms("timeout"),
+    itemBytesMax: number("max_item_size"),
+    batchKeys: Math.max(1, config.number(`${block}.memcached.batch_size`)),
+    failuresMax: Math.max(1, number("circuit_breaker_consecutive_failures")),
+    pauseMs: ms("circuit_breaker_timeout"),
+    waitingBytesMax: WAITING_BYTES_MAX,
+  });
+  signal.addEventListener("abort", () => cache.close(), { once: true });
+  return cache;
+}
+
+/** Addresses, or the service of a host. */
+function serverNames(config: Config, block: string): string {
+  const [addresses, host, service] = ["addresses", "host", "service"].map((key) =>
+    config.text(`${block}.memcached_client.${key}`),
+  );
+  return addresses || (host === "" ? "" : `dnssrv+_${service}._tcp.${host}`);
+}

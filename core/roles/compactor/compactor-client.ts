@@ -1,0 +1,89 @@
+/** The compactor as queriers and frontends of other processes know it. What it said is good for a while. */
+import { DeleteFilter } from "../../deletes/filter.ts";
+import type { DeleteFilters } from "../../deletes/filtered-source.ts";
+import type { Tenant } from "../../model/tenant.ts";
+import type { ByteSearch } from "../../ports/byte-search.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Journal } from "../../ports/journal.ts";
+import type { CompactorWay } from "./compactor-ways.ts";
+
+export interface CompactorClientParts {
+  readonly way: CompactorWay;
+  readonly clock: Clock;
+  readonly search: ByteSearch;
+  readonly journal: Journal;
+}
+
+interface Said {
+  readonly generation: string;
+  readonly filter: DeleteFilter | undefined;
+  readonly problems: readonly string[];
+}
+
+const NOTHING_HEARD: Said = {
+  ...{ generation: "", filter: undefined },
+  problems: ["the compactor does not answer: lines that are to be deleted may be shown"],
+};
+
+/** A delete request hides its lines after so long at the latest. */
+const GOOD_MS = 15_000;
+/** So long a query waits for news where something is known. */
+const PATIENCE_MS = 250;
+const TENANTS_MAX = 10_000;
+
+export class CompactorClient implements DeleteFilters {
+  readonly #parts: CompactorClientParts;
+  readonly #known = new Map<Tenant, { said: Promise<Said>; readonly untilMs: number }>();
+
+  constructor(parts: CompactorClientParts) {
+    this.#parts = parts;
+  }
+
+  async of(tenant: Tenant): Promise<DeleteFilter | undefined> {
+    return (await this.#said(tenant)).filter;
+  }
+
+  async problemsOf(tenant: Tenant): Promise<readonly string[]> {
+    return (await this.#said(tenant)).problems;
+  }
+
+  /** Changes when deletes make answers void that were kept before. They are moments: of several tenants the latest. */
+  async generation(tenants: readonly Tenant[]): Promise<string> {
+    const all = await Promise.all(tenants.map((tenant) => this.#said(tenant)));
+    return (
+      all
+        .map(({ generation }) => generation)
+        .sort()
+        .at(-1) ?? ""
+    );
+  }
+
+  /** A compactor that is away or hangs ends no query: what it said last counts. */
+  #said(tenant: Tenant): Promise<Said> {
+    const { clock, journal } = this.#parts;
+    const last = this.#known.get(tenant);
+    if (last !== undefined && last.untilMs > clock.ticksMs()) return last.said;
+    const news = this.#ask(tenant).catch((err) => {
+      journal.log("warn", "compactor did not answer", { tenant, err });
+      return last?.said ?? NOTHING_HEARD;
+    });
+    const said = last ? Promise.race([news, clock.sleep(PATIENCE_MS).then(() => last.said)]) : news;
+    const known = { said, untilMs: clock.ticksMs() + GOOD_MS };
+    void news.then(() => (known.said = news));
+    this.#known.delete(tenant);
+    this.#known.set(tenant, known);
+    if (this.#known.size > TENANTS_MAX) this.#known.delete(this.#known.keys().next().value!);
+    return said;
+  }
+
+  /** The generation first: the requests are then no older than it says. */
+  async #ask(tenant: Tenant): Promise<Said> {
+    const { way, search } = this.#parts;
+    const generation = await way.generation(tenant);
+    const requests = (await way.deletes(tenant)).map(
+      (wish, part) => ({ ...wish, tenant, part, status: "received" }) as const,
+    );
+    const filter = requests.length === 0 ? undefined : new DeleteFilter(requests, { search });
+    return { generation, filter, problems: filter?.problems ?? [] };
+  }
+}

@@ -1,0 +1,106 @@
+/** A querier that asks index gateways finds what it would find in the index itself, also when gateways hang or are gone. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { recordedCorpus } from "../../../fixtures/grpc/calls.ts";
+import { portableCodecs } from "../../compress/table.ts";
+import { decodeProto } from "../../distributor/decode-proto.ts";
+import { Flusher } from "../../ingester/flush.ts";
+import { printLabels } from "../../labels/labels.ts";
+import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
+import type { Matcher } from "../../model/matcher.ts";
+import { SINGLE_TENANT } from "../../model/tenant.ts";
+import { SILENT } from "../../ports/journal.ts";
+import type { LogSource } from "../../ports/log-source.ts";
+import { PUSHER } from "../../rpc/methods.ts";
+import { PeerPool } from "../../rpc/peer-pool.ts";
+import { MemoryObjectStore } from "../../sim/store.ts";
+import { Bucket } from "../../store/bucket.ts";
+import { UploadedChunks } from "../../store/index/uploaded-chunks.ts";
+import { Buckets } from "../../store/objects/buckets.ts";
+import { KnownStreams } from "../ingester-client/known-streams.ts";
+import { SCHEMA_V13, TestIngesters } from "../testing/ingesters.ts";
+import { serveIndex } from "./index-gateway.ts";
+import { IndexGatewaysSource } from "./index-gateways-source.ts";
+
+const [START, END] = [1_698_807_600_000_000_000n, 1_698_809_420_000_000_000n];
+
+async function given() {
+  const objects = new MemoryObjectStore();
+  const limits = { of: () => DEFAULT_LIMITS };
+  const bucketsOf = (uploader: string, clock: TestIngesters["clock"]) => {
+    const place = { objects, form: "plain", indexPrefix: "index/", uploader } as const;
+    const parts = { schema: SCHEMA_V13, limits, codecs: portableCodecs, clock, journal: SILENT };
+    return new Buckets([new Bucket({ ...place, ...parts })]);
+  };
+  const cluster = new TestIngesters(1, {
+    now: END,
+    stored: (clock) =>
+      new UploadedChunks(bucketsOf("ingester", clock), { clock, schema: SCHEMA_V13 }),
+  });
+  const { clock, net, links } = cluster;
+  const [{ ingester, stored }] = cluster.members as [(typeof cluster.members)[0]];
+  const known = new KnownStreams();
+  for (const { labels, time: timestamp, line } of recordedCorpus()) {
+    const stream = { labels: printLabels(labels), entries: [{ timestamp, line }] };
+    const [raw] = decodeProto(PUSHER.push.request.encode({ streams: [stream] }));
+    const set = known.named(raw!.labelText);
+    const streams = [{ labels: set.labels, labelText: raw!.labelText, rows: raw!.rows }];
+    await ingester.push(SINGLE_TENANT, streams);
+  }
+  await new Flusher(ingester, stored!).sweep({ force: true });
+  const names = ["gateway-0", "gateway-1"];
+  for (const name of names) net.listen(name, serveIndex(bucketsOf(name, clock).source, { limits }));
+  const buckets = bucketsOf("querier", clock);
+  const peers = new PeerPool({
+    dialer: net.dialer("querier"),
+    clock,
+    checkMs: 0,
+    checkTimeoutMs: 0,
+  });
+  const parts = { gateways: () => names, peers, buckets, clock, journal: SILENT };
+  return { clock, links, own: buckets.source, asked: new IndexGatewaysSource(parts) };
+}
+
+/** All that a source says of some streams, in an order of its own. */
+async function saidBy(source: LogSource, matchers: readonly Matcher[]) {
+  const select = { tenant: SINGLE_TENANT, matchers, from: START, through: END };
+  const streams = await source.streams(select);
+  const volumes = await source.volume(select);
+  return {
+    chunks: streams
+      .flatMap(({ stream, spans }) =>
+        spans.map(({ ref }) => `${printLabels(stream.labels)} ${ref!.fromMs} ${ref!.checksum}`),
+      )
+      .sort(),
+    series: (await source.series(select)).map(({ labels }) => printLabels(labels)).sort(),
+    names: await source.labelNames(select),
+    pods: await source.labelValues(select, "pod"),
+    weighed: volumes.map(({ stream }) => printLabels(stream.labels)).sort(),
+  };
+}
+
+const ALL: readonly Matcher[] = [];
+const SOME: readonly Matcher[] = [{ name: "app", op: "=~", value: "auth|gateway" }];
+
+test("index gateways say what the index says", async () => {
+  const { own, asked } = await given();
+  for (const matchers of [ALL, SOME]) {
+    const said = await saidBy(asked, matchers);
+    assert.ok(said.chunks.length > 1 && said.pods.length > 0);
+    assert.deepEqual(said, await saidBy(own, matchers));
+  }
+});
+
+test("a gateway that hangs costs two seconds, and without any the index is read here", async () => {
+  const { clock, links, own, asked } = await given();
+  const wanted = await saidBy(own, SOME);
+  const select = { tenant: SINGLE_TENANT, matchers: SOME, from: START, through: END };
+  links.set("gateway-0", "silent");
+  const names = asked.labelValues(select, "pod");
+  await clock.advance(2100);
+  assert.deepEqual(await names, wanted.pods);
+  links.set("gateway-0", "refused");
+  assert.deepEqual(await saidBy(asked, SOME), wanted);
+  links.set("gateway-1", "refused");
+  assert.deepEqual(await saidBy(asked, SOME), wanted);
+});

@@ -1,0 +1,100 @@
+/** What an ingester's memory has, without its lines: label names and values, series, how much there is. */
+import { exactVolume } from "../../ingester/exact-volume.ts";
+import type { Ingester } from "../../ingester/ingester.ts";
+import { printLabels, toObject } from "../../labels/labels.ts";
+import { distinctStreams } from "../../labels/stream-numbers.ts";
+import { parseSelector } from "../../logql/syntax/parse.ts";
+import type { Matcher } from "../../model/matcher.ts";
+import { nsOf } from "../../model/time.ts";
+import type { Select } from "../../ports/log-source.ts";
+import type { RpcHandlers, ServedCall } from "../../ports/rpc.ts";
+import { volumeAnswer } from "../../querier/volume.ts";
+import { answering } from "../../rpc/call.ts";
+import { QUERIER } from "../../rpc/methods.ts";
+import { inShards } from "../../store/index/shard.ts";
+import { OUR_QUERIER, tenantOfCall } from "../caller.ts";
+import type { MemoryParts } from "./ingester-scope.ts";
+
+export function ingesterIndex(
+  ingester: Ingester,
+  { source, limits, uploaded }: MemoryParts,
+): RpcHandlers {
+  const weigh = (select: Select) => exactVolume(ingester, select);
+  return {
+    ...answering(QUERIER.label, async ({ name, values, query, ...bounds }, call) => {
+      // Loki's queriers are used to the labels of all that is in memory.
+      const select = selectOf(query, OUR_QUERIER in call.metadata ? bounds : ANY_TIME, call);
+      const found = values ? source.labelValues(select, name) : source.labelNames(select);
+      return { values: await found };
+    }),
+    ...answering(QUERIER.series, async ({ groups, shards, ...bounds }, call) => {
+      const part = inShards(source, shards);
+      const asked = groups.length === 0 ? [""] : groups;
+      const found = asked.map((group) => part.series(selectOf(group, bounds, call)));
+      const streams = distinctStreams(await Promise.all(found));
+      return { series: streams.map(({ labels }) => ({ labels: toObject(labels) })) };
+    }),
+    ...answering(QUERIER.detectedLabels, async ({ query, ...bounds }, call) => {
+      const values = new Map<string, Set<string>>();
+      for (const { labels } of await source.series(selectOf(query, bounds, call))) {
+        for (const [name, value] of labels) {
+          const known = values.get(name);
+          if (known === undefined) values.set(name, new Set([value]));
+          else known.add(value);
+        }
+      }
+      const labels = [...values].map(([name, all]) => [name, { values: [...all] }] as const);
+      return { labels: Object.fromEntries(labels) };
+    }),
+    ...answering(QUERIER.stats, async ({ matchers, from, through }, call) => {
+      const select = selectOf(matchers, { start: nsOf(from), end: nsOf(through) }, call);
+      const volumes = exactVolume(ingester, select, { all: true });
+      const sum = (name: "chunks" | "bytes" | "entries") =>
+        volumes.reduce((total, volume) => total + volume[name], 0);
+      const [chunks, bytes, entries] = [sum("chunks"), sum("bytes"), sum("entries")];
+      return { streams: volumes.length, chunks, bytes, entries };
+    }),
+    ...answering(QUERIER.volume, async (request, call) => {
+      const { matchers: text, from, through, limit, targetLabels } = request;
+      const select = selectOf(text, { start: nsOf(from), end: nsOf(through) }, call);
+      const aggregateBy = request.aggregateBy === "labels" ? "labels" : "series";
+      const asked = { ...select, start: nsOf(from), end: nsOf(through), aggregateBy } as const;
+      const volume = { ...asked, limit, targetLabels };
+      // How many there may be decides who asks: it puts together what several ingesters say.
+      const own = { ...limits.of(select.tenant), volumeMaxSeries: 0 };
+      const found = await volumeAnswer(volume, own, async () => weigh(select));
+      const samples = found.kind === "vector" ? found.samples : [];
+      const volumes = samples.map(({ labels, value }) => ({
+        name: aggregateBy === "labels" ? labels[0]![0] : printLabels(labels),
+        volume: value,
+      }));
+      return { volumes, limit };
+    }),
+    ...answering(QUERIER.chunkIds, async ({ matchers, start, end }, call) => ({
+      chunkIDs: uploaded?.names(selectOf(matchers, { start, end }, call)) ?? [],
+    })),
+  };
+}
+
+interface Bounds {
+  readonly start: bigint | undefined;
+  readonly end: bigint | undefined;
+}
+
+const ANY_TIME: Bounds = { start: -(2n ** 63n), end: 2n ** 63n - 1n };
+
+function selectOf(selector: string, { start = 0n, end = 0n }: Bounds, call: ServedCall): Select {
+  const tenant = tenantOfCall(call);
+  return {
+    tenant,
+    matchers: matchersOf(selector),
+    from: start,
+    through: end,
+    signal: call.signal,
+  };
+}
+
+/** No text, or one without matchers, means every stream. */
+function matchersOf(selector: string): readonly Matcher[] {
+  return selector === "" ? [] : parseSelector(selector);
+}

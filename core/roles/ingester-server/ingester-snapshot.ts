@@ -1,0 +1,147 @@
+/** The call of rpc/snapshot.ts on an ingester: its lines for one metric query, as they were when that began. */
+import { BufferLoan } from "../../bytes/spare.ts";
+import { rowsWithin } from "../../chunk/merge.ts";
+import { pickRows } from "../../chunk/sort.ts";
+import { Pacer } from "../../concurrency/pacer.ts";
+import { unlessAborted } from "../../concurrency/unless-aborted.ts";
+import { encodePush } from "../../distributor/encode-proto.ts";
+import { printLabels } from "../../labels/labels.ts";
+import { parseLogQuery } from "../../logql/syntax/parse.ts";
+import { BadRequest } from "../../model/errors.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Codecs } from "../../ports/codecs.ts";
+import type { StreamSpans, StreamWindow } from "../../ports/log-source.ts";
+import type { ServedCall } from "../../ports/rpc.ts";
+import { BlockTexts } from "../../querier/block-texts.ts";
+import { type CollectingParts, collectWindows } from "../../querier/collect-windows.ts";
+import { inWholeMs, type ScanBounds } from "../../querier/scan-order.ts";
+import type { DraftOf, MessageOf } from "../../rpc/message.ts";
+import {
+  ALIVE_MS,
+  MESSAGE_BYTES,
+  type SNAPSHOT_ANSWER,
+  type SNAPSHOT_QUESTION,
+} from "../../rpc/snapshot.ts";
+import { inShards } from "../../store/index/shard.ts";
+import { tenantOfCall } from "../caller.ts";
+import { sizeOfRow } from "./ingester-rows.ts";
+import type { MemoryParts } from "./ingester-scope.ts";
+import { describeSpans } from "./snapshot-digests.ts";
+
+type Question = MessageOf<typeof SNAPSHOT_QUESTION>;
+type Answer = DraftOf<typeof SNAPSHOT_ANSWER>;
+
+/** What a span takes of a message beside its digests. */
+const SPAN_BYTES = 50;
+
+/** What an ingester needs beside its lines to read them for a querier. */
+export interface SnapshotParts extends Pick<CollectingParts, "workers" | "memory"> {
+  readonly release: string;
+  readonly codecs: Codecs;
+}
+
+interface Snapshot extends MemoryParts, SnapshotParts {
+  readonly streams: readonly StreamSpans[];
+  readonly signal: AbortSignal;
+}
+
+export async function* snapshotOf(
+  questions: AsyncGenerator<Question>,
+  call: ServedCall,
+  parts: MemoryParts & SnapshotParts,
+): AsyncGenerator<Answer> {
+  const { opening } = ((await questions.next()).value ?? {}) as Partial<Question>;
+  if (opening?.release !== parts.release)
+    throw new BadRequest(`this ingester is of release ${parts.release}, not ${opening?.release}`);
+  const { selector, shards, from, through, isCounting } = opening;
+  const { matchers } = parseLogQuery(selector);
+  const [tenant, { signal }, loan] = [tenantOfCall(call), call, new BufferLoan()];
+  // The querier's windows reach as far.
+  const window = inWholeMs({ low: from, high: through - 1n });
+  const select = { tenant, matchers, from: window.low, through: window.high + 1n, isCounting };
+  try {
+    const streams = await inShards(parts.source, shards).streams({ ...select, signal, loan });
+    const snapshot = { ...parts, streams, signal };
+    yield* described(snapshot, window);
+    const memoryBytesMax = parts.limits.of(tenant).maxQueryMemoryBytes;
+    let windows: StreamWindow[] = [];
+    for await (const { work, isLast, ...question } of questions) {
+      windows = windows.concat(question.windows as readonly StreamWindow[]);
+      if (!isLast) continue;
+      const answers =
+        work.length > 0
+          ? inPieces(collectWindows(work, windows, { ...snapshot, memoryBytesMax }))
+          : rowsIn(windows, snapshot);
+      yield* withSignsOfLife(answers, parts.clock);
+      yield { isLast: true };
+      windows = [];
+    }
+  } finally {
+    loan.end();
+  }
+}
+
+async function* described(snapshot: Snapshot, window: ScanBounds): AsyncGenerator<Answer> {
+  const pacer = new Pacer(snapshot.clock, snapshot.signal);
+  const digesting = { window, pacer, texts: new BlockTexts(snapshot, []) };
+  let streams: NonNullable<Answer["streams"]>[number][] = [];
+  let bytes = 0;
+  for (const { stream, spans: own } of snapshot.streams) {
+    const [labels, spans] = [printLabels(stream.labels), await describeSpans(own, digesting)];
+    streams.push({ labels, spans });
+    bytes += spans.reduce((sum, { digests }) => sum + SPAN_BYTES + digests!.length, labels.length);
+    await pacer.step();
+    if (bytes < MESSAGE_BYTES) continue;
+    yield { streams };
+    [streams, bytes] = [[], 0];
+  }
+  yield { streams, isLast: true };
+}
+
+async function* inPieces(collecting: Promise<Uint8Array>): AsyncGenerator<Answer> {
+  const result = await collecting;
+  for (let at = 0; at < result.length; at += MESSAGE_BYTES)
+    yield { result: result.subarray(at, at + MESSAGE_BYTES) };
+}
+
+async function* rowsIn(
+  windows: readonly StreamWindow[],
+  { streams, clock, signal }: Snapshot,
+): AsyncGenerator<Answer> {
+  const pacer = new Pacer(clock, signal);
+  for (const [window, { stream, minTime, maxTime }] of windows.entries()) {
+    for (const span of streams[stream]!.spans) {
+      if (span.maxTime < minTime || span.minTime > maxTime) continue;
+      for (const handle of await span.open()) {
+        if (handle.maxTime < minTime || handle.minTime > maxTime) continue;
+        await pacer.step();
+        const block = await handle.read();
+        const all = rowsWithin(block, minTime, maxTime + 1n);
+        for (let first = all.first, end = first; first < all.end; first = end) {
+          for (let bytes = 0; end < all.end && bytes < MESSAGE_BYTES; )
+            bytes += sizeOfRow(block, end++);
+          const rows = pickRows(
+            block,
+            Uint32Array.from({ length: end - first }, (_, at) => first + at),
+          );
+          yield { window, rows: encodePush([{ labels: [], labelText: "{}", rows }]) };
+        }
+      }
+    }
+  }
+}
+
+/** The same answers, and empty ones while the next is long in coming. */
+async function* withSignsOfLife(
+  answers: AsyncGenerator<Answer>,
+  clock: Clock,
+): AsyncGenerator<Answer> {
+  for (let next = answers.next(); ; ) {
+    const over = new AbortController();
+    void clock.sleep(ALIVE_MS, over.signal).then(() => over.abort());
+    const found = await unlessAborted(over.signal, next).finally(() => over.abort());
+    if (found?.done) return;
+    yield found?.value ?? {};
+    if (found !== undefined) next = answers.next();
+  }
+}

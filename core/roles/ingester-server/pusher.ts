@@ -1,0 +1,31 @@
+/** `Pusher/Push` on an ingester: streams of a distributor into whatever takes them. */
+import { decodeProto } from "../../distributor/decode-proto.ts";
+import { LabelCache } from "../../distributor/label-cache.ts";
+import type { Pusher } from "../../ports/pusher.ts";
+import type { RpcHandlers } from "../../ports/rpc.ts";
+import { PUSHER } from "../../rpc/methods.ts";
+import { failureOf } from "../../rpc/status.ts";
+import { tenantOfCall } from "../caller.ts";
+
+const NOTHING = new Uint8Array(0);
+
+/** Rows are views of the message: they go into memory without a copy between. */
+export function servePusher(pusher: Pusher): RpcHandlers {
+  const labels = new LabelCache();
+  return {
+    [PUSHER.push.path]: {
+      unary: async (bytes, call) => {
+        try {
+          const streams = decodeProto(bytes).map(({ labelText, rows }) => {
+            const set = labels.get(labelText);
+            return { labels: set.labels, labelText: set.text, rows };
+          });
+          await pusher.push(tenantOfCall(call), streams);
+          return NOTHING;
+        } catch (error) {
+          throw failureOf(error);
+        }
+      },
+    },
+  };
+}

@@ -1,0 +1,236 @@
+/** Stored chunks by key: read under every form of their name, written under the one that Loki would use there. */
+
+import { shared } from "../../bytes/copy.ts";
+import { release } from "../../bytes/release.ts";
+import { type ChunkObject, openObject } from "../../chunk/object.ts";
+import { TokenBucket } from "../../concurrency/token-bucket.ts";
+import { Corrupt } from "../../model/errors.ts";
+import type { Schema, SchemaVersion } from "../../model/schema.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Meter } from "../../ports/meter.ts";
+import type { GetOptions, ObjectStore } from "../../ports/object-store.ts";
+import { Later } from "../later.ts";
+import type { ChunkPlace, StoredChunk } from "../sink.ts";
+import { type MakeSkipFile, SkipFiles } from "../skip-files.ts";
+import { ChunkCache, type Sized } from "./chunk-cache.ts";
+import { ChunkNamings, type KeyForm, objectName } from "./chunk-namings.ts";
+
+export interface ChunkStoreOptions {
+  readonly objects: ObjectStore;
+  /** Undefined when the schema is not known: then both forms of the key are tried. */
+  readonly schema?: Schema;
+  readonly form: KeyForm;
+  readonly meter?: Meter;
+  readonly makeSkipFile?: MakeSkipFile | undefined;
+  /** Chunks do not wait for them: each is read again when there is time. */
+  readonly skipFilesLater?: boolean | undefined;
+  readonly isQueried?: boolean | undefined;
+  readonly skipCacheBytes?: number | undefined;
+  readonly clock?: Clock;
+  /** Bytes of chunks that stay in memory for the next query; none when left out. */
+  readonly cacheBytes?: number | undefined;
+}
+
+/** So many chunks that stay missing one after the other are gone: then one in so many is looked for again. */
+const MISSES = 16;
+/** Deleted chunks whose names are looked for. */
+const PROBES = 16;
+/** Chunks that are put may fill the cache once in so many seconds. More would be gone before they are asked for, and take the rest along. */
+const TURNOVER_SECONDS = 120;
+
+export class ChunkStore {
+  /** What lies beside the chunks: it comes and goes with them. */
+  readonly skips: SkipFiles;
+  readonly #options: ChunkStoreOptions;
+  readonly #cache: ChunkCache<ChunkObject & Sized> | undefined;
+  readonly #namings: ChunkNamings;
+  /** How many chunks were deleted with a look at every name, and whether one had another than its own. */
+  #probes = 0;
+  #isForeign = false;
+  /** Chunks that were looked for again in vain since one was found so. */
+  #misses = 0;
+  /** Chunks that get their skip files when there is time; one that a stop leaves out has its file from the compactor. */
+  readonly #skipless: Later<ChunkPlace>;
+  /** Bytes that puts may add to the cache. */
+  readonly #putRoom: TokenBucket;
+
+  constructor(options: ChunkStoreOptions) {
+    this.#options = options;
+    this.#namings = new ChunkNamings(options);
+    const { objects, clock, makeSkipFile: make, skipCacheBytes, isQueried } = options;
+    this.skips = new SkipFiles({ objects, clock, make, cacheBytes: skipCacheBytes, isQueried });
+    // A flush needs the memory first, unless queries read text for want of the files.
+    const waitsMax = () => (this.skips.areWanted ? 0 : 10);
+    this.#skipless = new Later((place) => this.#skipStored(place), { clock, waitsMax });
+    const { cacheBytes = 0 } = options;
+    this.#cache = cacheBytes > 0 ? new ChunkCache(cacheBytes) : undefined;
+    this.#putRoom = new TokenBucket(cacheBytes, clock?.ticksMs() ?? 0);
+  }
+
+  /** The same chunks through another way to the same store, such as one that refuses writes. */
+  over(objects: ObjectStore): ChunkStore {
+    return new ChunkStore({ ...this.#options, objects, cacheBytes: 0 });
+  }
+
+  async put({ tenant, fingerprint, ref, object, filters }: StoredChunk): Promise<void> {
+    const { objects, meter } = this.#options;
+    await objects.put(objectName({ tenant, fingerprint, ref }, this.#namings.native(ref)), object);
+    meter?.count("loki_chunk_store_stored_chunks_total", 1, { user: tenant });
+    meter?.count("loki_chunk_store_stored_chunk_bytes_total", object.length, { user: tenant });
+    const place = { tenant, fingerprint, ref };
+    // While queries run, the next ones will want what is about to leave the ingester's memory.
+    if (this.skips.areWanted && this.#takesPut(object.length))
+      await this.#cache?.get(cacheKeyOf(place), async () => copyOf(object));
+    if (filters !== undefined) this.skips.expect(place, filters);
+    if (this.#options.skipFilesLater && this.skips.areMade) this.#skipless.add(place);
+    else await this.#skip(place, object);
+  }
+
+  #takesPut(bytes: number): boolean {
+    const { cacheBytes: burst = 0, clock } = this.#options;
+    const limits = { rate: burst / TURNOVER_SECONDS, burst };
+    return this.#putRoom.take(bytes, limits, clock?.ticksMs() ?? 0);
+  }
+
+  /** Whether queries are about, and would read the text of a chunk that was put, since its skip file is yet to be made. */
+  awaitsSkipFile({ fingerprint, ref }: ChunkPlace): boolean {
+    const isIt = (other: ChunkPlace) =>
+      other.ref.checksum === ref.checksum && other.fingerprint === fingerprint;
+    return this.skips.areWanted && this.#skipless.has(isIt);
+  }
+
+  async #skipStored(place: ChunkPlace): Promise<void> {
+    const held = this.#cache?.held(cacheKeyOf(place));
+    if (held !== undefined) return void (await this.skips.add(place, held.chunk));
+    // Not in memory that threads share: that waits for a full collection, and a flush reads all its chunks so.
+    const bytes = await this.#read(place, {});
+    if (bytes === undefined) return;
+    await this.#skip(place, bytes);
+    release(bytes);
+  }
+
+  async #skip(place: ChunkPlace, object: Uint8Array): Promise<void> {
+    await this.skips.add(place, openObject(object).chunk);
+  }
+
+  /** For messages. */
+  keyOf(place: ChunkPlace): string {
+    return this.#namings.keyOf(place);
+  }
+
+  /**
+   * Undefined when there is no such object; Corrupt when it is not what its key says. What lies in its
+   * blocks is checked when they are read.
+   */
+  async get(place: ChunkPlace, signal?: AbortSignal): Promise<ChunkObject | undefined> {
+    if (this.#cache === undefined) return await this.#fetch(place, signal);
+    const fetch = async (own: AbortSignal) => {
+      const object = await this.#fetch(place, own);
+      return object && sized(object);
+    };
+    return await this.#cache.get(cacheKeyOf(place), fetch, signal);
+  }
+
+  /** The object, or a part of it; undefined when there is no such object. */
+  async part(
+    place: ChunkPlace,
+    range: GetOptions["range"],
+    signal?: AbortSignal,
+  ): Promise<Uint8Array | undefined> {
+    return await this.#read(place, { ...(range && { range }), ...(signal && { signal }) });
+  }
+
+  async #fetch(place: ChunkPlace, signal?: AbortSignal): Promise<ChunkObject | undefined> {
+    const count = (status: string) =>
+      this.#options.meter?.count("loki_store_chunks_downloaded_total", 1, { status });
+    try {
+      const bytes = await this.#read(place, { shared: true, ...(signal && { signal }) });
+      if (bytes !== undefined) {
+        const source = { source: "store" };
+        this.#options.meter?.observe("loki_chunk_fetcher_fetched_size_bytes", bytes.length, source);
+      }
+      // One that stays is copied once, and not for each part of each query that has a block of it.
+      const chunk = bytes && openAs(place, this.#cache === undefined ? bytes : shared(bytes));
+      count(chunk === undefined ? "failure" : "success");
+      return chunk;
+    } catch (error) {
+      if (!signal?.aborted) count("failure");
+      throw error;
+    }
+  }
+
+  /**
+   * Deletes a chunk. The first ones are looked for under every name; when all of them had the name that
+   * Loki would use, so have the others, and one request is enough.
+   */
+  async remove(place: ChunkPlace): Promise<void> {
+    this.#cache?.forget(cacheKeyOf(place));
+    await this.skips.remove(place);
+    const native = this.#namings.native(place.ref);
+    if (this.#probes >= PROBES && !this.#isForeign) {
+      await this.#options.objects.delete(objectName(place, native));
+      return;
+    }
+    this.#probes++;
+    for (const naming of this.#namings.all(place.ref)) {
+      const name = objectName(place, naming);
+      const range = { offset: 0, size: 4 };
+      if ((await this.#options.objects.get(name, { range })) === undefined) continue;
+      if (name !== objectName(place, native)) this.#isForeign = true;
+      await this.#options.objects.delete(name);
+    }
+  }
+
+  /** The schema whose keys the chunk is found under; undefined when it is not there. */
+  async namingOf(place: ChunkPlace): Promise<SchemaVersion | undefined> {
+    for (const naming of this.#namings.all(place.ref)) {
+      const range = { offset: 0, size: 4 };
+      if ((await this.#options.objects.get(objectName(place, naming), { range })) !== undefined)
+        return naming.schema;
+    }
+    return undefined;
+  }
+
+  async #read(place: ChunkPlace, options: GetOptions): Promise<Uint8Array | undefined> {
+    const namings = this.#namings.all(place.ref);
+    for (const naming of namings) {
+      const bytes = await this.#options.objects.get(objectName(place, naming), options);
+      if (bytes === undefined) continue;
+      if (naming !== namings[0]) this.#namings.worked(place.ref, naming);
+      return bytes;
+    }
+    // An index names it, so it was there: a store whose copies lag may have it in a moment.
+    if (this.#misses++ >= MISSES && this.#misses % MISSES !== 0) return undefined;
+    const name = objectName(place, namings[0]!);
+    const bytes = await this.#options.objects.get(name, { ...options, named: true });
+    if (bytes !== undefined) this.#misses = 0;
+    return bytes;
+  }
+}
+
+/** One that outlasts its bytes, which are somebody else's. */
+function copyOf(object: Uint8Array): ChunkObject & Sized {
+  const copy = shared(object);
+  return sized(openObject(copy === object ? object.slice() : copy));
+}
+
+function sized(object: ChunkObject): ChunkObject & Sized {
+  return { ...object, size: object.chunk.length };
+}
+
+function cacheKeyOf({ tenant, fingerprint, ref }: ChunkPlace): string {
+  return `${tenant} ${fingerprint} ${ref.fromMs} ${ref.throughMs} ${ref.checksum}`;
+}
+
+function openAs({ tenant, fingerprint, ref }: ChunkPlace, bytes: Uint8Array): ChunkObject {
+  const chunk = openObject(bytes);
+  const isIt =
+    chunk.tenant === tenant &&
+    chunk.fingerprint === fingerprint &&
+    chunk.fromMs === ref.fromMs &&
+    chunk.throughMs === ref.throughMs;
+  if (isIt) return chunk;
+  throw new Corrupt(
+    `object is of tenant ${chunk.tenant}, stream ${chunk.fingerprint}, ${chunk.fromMs} to ${chunk.throughMs}`,
+  );
+}

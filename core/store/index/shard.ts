@@ -1,0 +1,75 @@
+/**
+ * Parts of a tenant's streams by their fingerprints, as frontends divide queries (spec cluster §5.2): `3_of_16`, or
+ * the bounds themselves where Loki 3.x weighs parts.
+ */
+import type { StreamId } from "../../model/block.ts";
+import { BadRequest } from "../../model/errors.ts";
+import type { LogSource, Select, StreamSpans, StreamVolume } from "../../ports/log-source.ts";
+
+/** First and last fingerprint. */
+export interface Shard {
+  readonly min: bigint;
+  readonly max: bigint;
+}
+
+const FINGERPRINTS = 2n ** 64n;
+
+/** Throws BadRequest for what is neither. */
+export function parseShard(text: string): Shard {
+  const [, number, count] = /^(\d{1,9})_of_(\d{1,9})$/.exec(text) ?? [];
+  if (count !== undefined && BigInt(number!) < BigInt(count)) {
+    const width = FINGERPRINTS / BigInt(count);
+    const min = BigInt(number!) * width;
+    // What a division leaves over is the last one's.
+    const isLast = BigInt(number!) + 1n === BigInt(count);
+    return { min, max: isLast ? FINGERPRINTS - 1n : min + width - 1n };
+  }
+  // Not read as JSON: its numbers end at 2^53.
+  const bounds = /"bounds":\{"min":(\d{1,20}),"max":(\d{1,20})\}/.exec(text);
+  if (bounds === null) throw new BadRequest(`invalid shard value: ${text}`);
+  return { min: BigInt(bounds[1]!), max: BigInt(bounds[2]!) };
+}
+
+/** Those streams of a source whose fingerprints are in one of the shards; all where there are none. */
+export function inShards(source: LogSource, texts: readonly string[]): LogSource {
+  return texts.length === 0 ? source : new ShardedSource(source, texts);
+}
+
+class ShardedSource implements LogSource {
+  readonly #source: LogSource;
+  readonly #texts: readonly string[];
+  readonly #shards: readonly Shard[];
+
+  constructor(source: LogSource, texts: readonly string[]) {
+    this.#source = source;
+    this.#texts = texts;
+    this.#shards = texts.map(parseShard);
+  }
+
+  async streams(select: Select): Promise<StreamSpans[]> {
+    const wants = (stream: StreamId) => this.#has(stream);
+    const found = await this.#source.streams({ ...select, wants, shards: this.#texts });
+    return found.filter(({ stream }) => wants(stream));
+  }
+
+  /** Names and values are not divided: nobody asks for parts of them. */
+  labelNames(select: Select): Promise<string[]> {
+    return this.#source.labelNames(select);
+  }
+
+  labelValues(select: Select, name: string): Promise<string[]> {
+    return this.#source.labelValues(select, name);
+  }
+
+  async series(select: Select): Promise<StreamId[]> {
+    return (await this.#source.series(select)).filter((stream) => this.#has(stream));
+  }
+
+  async volume(select: Select): Promise<StreamVolume[]> {
+    return (await this.#source.volume(select)).filter(({ stream }) => this.#has(stream));
+  }
+
+  #has({ fingerprint }: StreamId): boolean {
+    return this.#shards.some(({ min, max }) => fingerprint >= min && fingerprint <= max);
+  }
+}

@@ -1,0 +1,127 @@
+/**
+ * Index files out of a bucket, of whichever kind they are: what comes is always the index that core/index reads. Whoever
+ * asks for series, chunks or labels need not know which kind a table has.
+ */
+import type { Pieces } from "../../boltdb/page-runs.ts";
+import { readBoltIndex } from "../../boltdb/read-index.ts";
+import { gunzipPieces } from "../../compress/deflate.ts";
+import { INDEX_SIZE_MAX } from "../../index/layout.ts";
+import { IndexReader } from "../../index/reader.ts";
+import { GZIP_SUFFIX, isBoltKey } from "../../index/table.ts";
+import { Corrupt } from "../../model/errors.ts";
+import type { SchemaVersion } from "../../model/schema.ts";
+import { type Codecs, ENCODINGS } from "../../ports/codecs.ts";
+import type { CallOptions, ObjectStore } from "../../ports/object-store.ts";
+
+/** So much of an older index is fetched at a time, and a smaller one is kept while it is read. */
+const PORTION_BYTES = 4 << 20;
+/** Unpacked files up to this size are read at one go. */
+const WHOLE_BYTES = 16 << 20;
+
+export interface StoredIndexPlace {
+  readonly key: string;
+  /** Undefined for a file of all tenants. */
+  readonly tenant?: string | undefined;
+  /** Whether it is a file of the older index; by its name when left out. */
+  readonly isBolt?: boolean;
+}
+
+export interface StoredIndexParts {
+  readonly objects: Pick<ObjectStore, "get">;
+  readonly codecs: Codecs;
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface StoredIndex {
+  /** The caller's. */
+  readonly bytes: Uint8Array;
+  /** What of the object was fetched, or the first part of it when it is a large one. */
+  readonly stored: Uint8Array;
+  /** What the entries of an older index look like; undefined for one of ours. */
+  readonly schema?: SchemaVersion;
+}
+
+/** Undefined when there is no such object; Corrupt when it is none of its kind. */
+export async function fetchStoredIndex(
+  place: StoredIndexPlace,
+  parts: StoredIndexParts,
+): Promise<StoredIndex | undefined> {
+  const { objects, codecs, signal } = parts;
+  const call = signal === undefined ? {} : { signal };
+  if (place.isBolt ?? isBoltKey(place.key)) return await fetchBolt(place, parts, call);
+  const stored = await objects.get(place.key, call);
+  if (stored === undefined) return undefined;
+  if (!place.key.endsWith(GZIP_SUFFIX)) return { bytes: stored, stored };
+  const bytes = await codecs.decompress(ENCODINGS.gzip, stored, { sizeMax: INDEX_SIZE_MAX });
+  return { bytes, stored };
+}
+
+/** The same of an object that is here already. Damage is Corrupt with the key in the message. */
+export async function openIndexFile(
+  place: StoredIndexPlace,
+  stored: Uint8Array,
+  codecs: Codecs,
+): Promise<IndexReader> {
+  const get: ObjectStore["get"] = async (_, { range } = {}) =>
+    range === undefined ? stored : stored.subarray(range.offset, range.offset + range.size);
+  try {
+    const found = await fetchStoredIndex(place, { objects: { get }, codecs });
+    return IndexReader.open(found!.bytes);
+  } catch (error) {
+    throw named(place.key, error);
+  }
+}
+
+/** Puts the key before what is wrong with the file; other errors go on as they are. */
+export function named(key: string, error: unknown): unknown {
+  if (!(error instanceof Corrupt)) return error;
+  return new Corrupt(`index file ${key}: ${error.message}`, { cause: error });
+}
+
+async function fetchBolt(
+  { key, tenant }: StoredIndexPlace,
+  { objects, codecs }: StoredIndexParts,
+  call: CallOptions,
+): Promise<StoredIndex | undefined> {
+  const portion = (offset: number) =>
+    objects.get(key, { ...call, range: { offset, size: PORTION_BYTES } });
+  const stored = await portion(0);
+  if (stored === undefined) return undefined;
+  const isWhole = stored.length < PORTION_BYTES;
+  const packed: Pieces = isWhole ? () => [stored] : () => portions(stored, portion);
+  const { bytes, schema } = await readBoltIndex(
+    await unpacked(key, { packed, isWhole, stored }, codecs),
+    tenant,
+  );
+  return { bytes, stored, schema };
+}
+
+async function* portions(
+  first: Uint8Array,
+  portion: (offset: number) => Promise<Uint8Array | undefined>,
+): AsyncGenerator<Uint8Array> {
+  let offset = 0;
+  for (let piece: Uint8Array | undefined = first; piece !== undefined; ) {
+    yield piece;
+    offset += piece.length;
+    if (piece.length < PORTION_BYTES) return;
+    piece = await portion(offset);
+  }
+}
+
+async function unpacked(
+  key: string,
+  { packed, isWhole, stored }: { packed: Pieces; isWhole: boolean; stored: Uint8Array },
+  codecs: Codecs,
+): Promise<Pieces> {
+  if (!key.endsWith(GZIP_SUFFIX)) return packed;
+  if (!isWhole || unpackedSize(stored) > WHOLE_BYTES) return () => gunzipPieces(packed());
+  const bytes = await codecs.decompress(ENCODINGS.gzip, stored, { sizeMax: WHOLE_BYTES });
+  return () => [bytes];
+}
+
+/** What the last bytes of a gzip file say. */
+function unpackedSize(packed: Uint8Array): number {
+  const at = Math.max(0, packed.length - 4);
+  return packed.subarray(at).reduceRight((size, byte) => size * 256 + byte, 0);
+}

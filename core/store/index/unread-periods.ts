@@ -1,0 +1,94 @@
+/**
+ * Periods of a schema whose index lokits cannot read: those before a move to tsdb. Their tables and chunks stay as
+ * they are. Whoever asks for their time is told that lines may be missing, as for a damaged object; a reader of such
+ * an index takes the place of `UnreadSource`.
+ */
+import type { Schema, SchemaPeriod } from "../../model/schema.ts";
+import { addWarning } from "../../model/stats.ts";
+import { msOf } from "../../model/time.ts";
+import type { LogSource, Select } from "../../ports/log-source.ts";
+
+export interface UnreadPeriod {
+  /** Minus infinity for the first one: it holds for everything before it too. */
+  readonly fromMs: number;
+  /** First moment of the next period that can be read. */
+  readonly endMs: number;
+  /** Types of the index, such as `boltdb-shipper`. */
+  readonly stores: readonly string[];
+}
+
+export function isRead({ store }: Pick<SchemaPeriod, "store">): boolean {
+  return store === "tsdb" || store === "boltdb-shipper";
+}
+
+/** In the order of the schema; neighbours are one. */
+export function unreadPeriods(schema: Schema): readonly UnreadPeriod[] {
+  const found: UnreadPeriod[] = [];
+  schema.forEach((period, index) => {
+    if (isRead(period)) return;
+    const fromMs = index === 0 ? Number.NEGATIVE_INFINITY : period.fromMs;
+    const endMs = schema[index + 1]?.fromMs ?? Number.POSITIVE_INFINITY;
+    const before = found.at(-1)?.endMs === period.fromMs ? found.pop() : undefined;
+    const stores = new Set([...(before?.stores ?? []), period.store]);
+    found.push({ fromMs: before?.fromMs ?? fromMs, endMs, stores: [...stores] });
+  });
+  return found;
+}
+
+/**
+ * The schema that is written by. Lines that come late, for a period that is not read, go where the next one keeps its
+ * own, into tables of another name: a Loki that opened an old table would stumble over a file of another kind. Releases
+ * that did not read boltdb-shipper did the same for that, and what they wrote is still looked at.
+ */
+export function writtenSchema(schema: Schema): Schema {
+  return schema.map((period, index) => {
+    if (period.store === "tsdb") return period;
+    const home =
+      schema.slice(index).find(isTsdb) ?? schema.findLast(isTsdb) ?? schema.findLast(isRead);
+    if (home === undefined) return period;
+    const indexPrefix = `${home.indexPrefix}late_`;
+    if (!isRead(period)) return { ...home, fromMs: period.fromMs, indexPrefix };
+    return isTsdb(home) ? { ...period, late: { indexPrefix, home } } : period;
+  });
+}
+
+function isTsdb({ store }: SchemaPeriod): boolean {
+  return store === "tsdb";
+}
+
+/** `lines before 2024-01-01 cannot be read yet: their index is boltdb-shipper` */
+export function describeUnread({ fromMs, endMs, stores }: UnreadPeriod): string {
+  const first = Number.isFinite(fromMs) ? ` from ${dayOf(fromMs)} on` : "";
+  const final = Number.isFinite(endMs) ? ` before ${dayOf(endMs)}` : "";
+  return `lines${first}${final} cannot be read yet: their index is ${stores.join(", ")}`;
+}
+
+function dayOf(ms: number): string {
+  return new Date(ms).toISOString().slice(0, 10);
+}
+
+/** Has nothing, and says so to whoever asks for the time of such a period. */
+export class UnreadSource implements LogSource {
+  readonly #periods: readonly UnreadPeriod[];
+
+  constructor(periods: readonly UnreadPeriod[]) {
+    this.#periods = periods;
+  }
+
+  streams = (select: Select) => this.#nothing(select);
+  labelNames = (select: Select) => this.#nothing(select);
+  labelValues = (select: Select) => this.#nothing(select);
+  series = (select: Select) => this.#nothing(select);
+  volume = (select: Select) => this.#nothing(select);
+
+  async #nothing({ from, through, stats }: Select): Promise<never[]> {
+    if (stats === undefined) return [];
+    const [fromMs, throughMs] = [msOf(from), msOf(through)];
+    for (const period of this.#periods) {
+      if (fromMs < period.endMs && throughMs > period.fromMs) {
+        addWarning(stats, describeUnread(period));
+      }
+    }
+    return [];
+  }
+}

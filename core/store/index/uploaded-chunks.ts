@@ -1,0 +1,96 @@
+/**
+ * Chunks whose index was uploaded lately. Other processes look for new index files only now and then, so queriers ask the
+ * ingesters for the names of such chunks and read them from the store.
+ */
+import { chunkKey } from "../../chunk/keys.ts";
+import { compileMatcher, matchesAll } from "../../labels/matcher.ts";
+import { type Labels, METRIC_NAME } from "../../model/labels.ts";
+import { periodAt, type Schema } from "../../model/schema.ts";
+import { msOf } from "../../model/time.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Select } from "../../ports/log-source.ts";
+import type { ChunkPlace, ChunkSink, StoredChunk } from "../sink.ts";
+
+export interface UploadedParts {
+  readonly clock: Clock;
+  readonly schema: Schema;
+}
+
+type Stored = Omit<StoredChunk, "object">;
+
+/** What index files of the last `ms` name that an earlier process of the same instance left. */
+export type Recall = (sinceMs: number) => AsyncIterable<readonly Stored[]>;
+
+interface Upload {
+  readonly chunks: readonly Stored[];
+  /** Undefined while it is on its way. */
+  doneMs: number | undefined;
+}
+
+/** Loki's queriers and index gateways may need so long: an index cache of 5 minutes, and three tries of as much. */
+const SEEN_MS = 20 * 60_000;
+
+/** A sink that knows what went through it. */
+export class UploadedChunks implements ChunkSink {
+  readonly #sink: ChunkSink;
+  readonly #parts: UploadedParts;
+  #waiting: Stored[] = [];
+  #uploads: Upload[] = [];
+
+  constructor(sink: ChunkSink, parts: UploadedParts) {
+    this.#sink = sink;
+    this.#parts = parts;
+  }
+
+  async put(chunk: StoredChunk): Promise<void> {
+    await this.#sink.put(chunk);
+    const { tenant, fingerprint, ref, labels } = chunk;
+    this.#waiting.push({ tenant, fingerprint, ref, labels });
+  }
+
+  async uploadIndex(): Promise<void> {
+    const upload: Upload = { chunks: this.#waiting, doneMs: undefined };
+    this.#waiting = [];
+    const { clock } = this.#parts;
+    const seen = clock.nowMs() - SEEN_MS;
+    this.#uploads = this.#uploads.filter(({ doneMs = seen }) => doneMs >= seen);
+    if (upload.chunks.length > 0) this.#uploads.push(upload);
+    try {
+      await this.#sink.uploadIndex();
+    } catch (error) {
+      this.#uploads = this.#uploads.filter((other) => other !== upload);
+      this.#waiting = [...upload.chunks, ...this.#waiting];
+      throw error;
+    }
+    upload.doneMs = clock.nowMs();
+  }
+
+  awaitsSkipFile(place: ChunkPlace): boolean {
+    return this.#sink.awaitsSkipFile?.(place) ?? false;
+  }
+
+  /** Takes up what an earlier process knew: others may not see its last index files yet. */
+  async recall(recent: Recall): Promise<void> {
+    const doneMs = this.#parts.clock.nowMs();
+    for await (const chunks of recent(doneMs - SEEN_MS)) this.#uploads.push({ chunks, doneMs });
+  }
+
+  /** Keys of those that match and have a part in the time asked for. */
+  names({ tenant, matchers, from, through }: Select): string[] {
+    const compiled = matchers.filter(({ name }) => name !== METRIC_NAME).map(compileMatcher);
+    const [fromMs, throughMs] = [msOf(from), msOf(through)];
+    const tested = new Map<Labels, boolean>();
+    const names: string[] = [];
+    for (const { chunks } of this.#uploads) {
+      for (const { tenant: owner, fingerprint, ref, labels } of chunks) {
+        if (owner !== tenant || ref.fromMs > throughMs || ref.throughMs < fromMs) continue;
+        let isWanted = tested.get(labels);
+        if (isWanted === undefined) tested.set(labels, (isWanted = matchesAll(compiled, labels)));
+        if (!isWanted) continue;
+        const schema = periodAt(this.#parts.schema, ref.fromMs)!.schema;
+        names.push(chunkKey(schema, tenant, fingerprint, ref));
+      }
+    }
+    return names;
+  }
+}
