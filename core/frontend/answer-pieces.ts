@@ -1,5 +1,8 @@
 /** A query cut at multiples of `split_queries_by_interval`: its pieces are asked for, or known, and put together. */
+import { Pacer } from "../concurrency/pacer.ts";
+import { orderLines } from "../logql/exec/line-order.ts";
 import { pieceOf } from "../logql/plan/pieces.ts";
+import { isBeyond } from "../logql/stages/reorder.ts";
 import { longestRange } from "../logql/syntax/visit.ts";
 import type { QueryResult } from "../model/result.ts";
 import { addWarning } from "../model/stats.ts";
@@ -44,6 +47,21 @@ export async function answerPieces(
   const isLog = expr.kind === "log";
   const pieces = piecesOf(asked, request);
   const asWhole = { start, end, direction, limit, splitMs };
+  if (isLog && expr.stages.some(isBeyond)) {
+    // `sort`, `first`, `last` and `distinct` need all lines, so the query is not split.
+    const answer = await askOne({ ...request, start, end, limit }, asking);
+    const result = joinLines([answer.result], asWhole);
+    const sorts = expr.stages.filter((stage) => stage.kind === "sort");
+    if (sorts.length === 0) return { ...answer, result };
+    // A querier groups its response by stored stream, which loses the order of `sort`.
+    const sign = direction === "forward" ? 1 : -1;
+    const heads = result.streams
+      .map((stream) => ({ time: stream.entries[0]!.time, labels: stream }))
+      .sort((a, b) => sign * Number(a.time - b.time));
+    const pacer = new Pacer(clock, asking.signal);
+    const sorted = await orderLines(heads, sorts, { scanned: direction, wanted: direction, pacer });
+    return { ...answer, result: { ...result, streams: sorted.map(({ labels }) => labels) } };
+  }
   const ask = await orKnown(asked, { ...request, limit }, { ask: askOne, asking }, parts);
   if (pieces.length === 1) {
     const answer = await ask(pieces[0]!, asking);

@@ -2,6 +2,7 @@
 
 import type { MetricWork } from "../logql/exec/metric-work.ts";
 import { wordFilters } from "../logql/exec/word-filters.ts";
+import { ERROR } from "../logql/stages/error-labels.ts";
 import { sampleGrouping } from "../logql/stages/extract.ts";
 import { fieldParserOf } from "../logql/stages/field-parser.ts";
 import { metricHints } from "../logql/stages/hints.ts";
@@ -34,7 +35,8 @@ type Names = ReadonlySet<string> | "all";
 
 /** Undefined for a query that looks at more than that. */
 export function outlineNeedOf({ scan }: MetricWork): OutlineNeed | undefined {
-  let metadata: Names = new Set<string>();
+  // Metadata of this name fails a query, whatever labels it uses.
+  let metadata: Names = new Set([ERROR]);
   let fields: FieldsNeed | undefined;
   const words = new Set<string>();
   for (const { aggregation } of scan.reads) {

@@ -17,13 +17,15 @@ interface CountedRows extends KindSamples {
 export function addAlike(
   leaf: LeafRun,
   { panes, starts }: RowRuns,
-  { sets: [set], bytes }: CountedRows,
+  { sets: [set], values, bytes }: CountedRows,
 ): void {
   if (set === undefined) return;
   for (let run = 0; run < panes.length; run++) {
     const from = starts[run]!;
     const end = starts[run + 1]!;
-    leaf.addSum(set, panes[run]!, bytes === undefined ? end - from : bytes[end]! - bytes[from]!);
+    if (bytes !== undefined) leaf.addSum(set, panes[run]!, bytes[end]! - bytes[from]!);
+    else if (leaf.addsUp) leaf.addSum(set, panes[run]!, (end - from) * values[0]!);
+    else for (let row = from; row < end; row++) leaf.addValue(set, panes[run]!, values[0]!);
   }
 }
 

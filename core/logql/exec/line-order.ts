@@ -55,7 +55,7 @@ export class Distinct {
   }
 
   /** Whether it is the first line with its values. */
-  takes({ labels }: LabelSet): boolean {
+  takes({ labels }: Pick<LabelSet, "labels">): boolean {
     for (const { names, seen } of this.#stages) {
       const key = JSON.stringify(names.map((name) => labelValue(labels, name)));
       if (seen.has(key)) return false;
@@ -67,7 +67,7 @@ export class Distinct {
 }
 
 /** Runs the stages over lines that are in the order of `scanned`; gives them in that of the query, or sorted. */
-export async function orderLines<T extends LabelledLine>(
+export async function orderLines<T extends { readonly labels: Pick<LabelSet, "labels"> }>(
   lines: readonly T[],
   stages: readonly BeyondStage[],
   { scanned, wanted, pacer }: { scanned: Direction; wanted: Direction; pacer: Pacer },
@@ -99,7 +99,7 @@ export async function orderLines<T extends LabelledLine>(
 type SortKey = Extract<BeyondStage, { kind: "sort" }>["by"][number];
 
 /** Each value is looked up and read once, not in every comparison. */
-async function sorted<T extends LabelledLine>(
+async function sorted<T extends { readonly labels: Pick<LabelSet, "labels"> }>(
   lines: readonly T[],
   by: readonly SortKey[],
   pacer: Pacer,

@@ -52,14 +52,19 @@ export function unwrappedColumn(
 function isSeenElsewhere({ range, ...aggregation }: RangeAggregation, unwrap: Unwrap): boolean {
   const { stages } = range.log;
   const grouping = sampleGrouping({ ...aggregation, range });
-  // Behind `unwrap` the label is there no more.
-  const needs = { stages, grouping, fieldsOf: templateFields };
+  // Filters behind `unwrap` still see the label.
+  const filters = unwrap.filters.map((filter) => ({ kind: "label-filter", filter }) as const);
+  const needs = { stages: [...stages, ...filters], grouping, fieldsOf: templateFields };
+  const isOverwritten = stages.some(
+    (stage) =>
+      stage.kind === "label-format" && stage.formats.some(({ name }) => name === unwrap.name),
+  );
   const hasCondition = stages.some(
     (stage) =>
       (stage.kind === "drop" || stage.kind === "keep") &&
       stage.names.some(({ name, matcher }) => name === unwrap.name && matcher !== undefined),
   );
-  return hasCondition || (metricHints(needs).wanted?.has(unwrap.name) ?? true);
+  return isOverwritten || hasCondition || (metricHints(needs).wanted?.has(unwrap.name) ?? true);
 }
 
 function readColumn(

@@ -25,9 +25,22 @@ export class MetadataReader {
     }
     const { firsts, pairs } = column;
     const last = firsts[index + 1]!;
+    let isAnyRenamed = false;
     for (let pair = firsts[index]!; pair < last; pair++) {
       this.#add(pairs[2 * pair]!, pairs[2 * pair + 1]!, labels);
+      isAnyRenamed ||= this.#isRenamed(pairs[2 * pair]!, labels);
     }
+    if (!isAnyRenamed) return;
+    // A pair sent as `x_extracted` wins over an `x` that was renamed to it, in whatever order they came.
+    for (let pair = firsts[index]!; pair < last; pair++) {
+      if (!this.#isRenamed(pairs[2 * pair]!, labels))
+        this.#add(pairs[2 * pair]!, pairs[2 * pair + 1]!, labels);
+    }
+  }
+
+  #isRenamed(name: number, labels: LabelBuilder): boolean {
+    const id = this.#idOf(name, labels);
+    return id >= 0 && labels.base.has(id);
   }
 
   #add(name: number, value: number, labels: LabelBuilder): void {
