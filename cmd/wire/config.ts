@@ -17,6 +17,7 @@ import { describeUnread } from "../../core/store/index/unread-periods.ts";
 import { BUILD, versionPage } from "../common/version.ts";
 import { sharesRings } from "./cluster/rings.ts";
 import { isNewFolder } from "./data-folder.ts";
+import { locateData } from "./data-location.ts";
 import { memoryLimit } from "./memory.ts";
 import { checkRuler } from "./ruler/ruler-check.ts";
 import { runtime } from "./runtime.ts";
@@ -80,6 +81,7 @@ export async function loadSettings(
       isNew = await isNewFolder(folder);
       return isNew;
     },
+    locate: locateData,
     check: limitProblems,
   });
   const checked = checkedSettings(loaded);

@@ -20,7 +20,7 @@ import { unexpandedWarnings } from "./unexpanded.ts";
 import { unusedWarnings } from "./unused.ts";
 import { configProblems } from "./validate.ts";
 import type { Layer } from "./value.ts";
-import { ZERO_LAYER } from "./zero.ts";
+import { DEFAULT_DATA_DIR, ZERO_LAYER } from "./zero.ts";
 
 export interface LoadOptions {
   /** Flags as they came on the command line. */
@@ -37,8 +37,15 @@ export interface LoadOptions {
    * on. A folder that is older keeps the labels it has.
    */
   readonly isNew?: (folder: string) => Promise<boolean>;
+  /** Where a server without a file keeps chunks or rules; by default in `<dataDir>/<name>`. */
+  readonly locate?: (dataDir: string, name: "chunks" | "rules") => Promise<DataLocation>;
   /** What parts above this one find wrong with values, such as selectors. */
   readonly check?: (config: Config) => readonly string[];
+}
+
+export interface DataLocation {
+  readonly path: string;
+  readonly warning?: string;
 }
 
 export interface LoadedConfig {
@@ -73,7 +80,7 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
   const expand = isOn(asked["config.expand-env"]);
   const file =
     text === undefined
-      ? await builtIn([flags, environment.layer], options.isNew)
+      ? await builtIn([flags, environment.layer], options)
       : await readText(text, { expand, env: options.env });
 
   const unexpanded =
@@ -99,7 +106,7 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
     warnings: [
       ...environment.warnings,
       ...unexpanded,
-      ...file.warnings.map((warning) => `${name}: ${warning}`),
+      ...file.warnings.map((warning) => (name === undefined ? warning : `${name}: ${warning}`)),
       ...restWarnings(name, file),
       ...(name === undefined ? await unreadWarnings(options.readFile) : []),
       ...noteWarnings(set),
@@ -163,21 +170,19 @@ interface ReadFile extends FileLayer {
   readonly warnings: readonly string[];
 }
 
-const ZERO: ReadFile = {
-  layer: ZERO_LAYER,
-  problems: [],
-  broken: false,
-  places: new Map(),
-  warnings: [],
-};
-
-async function builtIn(
-  set: readonly Layer[],
-  isNew: LoadOptions["isNew"] = async () => false,
-): Promise<ReadFile> {
+async function builtIn(set: readonly Layer[], { isNew, locate }: LoadOptions): Promise<ReadFile> {
   const folder = new Config([...set, ZERO_LAYER]).text("common.path_prefix");
-  if (!(await isNew(folder))) return ZERO;
-  return { ...ZERO, layer: new Map([...DRILLDOWN_LAYER, ...ZERO_LAYER]) };
+  const layer = new Map([...((await isNew?.(folder)) ? DRILLDOWN_LAYER : []), ...ZERO_LAYER]);
+  const dataDir = (folder || DEFAULT_DATA_DIR).replace(/\/$/, "");
+  const warnings: string[] = [];
+  for (const name of ["chunks", "rules"] as const) {
+    const key = `common.storage.filesystem.${name}_directory`;
+    if (set.some((given) => given.has(key))) continue;
+    const location = await locate?.(dataDir, name);
+    layer.set(key, location?.path ?? `${dataDir}/${name}`);
+    if (location?.warning !== undefined) warnings.push(location.warning);
+  }
+  return { layer, problems: [], broken: false, places: new Map(), warnings };
 }
 
 /** The first file of `-config.file` that exists; undefined when the flag is not given. */

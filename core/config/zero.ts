@@ -19,15 +19,18 @@ function period(set: Item): Item {
   return item;
 }
 
+export const DEFAULT_DATA_DIR = "./lokits-data";
+
 export const ZERO_LAYER: Layer = new Map<string, Value>([
   ["auth_enabled", false],
   ["server.http_listen_address", "127.0.0.1"],
   ["server.http_listen_port", 3100],
-  ["common.path_prefix", "./lokits-data"],
+  ["common.path_prefix", DEFAULT_DATA_DIR],
   ["common.replication_factor", 1],
   ["common.instance_addr", "127.0.0.1"],
-  ["common.storage.filesystem.chunks_directory", "./lokits-data/chunks"],
-  ["common.storage.filesystem.rules_directory", "./lokits-data/rules"],
+  // load.ts moves these two along with the prefix.
+  ["common.storage.filesystem.chunks_directory", `${DEFAULT_DATA_DIR}/chunks`],
+  ["common.storage.filesystem.rules_directory", `${DEFAULT_DATA_DIR}/rules`],
   ["ruler.storage.local.writable", true],
   ["ruler.enable_alertmanager_v2", true],
   [

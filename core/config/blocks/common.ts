@@ -10,7 +10,7 @@ import { BOS } from "./s3-doors.ts";
 const NO_CLIENT = "lokits has no client for it; its S3 API is asked as s3";
 
 export const COMMON: readonly Row[] = [
-  ["path_prefix", "string", "", ""],
+  ["path_prefix", "string", "", "common.path-prefix"],
   ...under("storage.s3", s3("common.storage.")),
   ...under("storage.gcs", gcs("common.storage.")),
   ...under("storage.azure", azure("common.storage.")),

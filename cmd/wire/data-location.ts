@@ -1,0 +1,40 @@
+/**
+ * Where a server without a configuration file keeps chunks and rules: in its data directory.
+ *
+ * Earlier releases moved only the WAL with `common.path_prefix` and left chunks and rules in ./lokits-data.
+ * Such an installation goes on using them there until its operator moves them.
+ */
+import { readdir, realpath } from "node:fs/promises";
+import { undefinedOn } from "../../adapters/disk/files.ts";
+import type { DataLocation } from "../../core/config/load.ts";
+import { DEFAULT_DATA_DIR } from "../../core/config/zero.ts";
+
+export async function locateData(
+  dataDir: string,
+  name: "chunks" | "rules",
+  defaultDir = DEFAULT_DATA_DIR,
+): Promise<DataLocation> {
+  const path = `${dataDir}/${name}`;
+  const oldPath = `${defaultDir}/${name}`;
+  if (path === oldPath || (await entries(oldPath)).length === 0) return { path };
+  if ((await realpath(oldPath)) === (await realpath(path).catch(() => ""))) return { path };
+
+  const present = await entries(dataDir);
+  const hasRunWithoutChunks = isServerDirectory(present) && !present.includes("chunks");
+  const isSplit = hasRunWithoutChunks || !isServerDirectory(await entries(defaultDir));
+  if (isSplit && (await entries(path)).length === 0) {
+    return {
+      path: oldPath,
+      warning: `${name} are still kept in ${oldPath}, outside the data directory: stop the server and move that directory to ${path}`,
+    };
+  }
+  return { path, warning: `${oldPath} is not read: this server keeps its ${name} in ${path}` };
+}
+
+function isServerDirectory(names: readonly string[]): boolean {
+  return names.includes("wal") || names.includes("begun.json");
+}
+
+async function entries(directory: string): Promise<string[]> {
+  return (await undefinedOn(["ENOENT", "ENOTDIR", "EACCES"], readdir(directory))) ?? [];
+}
