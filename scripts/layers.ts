@@ -15,7 +15,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ["golang/template", "compress", "labels", "config", "sim", "remote", "rpc"],
   ["chunk", "index", "wal", "logql/syntax", "telemetry", "gossip"],
   ["logql/stages", "ring", "boltdb"],
-  ["logql/plan", "logql/exec", "skip"],
+  ["logql/plan", "logql/exec", "skip", "segment"],
   ["deletes"],
   ["store", "logfile"],
   ["ingester", "querier", "compactor", "repair"],

@@ -21,6 +21,16 @@ export interface ScanStats {
   /** Stored blocks that were read, and those that skip files let the query pass over. */
   blocksRead: number;
   blocksSkipped: number;
+  /** Chunks that came from the cache. */
+  chunkCacheHits: number;
+  /** Object store requests for chunks, and the bytes they returned. */
+  chunkRequests: number;
+  chunkRequestBytes: number;
+  /** Sections of index segments that came from the cache. */
+  segmentCacheHits: number;
+  /** Object store requests for index segments, and the bytes they returned. */
+  segmentRequests: number;
+  segmentRequestBytes: number;
   /** Entries dropped because another copy had been seen. */
   duplicates: number;
   /** Entries left after the pipeline. */
@@ -61,6 +71,12 @@ export function newScanStats(): ScanStats {
     compressedBytes: 0,
     blocksRead: 0,
     blocksSkipped: 0,
+    chunkCacheHits: 0,
+    chunkRequests: 0,
+    chunkRequestBytes: 0,
+    segmentCacheHits: 0,
+    segmentRequests: 0,
+    segmentRequestBytes: 0,
     duplicates: 0,
     postFilterLines: 0,
     warnings: [],
