@@ -1,4 +1,5 @@
 /** Requests to S3 as commands of Amazon's client. */
+
 import {
   AbortMultipartUploadCommand,
   CompleteMultipartUploadCommand,
@@ -12,6 +13,7 @@ import {
   UploadPartCommand,
 } from "@aws-sdk/client-s3";
 import { readBody } from "../../core/remote/body.ts";
+import { ABSENT, RemoteFailure } from "../../core/remote/failure.ts";
 import type { Encryption, S3Settings } from "../../core/remote/s3-settings.ts";
 import type {
   Attempt,
@@ -59,7 +61,13 @@ export class ClientWire implements Wire {
 
   async head({ bucket, key }: ObjectPlace, attempt: Attempt): Promise<ObjectHeaders> {
     const command = new HeadObjectCommand({ Bucket: bucket, Key: key });
-    return headersOf(await caught(() => this.#client.send(command, signalOf(attempt))));
+    try {
+      return headersOf(await this.#client.send(command, signalOf(attempt)));
+    } catch (error) {
+      const failure = failureOf(error);
+      // A response to HEAD has no body, so its status has to do.
+      throw failure.status === 404 ? new RemoteFailure(ABSENT, 404) : failure;
+    }
   }
 
   async put(

@@ -6,6 +6,12 @@ export const NO_ANSWER = 0;
 /** The code of bytes that came whole and wrong. */
 export const DAMAGED = "ChecksumMismatch";
 
+/** The store itself said that there is no such object. Adapters translate their service's code to this one. */
+export const ABSENT = "NoSuchKey";
+
+/** The request was not sent, because there was nothing to authenticate it with. */
+export const NO_CREDENTIALS = "NoCredentials";
+
 export class RemoteFailure extends Error {
   override readonly name = "RemoteFailure";
   /** The service's word, such as `SlowDown`, or the system's, such as `ECONNRESET`. */
@@ -58,9 +64,19 @@ export function cureOf({ code, status }: RemoteFailure): Cure {
   return status >= 500 && status !== 501 ? "retry" : "none";
 }
 
-/** A bucket that is not there is no absent object: someone mistyped its name. */
+/** The status alone proves nothing: a proxy without a route and a missing bucket give 404 too. */
 export function isAbsent(error: unknown): boolean {
-  return error instanceof RemoteFailure && error.status === 404 && error.code !== "NoSuchBucket";
+  return error instanceof RemoteFailure && error.status === 404 && error.code === ABSENT;
+}
+
+/** The code of a response that names none. A response to HEAD has no body, so its status has to do. */
+export function codeForStatus(method: string, status: number): string {
+  return method === "HEAD" && status === 404 ? ABSENT : `HTTP${status}`;
+}
+
+/** Hides a token service's code and status, which must never be read as a statement about an object. */
+export function credentialFailure(message: string, isTransient: boolean): RemoteFailure {
+  return new RemoteFailure(NO_CREDENTIALS, isTransient ? NO_ANSWER : 401, message);
 }
 
 export function isTaken(error: unknown): boolean {

@@ -1,7 +1,7 @@
 /** Writes a large object in parts: some on the way at once, each tried again by itself. */
 import { pooled } from "../concurrency/pooled.ts";
 import type { Caller } from "./caller.ts";
-import { isAbsent, isConflict, isTaken } from "./failure.ts";
+import { isConflict, isTaken, RemoteFailure } from "./failure.ts";
 import { crcBase64, partOf, WHOLE_CRC } from "./integrity.ts";
 import type {
   Attempt,
@@ -139,7 +139,8 @@ async function join(
     return true;
   } catch (error) {
     // The lost try may also have been slow: then the upload is gone, or the name taken, by us.
-    const maybeOurs = tries > 1 && (isAbsent(error) || isTaken(error));
+    const isGone = error instanceof RemoteFailure && error.status === 404;
+    const maybeOurs = tries > 1 && (isGone || isTaken(error));
     if (maybeOurs && (await caller.call("get", upload, isOurs, { signal }))) return true;
     if (isTaken(error)) return false;
     throw error;

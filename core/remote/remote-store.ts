@@ -70,13 +70,13 @@ export class RemoteStore implements ObjectStore {
 
   async #get(place: ObjectPlace, options: GetOptions): Promise<Uint8Array | undefined> {
     const { range } = options;
+    if (range?.size === 0) {
+      // HTTP has no empty range, and HEAD cannot tell the store's 404 from a proxy's.
+      const first = await this.#get(place, { ...options, range: { offset: 0, size: 1 } });
+      return first && new Uint8Array(0);
+    }
     const bytes = range && `bytes=${range.offset}-${range.offset + range.size - 1}`;
     const request = async (attempt: Attempt) => {
-      // HTTP has no range of no bytes; whether the object is there is still to be told.
-      if (range?.size === 0) {
-        await this.#wire.head(place, attempt);
-        return new Uint8Array(0);
-      }
       const read = (checksum: boolean) =>
         this.#wire.get(place, { range: bytes, checksum }, attempt);
       return this.#integrity.read(await this.#manners.withChecksum(read), range);

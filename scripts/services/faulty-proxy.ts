@@ -19,6 +19,8 @@ export interface FaultyProxy {
   /** `PUT /bucket/key` of each request, in order. */
   readonly requests: readonly string[];
   readonly spoilt: Readonly<Record<keyof Faults, number>>;
+  /** Requests for which this is true get the 404 of an ingress that has lost its route. */
+  isUnrouted: (path: string) => boolean;
   /** Whether the server behind it has a request to answer, however long it takes for that. */
   isAtWork(): boolean;
   close(): Promise<void>;
@@ -48,6 +50,10 @@ export async function startFaultyProxy(
   async function handle(incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
     requests.push(`${incoming.method} ${incoming.url}`);
     const body = await bodyOf(incoming);
+    if (proxy.isUnrouted(incoming.url ?? "")) {
+      outgoing.writeHead(404, { "content-type": "text/plain" }).end("404 page not found\n");
+      return;
+    }
     const fault = choose(faults, random.fraction());
     if (fault !== undefined && fault !== "flip") spoilt[fault]++;
     if (fault === "slowDown") {
@@ -81,7 +87,8 @@ export async function startFaultyProxy(
   });
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   const address = server.address();
-  return {
+  const proxy: FaultyProxy = {
+    isUnrouted: () => false,
     endpoint: `http://127.0.0.1:${typeof address === "object" ? address?.port : 0}`,
     requests,
     spoilt,
@@ -91,6 +98,7 @@ export async function startFaultyProxy(
       await new Promise((resolve) => server.close(resolve));
     },
   };
+  return proxy;
 }
 
 function choose(faults: Faults, chance: number): keyof Faults | undefined {

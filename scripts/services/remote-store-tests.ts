@@ -70,6 +70,29 @@ export function remoteStoreTests(service: RemoteService): void {
     }
   });
 
+  test(`${title}: a proxy's 404 does not mean that the object is absent`, async () => {
+    const faults = { slowDown: 0, silence: 0, reset: 0, flip: 0 };
+    const proxy = await startFaultyProxy(service.endpoint, faults, 1);
+    try {
+      const store = open(await newBucket(), { endpoint: proxy.endpoint, patience: QUICK });
+      await store.put("fake/chunk", new Uint8Array(3));
+      const objectsOnly = (path: string) => /^[^?]*chunk/.test(path);
+      for (const isUnrouted of [objectsOnly, () => true]) {
+        proxy.isUnrouted = isUnrouted;
+        await assert.rejects(store.get("fake/chunk"), Unavailable);
+        for (const size of [0, 1])
+          await assert.rejects(
+            store.get("fake/chunk", { range: { offset: 0, size } }),
+            Unavailable,
+          );
+        await assert.rejects(store.delete("fake/chunk"), Unavailable);
+      }
+      await assert.rejects(store.folders(""), Unavailable);
+    } finally {
+      await proxy.close();
+    }
+  });
+
   test(`${title}: whoever calls an operation off does not wait for a store that hangs`, async () => {
     const faults = { slowDown: 0, silence: 1, reset: 0, flip: 0 };
     const proxy = await startFaultyProxy(service.endpoint, faults, 1);

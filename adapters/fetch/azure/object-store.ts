@@ -7,7 +7,7 @@ import type { Clock } from "../../../core/ports/clock.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import { ChunkNames } from "../../../core/remote/azure-names.ts";
 import type { AzureSettings } from "../../../core/remote/azure-settings.ts";
-import { NO_ANSWER, RemoteFailure } from "../../../core/remote/failure.ts";
+import { ABSENT, codeForStatus, NO_ANSWER, RemoteFailure } from "../../../core/remote/failure.ts";
 import { openRemote, type RemoteWorld } from "../../../core/remote/open.ts";
 import type {
   Attempt,
@@ -168,7 +168,7 @@ class AzureWire implements Wire {
     });
     if (answer.ok) return answer;
     if (answer.status === 401 && token !== undefined) this.#tokens.expired(token);
-    throw failureOf(answer, token !== undefined);
+    throw failureOf(method, answer, token !== undefined);
   }
 }
 
@@ -188,11 +188,17 @@ const STATUSES: Readonly<Record<string, number>> = {
   InvalidBlockList: 409,
 };
 
-function failureOf({ status, headers, bytes }: Answer, hasToken: boolean): RemoteFailure {
+function failureOf(
+  method: string,
+  { status, headers, bytes }: Answer,
+  hasToken: boolean,
+): RemoteFailure {
   const xml = fromUtf8(bytes);
-  const code = headers.get("x-ms-error-code") ?? textOf(xml, "Code") ?? `HTTP${status}`;
+  const code =
+    headers.get("x-ms-error-code") ?? textOf(xml, "Code") ?? codeForStatus(method, status);
   const message = (textOf(xml, "Message") ?? "").split("\n")[0]!;
   if (status === 401 && hasToken) return new RemoteFailure("ExpiredToken", status, message);
+  if (code === "BlobNotFound") return new RemoteFailure(ABSENT, status, message);
   if (code === "ContainerNotFound") return new RemoteFailure("NoSuchBucket", status, message);
   return new RemoteFailure(code, STATUSES[code] ?? status, message);
 }

@@ -1,6 +1,6 @@
 /** What Google Cloud Storage answers, as objects, writes and failures of ours. */
 import { fromUtf8 } from "../../../core/bytes/text.ts";
-import { RemoteFailure } from "../../../core/remote/failure.ts";
+import { ABSENT, RemoteFailure } from "../../../core/remote/failure.ts";
 import type { Written } from "../../../core/remote/wire.ts";
 import type { Answer } from "../request.ts";
 
@@ -28,6 +28,7 @@ export function failureOf({ status, bytes }: Answer, hasToken: boolean): RemoteF
   }
   if (status === 401 && hasToken) return new RemoteFailure("ExpiredToken", status, message);
   if (status === 404 && /bucket does not exist/i.test(message)) code = "NoSuchBucket";
+  if (status === 404 && /^No such object: /.test(message)) code = ABSENT;
   return new RemoteFailure(code, status, message);
 }
 

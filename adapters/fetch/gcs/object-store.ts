@@ -4,7 +4,7 @@
  */
 import { utf8 } from "../../../core/bytes/text.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
-import { isAbsent, RemoteFailure } from "../../../core/remote/failure.ts";
+import { ABSENT, isAbsent, RemoteFailure } from "../../../core/remote/failure.ts";
 import type { GcsSettings } from "../../../core/remote/gcs-settings.ts";
 import { openRemote, type RemoteWorld } from "../../../core/remote/open.ts";
 import type {
@@ -54,7 +54,13 @@ class GcsWire implements Wire {
 
   async get(place: ObjectPlace, { range }: ReadHow, attempt: Attempt): Promise<ReadObject> {
     const headers = range === undefined ? {} : { range };
-    const { headers: said, bytes } = await this.#sendFor(place, "alt=media", attempt, headers);
+    const { headers: said, bytes } = await this.#sendFor(
+      "GET",
+      place,
+      "?alt=media",
+      attempt,
+      headers,
+    );
     const length = said.get("content-length");
     return {
       bytes,
@@ -67,7 +73,7 @@ class GcsWire implements Wire {
   }
 
   async head(place: ObjectPlace, attempt: Attempt): Promise<ObjectHeaders> {
-    const answer = await this.#sendFor(place, "fields=crc32c,metadata", attempt);
+    const answer = await this.#sendFor("GET", place, "?fields=crc32c,metadata", attempt);
     const { crc32c, metadata = {} } = resourceOf(answer);
     return { crc32c, metadata, opaqueEtag: true };
   }
@@ -82,7 +88,7 @@ class GcsWire implements Wire {
   }
 
   async delete(place: ObjectPlace, attempt: Attempt): Promise<void> {
-    await this.#send("DELETE", objectPath(place), attempt);
+    await this.#sendFor("DELETE", place, "", attempt);
   }
 
   async list(bucket: string, query: ListQuery, attempt: Attempt): Promise<ListPage> {
@@ -172,19 +178,20 @@ class GcsWire implements Wire {
     throw isBucket ? new RemoteFailure("NoSuchBucket", 404, failure.message) : failure;
   }
 
-  /** Reads of an object; what is missing may be its bucket, which Google says and others do not. */
+  /** A 404 that is not in Google's words may be an emulator's or a proxy's, so a listing decides. */
   async #sendFor(
+    method: string,
     place: ObjectPlace,
     query: string,
     attempt: Attempt,
     headers: Record<string, string> = {},
   ): Promise<Answer> {
     try {
-      return await this.#send("GET", `${objectPath(place)}?${query}`, attempt, { headers });
+      return await this.#send(method, objectPath(place) + query, attempt, { headers });
     } catch (error) {
-      const isUnclear = isAbsent(error) && !/no such object/i.test((error as Error).message);
-      if (isUnclear) await this.list(place.bucket, { prefix: place.key }, attempt);
-      throw error;
+      if (!(error instanceof RemoteFailure) || error.status !== 404 || isAbsent(error)) throw error;
+      const { objects } = await this.list(place.bucket, { prefix: place.key }, attempt);
+      throw objects.some(({ key }) => key === place.key) ? error : new RemoteFailure(ABSENT, 404);
     }
   }
 }

@@ -1,6 +1,6 @@
 /** One signed request by `fetch`, its answer or its failure. */
 import type { Clock } from "../../../core/ports/clock.ts";
-import { RemoteFailure } from "../../../core/remote/failure.ts";
+import { codeForStatus, RemoteFailure } from "../../../core/remote/failure.ts";
 import type { Attempt } from "../../../core/remote/wire.ts";
 import { request } from "../request.ts";
 import { textOf } from "../xml.ts";
@@ -54,7 +54,7 @@ export class SignedHttp {
       ...(body !== undefined && { body: body as Uint8Array<ArrayBuffer> }),
     });
     if (answer.ok) return answer;
-    const failure = failureOf(answer);
+    const failure = failureOf(method, answer);
     if (EXPIRED.has(failure.code)) this.#credentials.expired(keys);
     if (SKEWED.has(failure.code)) this.#setClock(answer.headers.get("date"));
     throw failure;
@@ -67,18 +67,21 @@ export class SignedHttp {
 }
 
 /** The failure that an answer tells of. Those to HEAD have no body, and only their status. */
-export function failureOf({
-  status,
-  headers,
-  bytes,
-}: {
-  status: number;
-  headers: Headers;
-  bytes: Uint8Array;
-}): RemoteFailure {
+export function failureOf(
+  method: string,
+  {
+    status,
+    headers,
+    bytes,
+  }: {
+    status: number;
+    headers: Headers;
+    bytes: Uint8Array;
+  },
+): RemoteFailure {
   const xml = new TextDecoder().decode(bytes);
   const region = headers.get("x-amz-bucket-region");
   const place = status === 301 && region ? `the bucket is in region ${region}` : undefined;
   const message = place ?? textOf(xml, "Message") ?? "";
-  return new RemoteFailure(textOf(xml, "Code") ?? `HTTP${status}`, status, message);
+  return new RemoteFailure(textOf(xml, "Code") ?? codeForStatus(method, status), status, message);
 }

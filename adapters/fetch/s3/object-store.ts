@@ -125,7 +125,7 @@ class FetchWire implements Wire {
     });
     // S3 answers 200 before it starts, and may fail after that.
     if (textOf(fromUtf8(reply.bytes), "Code") !== undefined) {
-      throw failureOf({ ...reply, status: LATE_FAILURE });
+      throw failureOf("POST", { ...reply, status: LATE_FAILURE });
     }
     wholeXml(reply, "CompleteMultipartUploadResult");
   }
