@@ -1,8 +1,8 @@
 /** The main file of worker threads: they run parts of queries, one after the other. */
 import { collectGarbage } from "../adapters/bun/garbage.ts";
 import { serveTasks } from "../adapters/bun/threads.ts";
-import { doPart } from "../core/querier/part.ts";
-import type { PartResult, PartTask } from "../core/querier/tasks.ts";
+import { doPart } from "../core/query/exchange/run-task.ts";
+import type { PartResult, PartTask } from "../core/query/exchange/tasks.ts";
 import { runtime } from "./wire/runtime.ts";
 
 /** Bytes of lines after which there is garbage worth collecting, by kind of task: scans give most memory back as they go. */

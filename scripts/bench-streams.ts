@@ -22,7 +22,7 @@ import { SINGLE_TENANT } from "../core/model/tenant.ts";
 import { SILENT } from "../core/ports/journal.ts";
 import type { LogSource } from "../core/ports/log-source.ts";
 import { UNMETERED } from "../core/ports/meter.ts";
-import { Querier } from "../core/querier/service.ts";
+import { Querier } from "../core/query/service.ts";
 import { SimClock } from "../core/sim/clock.ts";
 import { MemoryObjectStore } from "../core/sim/store.ts";
 import { Bucket } from "../core/store/bucket.ts";

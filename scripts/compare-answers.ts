@@ -4,7 +4,7 @@
  * `--first 4711 --count 1` asks one again.
  */
 import { parseArgs } from "node:util";
-import { compareOne } from "../core/logql/exec/testing/compare.ts";
+import { compareOne } from "../core/query/testing/compare.ts";
 
 const { values } = parseArgs({
   options: {

@@ -8,8 +8,8 @@
  */
 import { parseArgs } from "node:util";
 import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
-import { fuzzOne } from "../core/logql/exec/testing/fuzz.ts";
-import { fuzzText } from "../core/logql/exec/testing/fuzz-text.ts";
+import { fuzzOne } from "../core/query/testing/fuzz.ts";
+import { fuzzText } from "../core/query/testing/fuzz-text.ts";
 
 export interface FuzzOptions {
   readonly seed: number;

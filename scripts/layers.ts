@@ -15,10 +15,10 @@ const LAYERS: readonly (readonly string[])[] = [
   ["golang/template", "compress", "labels", "config", "sim", "remote", "rpc"],
   ["chunk", "index", "wal", "logql/syntax", "telemetry", "gossip"],
   ["logql/stages", "ring", "boltdb"],
-  ["logql/plan", "logql/exec", "skip", "segment"],
+  ["skip", "segment"],
   ["deletes"],
   ["store", "logfile"],
-  ["ingester", "querier", "compactor", "repair"],
+  ["ingester", "query", "compactor", "repair"],
   ["distributor", "frontend", "patterns"],
   ["roles", "inbox"],
   ["http"],
@@ -30,7 +30,6 @@ const LAYERS: readonly (readonly string[])[] = [
 const SIDEWAYS: ReadonlySet<string> = new Set([
   "model -> golang", // Errors and times quote as Go does; golang imports errors only.
   "golang -> model",
-  "logql/exec -> logql/plan", // A plan is the input of execution.
 ]);
 
 const ADAPTERS_SEE = [

@@ -17,9 +17,9 @@ import { nsOf } from "../core/model/time.ts";
 import { SILENT } from "../core/ports/journal.ts";
 import type { SampledStack } from "../core/ports/profiler.ts";
 import { inlineWorkers } from "../core/ports/workers.ts";
-import { doPart } from "../core/querier/part.ts";
-import { Querier } from "../core/querier/service.ts";
-import type { PartWorkers } from "../core/querier/tasks.ts";
+import { doPart } from "../core/query/exchange/run-task.ts";
+import type { PartWorkers } from "../core/query/exchange/tasks.ts";
+import { Querier } from "../core/query/service.ts";
 import { encodePprof } from "../core/telemetry/pprof.ts";
 import { BENCH_FOLDER, DATA } from "./bench/folder.ts";
 

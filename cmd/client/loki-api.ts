@@ -10,7 +10,7 @@ import { mount } from "../../core/http/router.ts";
 import { DEFAULT_HTTP_SETTINGS } from "../../core/http/services.ts";
 import { TENANT_HEADER } from "../../core/http/tenant.ts";
 import { SILENT } from "../../core/ports/journal.ts";
-import { Querier } from "../../core/querier/service.ts";
+import { Querier } from "../../core/query/service.ts";
 import { Metrics } from "../../core/telemetry/metrics.ts";
 import {
   type Flags,

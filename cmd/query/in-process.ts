@@ -9,7 +9,7 @@ import type {
   QueryStats,
   RangeRequest,
 } from "../../core/ports/query-service.ts";
-import { Querier } from "../../core/querier/service.ts";
+import { Querier } from "../../core/query/service.ts";
 import type { OutputEntry } from "../common/output.ts";
 import { COMMAND_LIMITS } from "../wire/query/command-limits.ts";
 import { runtime } from "../wire/runtime.ts";

@@ -6,7 +6,7 @@ import { systemRandom } from "../../adapters/bun/random.ts";
 import type { ByteSearch } from "../../core/ports/byte-search.ts";
 import type { Clock, Random } from "../../core/ports/clock.ts";
 import type { Codecs } from "../../core/ports/codecs.ts";
-import type { PartWorkers } from "../../core/querier/tasks.ts";
+import type { PartWorkers } from "../../core/query/exchange/tasks.ts";
 import { partWorkers } from "./query/workers.ts";
 
 export interface Runtime {

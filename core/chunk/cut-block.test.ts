@@ -4,8 +4,8 @@ import { test } from "node:test";
 import { takeBuffer } from "../bytes/spare.ts";
 import { fromUtf8 } from "../bytes/text.ts";
 import { portableCodecs } from "../compress/table.ts";
-import { blockOf } from "../logql/exec/testing/memory-scanner.ts";
 import { ENCODINGS } from "../ports/codecs.ts";
+import { blockOf } from "../query/testing/memory-scanner.ts";
 import { ChunkBuilder } from "./builder.ts";
 
 /** gzip is compressed later. */

@@ -17,7 +17,7 @@ import { SINGLE_TENANT } from "../model/tenant.ts";
 import { SILENT } from "../ports/journal.ts";
 import type { LogSource, Span } from "../ports/log-source.ts";
 import { UNMETERED } from "../ports/meter.ts";
-import { Querier } from "../querier/service.ts";
+import { Querier } from "../query/service.ts";
 import { SimClock } from "../sim/clock.ts";
 import { SIM_SCHEMA } from "../sim/schema.ts";
 import { MemoryObjectStore } from "../sim/store.ts";

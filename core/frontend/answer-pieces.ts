@@ -1,7 +1,5 @@
 /** A query cut at multiples of `split_queries_by_interval`: its pieces are asked for, or known, and put together. */
 import { Pacer } from "../concurrency/pacer.ts";
-import { orderLines } from "../logql/exec/line-order.ts";
-import { pieceOf } from "../logql/plan/pieces.ts";
 import { isBeyond } from "../logql/stages/reorder.ts";
 import { longestRange } from "../logql/syntax/visit.ts";
 import type { QueryResult } from "../model/result.ts";
@@ -9,7 +7,9 @@ import { addWarning } from "../model/stats.ts";
 import { NS_PER_MS, nsOf } from "../model/time.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { QueryAnswer, QueryRequest } from "../ports/query-service.ts";
-import type { Asked } from "../querier/prepare-query.ts";
+import { orderLines } from "../query/operators/global-stages.ts";
+import { pieceOf } from "../query/plan/time-splits.ts";
+import type { Asked } from "../query/prepare-query.ts";
 import { Generation, type GenerationOf } from "./generation.ts";
 import { joinLines, joinStats, joinSteps, withinSeries } from "./join-answers.ts";
 import { linePieces, type Piece, stepPieces } from "./pieces.ts";

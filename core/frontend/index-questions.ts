@@ -18,9 +18,9 @@ import type {
   VolumeRequest,
   Warn,
 } from "../ports/query-service.ts";
-import { windowOf } from "../querier/prepare-query.ts";
-import { scopeOf } from "../querier/scope.ts";
-import { volumeAnswer } from "../querier/volume.ts";
+import { volumeAnswer } from "../query/metadata/volume.ts";
+import { windowOf } from "../query/prepare-query.ts";
+import { scopeOf } from "../query/scope.ts";
 import { knownOrAsked, type Question } from "./answer-cache.ts";
 import { Generation, type GenerationOf } from "./generation.ts";
 import { joinStats } from "./join-answers.ts";

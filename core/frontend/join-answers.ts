@@ -2,8 +2,6 @@
 import { compareText } from "../bytes/text.ts";
 import { fingerprint } from "../labels/fingerprint.ts";
 import { printLabels } from "../labels/labels.ts";
-import { isOverSeries } from "../logql/exec/result.ts";
-import { spansPieces } from "../logql/plan/pieces.ts";
 import type { Labels } from "../model/labels.ts";
 import type {
   MatrixResult,
@@ -14,6 +12,8 @@ import type {
 } from "../model/result.ts";
 import { addStats, newScanStats } from "../model/stats.ts";
 import type { Direction, QueryAnswer, QueryStats } from "../ports/query-service.ts";
+import { isOverSeries } from "../query/operators/vector/result.ts";
+import { spansPieces } from "../query/plan/time-splits.ts";
 
 interface LinesAsked {
   readonly start: bigint;

@@ -5,16 +5,16 @@
 
 import type { Pacer } from "../concurrency/pacer.ts";
 import { printLabels } from "../labels/labels.ts";
-import type { LeafSeries } from "../logql/exec/evaluate-node.ts";
-import { inBatches, Points } from "../logql/exec/series.ts";
-import { sortInTurns } from "../logql/exec/sort-in-turns.ts";
-import type { MetricPlan } from "../logql/plan/plan.ts";
-import { stepTimeMs } from "../logql/plan/steps.ts";
 import type { RangeAggregation, RangeOp } from "../logql/syntax/ast.ts";
 import { printExpr } from "../logql/syntax/print.ts";
 import { assert } from "../model/errors.ts";
 import type { Labels } from "../model/labels.ts";
 import type { QueryResult } from "../model/result.ts";
+import { sortInTurns } from "../query/operators/sort-in-turns.ts";
+import type { LeafSeries } from "../query/operators/vector/evaluate-node.ts";
+import { inBatches, Points } from "../query/operators/vector/series.ts";
+import type { MetricPlan } from "../query/plan/plan.ts";
+import { stepTimeMs } from "../query/plan/steps.ts";
 
 export type Join = (one: number, other: number) => number;
 

@@ -1,8 +1,8 @@
 /** The pieces of time of a query that are answered by themselves, at multiples of `split_queries_by_interval` (spec cluster §5). */
 
-import type { QueryParams } from "../logql/plan/params.ts";
-import { floorTo, stepsOf } from "../logql/plan/steps.ts";
 import { nsOf } from "../model/time.ts";
+import type { QueryParams } from "../query/plan/params.ts";
+import { floorTo, stepsOf } from "../query/plan/steps.ts";
 
 export interface Piece {
   readonly start: bigint;

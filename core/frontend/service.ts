@@ -4,7 +4,6 @@
  */
 import { Semaphore } from "../concurrency/semaphore.ts";
 import { printMatchers } from "../labels/matcher.ts";
-import { makePlan } from "../logql/plan/plan.ts";
 import { BadRequest } from "../model/errors.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type {
@@ -21,10 +20,11 @@ import type {
   VolumeRequest,
 } from "../ports/query-service.ts";
 import type { TailBatch, TailRequest } from "../ports/tail.ts";
-import { checkWhole, readingsOf } from "../querier/estimate.ts";
-import { kindOf } from "../querier/frontend-limits.ts";
-import { type Asked, askedOf, nothingOf } from "../querier/prepare-query.ts";
-import { scopeOf } from "../querier/scope.ts";
+import { checkWhole, readingsOf } from "../query/limits/estimate.ts";
+import { kindOf } from "../query/limits/frontend-limits.ts";
+import { makePlan } from "../query/plan/plan.ts";
+import { type Asked, askedOf, nothingOf } from "../query/prepare-query.ts";
+import { scopeOf } from "../query/scope.ts";
 import { answerPieces, type PiecesParts } from "./answer-pieces.ts";
 import { askQuery } from "./ask-query.ts";
 import { type IndexParts, IndexQuestions } from "./index-questions.ts";

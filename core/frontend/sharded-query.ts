@@ -4,10 +4,6 @@
  */
 
 import { Pacer } from "../concurrency/pacer.ts";
-import { Budget } from "../logql/exec/budget.ts";
-import { fromLeaves } from "../logql/exec/metrics.ts";
-import { type MetricPlan, makePlan, type Plan } from "../logql/plan/plan.ts";
-import { lastStep } from "../logql/plan/steps.ts";
 import { isBeyond } from "../logql/stages/reorder.ts";
 import { BadRequest } from "../model/errors.ts";
 import type { Matcher } from "../model/matcher.ts";
@@ -15,8 +11,12 @@ import { addWarning, newScanStats } from "../model/stats.ts";
 import { nsOf } from "../model/time.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { QueryAnswer, QueryRequest } from "../ports/query-service.ts";
-import { readingsOf } from "../querier/estimate.ts";
-import type { Asked } from "../querier/prepare-query.ts";
+import { readingsOf } from "../query/limits/estimate.ts";
+import { fromLeaves } from "../query/metrics.ts";
+import { type MetricPlan, makePlan, type Plan } from "../query/plan/plan.ts";
+import { lastStep } from "../query/plan/steps.ts";
+import type { Asked } from "../query/prepare-query.ts";
+import { Budget } from "../query/runtime/budget.ts";
 import { joinLines, joinStats } from "./join-answers.ts";
 import { type LeafQuery, leafQueries, leafSeries } from "./leaf-queries.ts";
 import type { Asking } from "./querier-api.ts";

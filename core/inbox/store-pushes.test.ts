@@ -11,7 +11,7 @@ import { checkTenant, type Tenant } from "../model/tenant.ts";
 import { nsOf } from "../model/time.ts";
 import { type Journal, SILENT } from "../ports/journal.ts";
 import { UNMETERED } from "../ports/meter.ts";
-import { Querier } from "../querier/service.ts";
+import { Querier } from "../query/service.ts";
 import { SimClock } from "../sim/clock.ts";
 import { Random } from "../sim/random.ts";
 import { MemoryObjectStore } from "../sim/store.ts";

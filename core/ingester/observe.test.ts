@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { blockOf } from "../logql/exec/testing/memory-scanner.ts";
 import { SINGLE_TENANT } from "../model/tenant.ts";
+import { blockOf } from "../query/testing/memory-scanner.ts";
 import { SimClock } from "../sim/clock.ts";
 import { observeAll } from "./observe.ts";
 

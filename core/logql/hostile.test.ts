@@ -12,10 +12,10 @@ import { BadRequest, LimitExceeded } from "../model/errors.ts";
 import type { Limits } from "../model/limits.ts";
 import type { QueryResult } from "../model/result.ts";
 import { newScanStats } from "../model/stats.ts";
+import { evaluate } from "../query/execute.ts";
+import type { QueryParams } from "../query/plan/params.ts";
+import { MemoryScanner, type TestEntry } from "../query/testing/memory-scanner.ts";
 import { compileRegex } from "../regex/regex.ts";
-import { evaluate } from "./exec/engine.ts";
-import { MemoryScanner, type TestEntry } from "./exec/testing/memory-scanner.ts";
-import type { QueryParams } from "./plan/params.ts";
 import { parseQuery } from "./syntax/parse.ts";
 
 const GUARD_MS = 10_000;

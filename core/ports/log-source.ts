@@ -2,7 +2,7 @@
  * The one reading interface: whoever holds log lines — the ingester, the store, both, a member on
  * another machine, files in a CI job — answers with spans of streams. A span knows its bounds before
  * its bytes are fetched, so a reader can put spans in order, stop early and fetch ahead.
- * core/querier/scan.ts turns the spans of several sources into blocks in time order without repeats.
+ * core/query/scan/ordered-scan.ts turns the spans of several sources into blocks in time order without repeats.
  */
 import type { Block, StreamId } from "../model/block.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
@@ -117,7 +117,7 @@ export interface Span {
 
 /** Another process, with its lines as they were when it named their spans. Where it fails, that is ReaderLost. */
 export interface RemoteReader {
-  /** What its lines in these windows come to. Work and result are plain data, as querier/delegate.ts encodes it. */
+  /** What its lines in these windows come to. Work and result are plain data, as query/exchange/pushdown.ts encodes it. */
   collect(work: Uint8Array, windows: readonly StreamWindow[]): Promise<Uint8Array>;
   /** All its lines in a window, which have about so many bytes. */
   spanOf(window: StreamWindow, bytes: number): Span;

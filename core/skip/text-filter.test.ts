@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { blockOf } from "../logql/exec/testing/memory-scanner.ts";
+import { blockOf } from "../query/testing/memory-scanner.ts";
 import { Random } from "../sim/random.ts";
 import { filterOf, mayHave, wantedOf } from "./text-filter.ts";
 

@@ -12,7 +12,7 @@ import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import { SINGLE_TENANT } from "../model/tenant.ts";
 import { ENCODINGS } from "../ports/codecs.ts";
 import { SILENT } from "../ports/journal.ts";
-import { Querier } from "../querier/service.ts";
+import { Querier } from "../query/service.ts";
 import { SimClock } from "../sim/clock.ts";
 import { Random } from "../sim/random.ts";
 import type { MemoryObjectStore } from "../sim/store.ts";

@@ -2,8 +2,8 @@
 import type { LimitsOf } from "../../../core/model/limits.ts";
 import type { LogSource } from "../../../core/ports/log-source.ts";
 import type { RpcHandlers } from "../../../core/ports/rpc.ts";
-import type { QueryMemory } from "../../../core/querier/query-memory.ts";
-import type { Follow } from "../../../core/querier/tail.ts";
+import type { QueryMemory } from "../../../core/query/runtime/query-memory.ts";
+import type { Follow } from "../../../core/query/tail.ts";
 import { followIngesters } from "../../../core/roles/ingester-client/follow-ingesters.ts";
 import { IngestersSource } from "../../../core/roles/ingester-client/ingesters-source.ts";
 import { IngestersWithin } from "../../../core/roles/ingester-client/ingesters-within.ts";

@@ -4,7 +4,7 @@ import { compressBeside } from "../../../adapters/bun/codecs.ts";
 import { release } from "../../../core/bytes/release.ts";
 import { takeSharedCopy } from "../../../core/bytes/spare.ts";
 import { type Codecs, ENCODINGS, type Encoding } from "../../../core/ports/codecs.ts";
-import type { PackResult, PackTask, PartWorkers } from "../../../core/querier/tasks.ts";
+import type { PackResult, PackTask, PartWorkers } from "../../../core/query/exchange/tasks.ts";
 
 /** Less is compressed sooner than sent. */
 const SENT_MIN = 64 << 10;

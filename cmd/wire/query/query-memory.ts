@@ -2,7 +2,7 @@
 import { MemoryPool } from "../../../core/concurrency/memory-pool.ts";
 import type { Config } from "../../../core/config/config.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
-import { QueryMemory } from "../../../core/querier/query-memory.ts";
+import { QueryMemory } from "../../../core/query/runtime/query-memory.ts";
 import { processMemory } from "../memory.ts";
 import { runtime } from "../runtime.ts";
 

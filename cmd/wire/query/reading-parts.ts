@@ -1,8 +1,8 @@
 /** The parts of a process that run queries or hand them on: querier, frontend, scheduler and rules. app.ts starts those that its roles need. */
 
 import type { Role } from "../../../core/config/targets.ts";
-import type { QueryMemory } from "../../../core/querier/query-memory.ts";
-import { Querier } from "../../../core/querier/service.ts";
+import type { QueryMemory } from "../../../core/query/runtime/query-memory.ts";
+import { Querier } from "../../../core/query/service.ts";
 import { opened, type Part } from "../../../core/service/part.ts";
 import { querierSources } from "../../../core/settings/querier-sources.ts";
 import type { Buckets } from "../../../core/store/objects/buckets.ts";

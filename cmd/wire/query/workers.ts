@@ -1,10 +1,10 @@
 /** Worker threads that run parts of queries on all cores of the machine. */
 import { basename } from "node:path";
 import { mainFile, Threads } from "../../../adapters/bun/threads.ts";
-import { doPart } from "../../../core/querier/part.ts";
-import type { PartTools } from "../../../core/querier/part-source.ts";
-import { sharedTask } from "../../../core/querier/shared-task.ts";
-import type { PartResult, PartTask, PartWorkers } from "../../../core/querier/tasks.ts";
+import type { PartTools } from "../../../core/query/exchange/part-source.ts";
+import { doPart } from "../../../core/query/exchange/run-task.ts";
+import { sharedTask } from "../../../core/query/exchange/shared-task.ts";
+import type { PartResult, PartTask, PartWorkers } from "../../../core/query/exchange/tasks.ts";
 import { programState } from "../../common/program-state.ts";
 import { memoryLimit } from "../memory.ts";
 

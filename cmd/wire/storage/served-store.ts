@@ -10,7 +10,7 @@ import type { Tenant } from "../../../core/model/tenant.ts";
 import type { Journal } from "../../../core/ports/journal.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
-import { FETCH_BOUNDS, type FetchBounds } from "../../../core/querier/fetch-ahead.ts";
+import { FETCH_BOUNDS, type FetchBounds } from "../../../core/query/scan/prefetch.ts";
 import type { TenantLimits } from "../../../core/settings/tenant-limits.ts";
 import { takeBoltLeftovers } from "../../../core/store/index/bolt-leftovers.ts";
 import { IndexCache } from "../../../core/store/index/index-cache.ts";

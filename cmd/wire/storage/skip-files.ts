@@ -3,7 +3,7 @@
 import type { Config } from "../../../core/config/config.ts";
 import { HeldSkipFiles } from "../../../core/ingester/held-skip-files.ts";
 import type { Ingester } from "../../../core/ingester/ingester.ts";
-import type { SkipResult, SkipTask } from "../../../core/querier/tasks.ts";
+import type { SkipResult, SkipTask } from "../../../core/query/exchange/tasks.ts";
 import type { Buckets } from "../../../core/store/objects/buckets.ts";
 import type { MakeSkipFile } from "../../../core/store/skip-files.ts";
 import { memoryLimit } from "../memory.ts";

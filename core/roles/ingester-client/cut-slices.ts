@@ -4,9 +4,9 @@
  * of a label. Shards would not do: which streams they mean to Loki's ingesters depends on the kind of index.
  */
 import { labelValue } from "../../labels/labels.ts";
-import { escapeRegex } from "../../logql/plan/push-down.ts";
 import type { StreamId } from "../../model/block.ts";
 import type { Select } from "../../ports/log-source.ts";
+import { escapeRegex } from "../../query/plan/stream-matchers.ts";
 
 /** More slices than this are not worth their calls. */
 const SLICES_MAX = 1024;

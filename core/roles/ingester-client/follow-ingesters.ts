@@ -10,7 +10,7 @@ import type { Tenant } from "../../model/tenant.ts";
 import { WaitingLines } from "../../model/waiting-lines.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Ring } from "../../ports/ring.ts";
-import type { Follower } from "../../querier/tail.ts";
+import type { Follower } from "../../query/tail.ts";
 import { QUERIER } from "../../rpc/methods.ts";
 import type { PeerPool } from "../../rpc/peer-pool.ts";
 import { asTenant } from "../caller.ts";

@@ -12,7 +12,7 @@ import { newScanStats } from "../../model/stats.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import type { LogSource } from "../../ports/log-source.ts";
 import type { QueryRequest } from "../../ports/query-service.ts";
-import { Querier } from "../../querier/service.ts";
+import { Querier } from "../../query/service.ts";
 import { PUSHER } from "../../rpc/methods.ts";
 import { TestIngesters } from "../testing/ingesters.ts";
 import { IngestersWithin } from "./ingesters-within.ts";

@@ -11,7 +11,7 @@ import {
 } from "../../http/testing/kept-lines.ts";
 import { clusterOf } from "../../http/testing/replicas.ts";
 import { labelsOf } from "../../labels/labels.ts";
-import type { TestEntry } from "../../logql/exec/testing/memory-scanner.ts";
+import type { TestEntry } from "../../query/testing/memory-scanner.ts";
 
 const QUERIES = ["first_over_time", "last_over_time", "rate_counter"].map(
   (name) => `${name}({app="x"} | logfmt | drop pad | unwrap v [3s])`,

@@ -10,7 +10,7 @@ import { SINGLE_TENANT } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { SILENT } from "../../ports/journal.ts";
 import type { Select } from "../../ports/log-source.ts";
-import { Querier } from "../../querier/service.ts";
+import { Querier } from "../../query/service.ts";
 import { PUSHER } from "../../rpc/methods.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
 import { Bucket } from "../../store/bucket.ts";

@@ -31,7 +31,7 @@ import { printLabels } from "../../labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { checkTenant, SINGLE_TENANT } from "../../model/tenant.ts";
 import { RPC_CODES } from "../../ports/rpc.ts";
-import { Querier } from "../../querier/service.ts";
+import { Querier } from "../../query/service.ts";
 import type { MessageOf } from "../../rpc/message.ts";
 import { FRONTEND, PUSHER, SCHEDULER } from "../../rpc/methods.ts";
 import { TYPED_RESPONSE } from "../../rpc/query-range.ts";

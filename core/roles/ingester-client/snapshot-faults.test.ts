@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { ask, isSameMatrix, MEMORY, querierOf } from "../../http/testing/kept-lines.ts";
 import { clusterOf, type ReplicaOptions, replicaEntries } from "../../http/testing/replicas.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
-import type { PartWorkers } from "../../querier/tasks.ts";
+import type { PartWorkers } from "../../query/exchange/tasks.ts";
 import { settle } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
 import { RELEASE, type TestIngesters } from "../testing/ingesters.ts";

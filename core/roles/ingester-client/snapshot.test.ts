@@ -11,11 +11,11 @@ import {
   SECOND,
 } from "../../http/testing/kept-lines.ts";
 import { clusterOf, type Replica, replicaEntries } from "../../http/testing/replicas.ts";
-import type { TestEntry } from "../../logql/exec/testing/memory-scanner.ts";
 import type { DeleteRequest } from "../../model/delete-request.ts";
 import { literalTenant, SINGLE_TENANT, type Tenant } from "../../model/tenant.ts";
 import { msOf } from "../../model/time.ts";
-import type { Querier } from "../../querier/service.ts";
+import type { Querier } from "../../query/service.ts";
+import type { TestEntry } from "../../query/testing/memory-scanner.ts";
 import { settle } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
 

@@ -8,7 +8,7 @@ import type { Matcher } from "../../model/matcher.ts";
 import { nsOf } from "../../model/time.ts";
 import type { Select } from "../../ports/log-source.ts";
 import type { RpcHandlers, ServedCall } from "../../ports/rpc.ts";
-import { volumeAnswer } from "../../querier/volume.ts";
+import { volumeAnswer } from "../../query/metadata/volume.ts";
 import { answering } from "../../rpc/call.ts";
 import { QUERIER } from "../../rpc/methods.ts";
 import { inShards } from "../../store/index/shard.ts";

@@ -8,7 +8,7 @@ import { parseQuery } from "../../logql/syntax/parse.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { newScanStats } from "../../model/stats.ts";
 import type { ServedCall } from "../../ports/rpc.ts";
-import { type OrderedSample, orderedSamples } from "../../querier/ordered-samples.ts";
+import { type OrderedSample, orderedSamples } from "../../query/operators/ordered-samples.ts";
 import type { SAMPLE_QUERY_REQUEST, SAMPLE_QUERY_RESPONSE } from "../../rpc/logproto.ts";
 import type { DraftOf, MessageOf } from "../../rpc/message.ts";
 import { type MemoryParts, scopeOfRequest } from "./ingester-scope.ts";

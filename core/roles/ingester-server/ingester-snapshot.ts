@@ -12,9 +12,9 @@ import type { Clock } from "../../ports/clock.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type { StreamSpans, StreamWindow } from "../../ports/log-source.ts";
 import type { ServedCall } from "../../ports/rpc.ts";
-import { BlockTexts } from "../../querier/block-texts.ts";
-import { type CollectingParts, collectWindows } from "../../querier/collect-windows.ts";
-import { inWholeMs, type ScanBounds } from "../../querier/scan-order.ts";
+import { type CollectingParts, collectWindows } from "../../query/exchange/pushdown-server.ts";
+import { BlockTexts } from "../../query/scan/block-decoder.ts";
+import { inWholeMs, type ScanBounds } from "../../query/scan/scan-order.ts";
 import type { DraftOf, MessageOf } from "../../rpc/message.ts";
 import {
   ALIVE_MS,

@@ -4,7 +4,7 @@ import { printLabels } from "../../labels/labels.ts";
 import { compilePipeline } from "../../logql/stages/pipeline.ts";
 import { parseLogQuery } from "../../logql/syntax/parse.ts";
 import type { ServedCall } from "../../ports/rpc.ts";
-import type { Follow } from "../../querier/tail.ts";
+import type { Follow } from "../../query/tail.ts";
 import type { TAIL_REQUEST, TAIL_RESPONSE } from "../../rpc/logproto.ts";
 import type { DraftOf, MessageOf } from "../../rpc/message.ts";
 import { tenantOfCall } from "../caller.ts";

@@ -21,7 +21,7 @@ import { SILENT } from "../../ports/journal.ts";
 import { UNMETERED } from "../../ports/meter.ts";
 import type { Pusher } from "../../ports/pusher.ts";
 import type { Ring } from "../../ports/ring.ts";
-import { Querier } from "../../querier/service.ts";
+import { Querier } from "../../query/service.ts";
 import { GossipRingStore, ringCodec } from "../../ring/gossip-store.ts";
 import { DEFAULT_LIFECYCLER, Lifecycler } from "../../ring/lifecycler.ts";
 import { DEFAULT_RING, StoredRing } from "../../ring/ring.ts";

@@ -3,14 +3,14 @@ import { portableSearch } from "../../bytes/search.ts";
 import { fingerprint } from "../../labels/fingerprint.ts";
 import { labelsKey } from "../../labels/labels.ts";
 import { compileMatcher, matchesAll } from "../../labels/matcher.ts";
-import { blockOf } from "../../logql/exec/testing/memory-scanner.ts";
 import type { Entry } from "../../model/block.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { Bug } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { LogSource, StreamSpans } from "../../ports/log-source.ts";
-import { Querier } from "../../querier/service.ts";
+import { Querier } from "../../query/service.ts";
+import { blockOf } from "../../query/testing/memory-scanner.ts";
 import type { AskQuery } from "../evaluation/queries.ts";
 
 export interface GivenLine extends Entry {

@@ -14,7 +14,7 @@ import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { nsOf } from "../../model/time.ts";
 import { SILENT } from "../../ports/journal.ts";
 import { UNMETERED } from "../../ports/meter.ts";
-import { Querier } from "../../querier/service.ts";
+import { Querier } from "../../query/service.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
 import { Bucket } from "../bucket.ts";

@@ -1,0 +1,80 @@
+/**
+ * Leaves lines of a metric query to the process that has them, for the times in which nobody else has any that it lacks. Copies
+ * are left out before (without-copies.ts), so that this is nearly all:
+ *
+ *     stored      |-----------|
+ *     ingester a           |~~|========= collected by a =========|~~|
+ *     ingester b                                                 |~~|        ~~ fetched, and told apart by their text
+ */
+import { decodePlain, encodePlain } from "../../bytes/plain-data.ts";
+import type { RemoteReader, Span, StreamWindow } from "../../ports/log-source.ts";
+import type { MetricWork } from "../metric-work.ts";
+import { byLow, cutTo, inWholeMs, type OrderedSpan, type ScanBounds } from "../scan/scan-order.ts";
+import type { SpansInOrder } from "./partition.ts";
+import type { MetricResult } from "./tasks.ts";
+
+type Remote = NonNullable<Span["remote"]>;
+
+export class Delegation {
+  readonly #windows = new Map<RemoteReader, StreamWindow[]>();
+
+  /** Gives what is left to be read here. */
+  take(one: SpansInOrder): SpansInOrder {
+    const { stream, spans } = one;
+    if (spans.every(({ span }) => span.remote === undefined)) return one;
+    const left = spans.filter(({ span }) => span.remote === undefined);
+    const remotes = spans.flatMap(({ span }) => span.remote ?? []);
+    for (const remote of new Map(remotes.map((each) => [each.reader, each])).values()) {
+      const isOwn = ({ span }: OrderedSpan) => span.remote?.reader === remote.reader;
+      const own = spans.filter(isOwn);
+      const others = united(spans.filter((span) => !isOwn(span)).map(inWholeMs));
+      for (const bounds of without(united(own), others)) this.#add(remote, bounds);
+      for (const span of own)
+        for (const bounds of others) left.push(...cutTo(span, bounds).map(toBeFetched));
+    }
+    return { stream, spans: left.sort(byLow) };
+  }
+
+  /** Has all that was taken collected, by each reader at once. */
+  start(work: MetricWork): Promise<MetricResult>[] {
+    return Array.from(this.#windows, async ([reader, windows]) => {
+      return decodePlain(await reader.collect(encodePlain(work), windows)) as MetricResult;
+    });
+  }
+
+  #add({ reader, stream }: Remote, { low: minTime, high: maxTime }: ScanBounds): void {
+    if (!this.#windows.has(reader)) this.#windows.set(reader, []);
+    this.#windows.get(reader)!.push({ stream, minTime, maxTime });
+  }
+}
+
+/** No more of it than its bounds. */
+function toBeFetched({ span, age, low, high }: OrderedSpan): OrderedSpan {
+  const { reader, stream } = span.remote!;
+  const share = Number(high - low + 1n) / Number(span.maxTime - span.minTime + 1n);
+  const window = { stream, minTime: low, maxTime: high };
+  return { span: reader.spanOf(window, Math.ceil(share * span.bytes)), age, low, high };
+}
+
+/** The time of all, in order; no two touch. */
+function united(all: readonly ScanBounds[]): ScanBounds[] {
+  const times: { low: bigint; high: bigint }[] = [];
+  for (const { low, high } of all.toSorted(byLow)) {
+    const last = times.at(-1);
+    if (last === undefined || low > last.high + 1n) times.push({ low, high });
+    else if (high > last.high) last.high = high;
+  }
+  return times;
+}
+
+/** Both are united. */
+function* without(times: readonly ScanBounds[], holes: readonly ScanBounds[]) {
+  for (let { low, high } of times) {
+    for (const hole of holes) {
+      if (hole.high < low || hole.low > high) continue;
+      if (hole.low > low) yield { low, high: hole.low - 1n };
+      low = hole.high + 1n;
+    }
+    if (low <= high) yield { low, high };
+  }
+}

@@ -1,0 +1,193 @@
+/** A range aggregation at work: takes the samples of blocks, then gives its series at each step. */
+
+import { lanesOf } from "../../../bytes/lanes.ts";
+import type { Pacer } from "../../../concurrency/pacer.ts";
+import { LabelSet } from "../../../logql/stages/label-set.ts";
+import type { Samples } from "../../../logql/stages/samples.ts";
+import type { Block, StreamId } from "../../../model/block.ts";
+import type { Labels } from "../../../model/labels.ts";
+import type { Leaf } from "../../plan/scans.ts";
+import type { Steps } from "../../plan/steps.ts";
+import { sortInTurns } from "../sort-in-turns.ts";
+import { inBatches, Points, type Series } from "../vector/series.ts";
+import type { Accumulator, Hold } from "./accumulator.ts";
+import { accumulatorsOf, secondsOf } from "./accumulators.ts";
+import { hashOf } from "./fold.ts";
+import { type Collected, type PackedSeries, packSeries, SeriesReader } from "./packed-series.ts";
+import { Panes } from "./panes.ts";
+import { seriesCounter } from "./series-limit.ts";
+
+/** Series that are joined between two looks at the clock. */
+const JOINED_SERIES = 256;
+
+export class LeafRun {
+  readonly panes: Panes;
+  readonly #hold: Hold;
+  readonly #count: ReturnType<typeof seriesCounter> | undefined;
+  readonly #newAccumulator: () => Accumulator;
+  /** What each window's result is divided by. */
+  readonly #divisor: number;
+  /** Whether samples of one series and pane may be added up before they are handed on. */
+  readonly addsUp: boolean;
+  readonly #bySet = new Map<LabelSet, Collected>();
+  readonly #byKey = new Map<string, Collected>();
+  /** The series of the sample before, which is mostly that of the next. */
+  #lastSet: LabelSet | undefined;
+  #last: Collected | undefined;
+
+  constructor(leaf: Leaf, steps: Steps, hold: Hold) {
+    this.panes = new Panes(steps, leaf);
+    this.#hold = hold;
+    this.#count = leaf.answer && seriesCounter(leaf.answer);
+    this.#newAccumulator = accumulatorsOf(leaf, hold);
+    this.#divisor = leaf.op === "rate" || leaf.op === "bytes_rate" ? secondsOf(leaf.range) : 1;
+    this.addsUp = ADDS_UP.has(leaf.op);
+  }
+
+  /** Whether a row is in any window. */
+  counts({ times }: Block, row: number): boolean {
+    const { scale, live } = this.panes;
+    return live[this.panes.at(scale.at(lanesOf(times), row))] === 1;
+  }
+
+  /** Takes samples of a block. Their rows ascend; those outside all windows are passed over. */
+  take(stream: StreamId, block: Block, samples: Samples): void {
+    if (this.addsUp) this.#takeSums(block, samples);
+    else this.#takeEach(stream, block, samples);
+  }
+
+  /** All that was collected so far, as plain data: parts may be collected apart and joined. */
+  part(): PackedSeries {
+    return packSeries(this.#byKey);
+  }
+
+  /** Adds what was collected elsewhere for the same leaf and steps. */
+  async join(part: PackedSeries, pacer: Pacer): Promise<void> {
+    const reader = new SeriesReader(part);
+    let count = 0;
+    for (let key = reader.next(); key !== undefined; key = reader.next()) {
+      const { accumulator } = this.#byKey.get(key) ?? this.#collect(key, reader.labels());
+      accumulator.join(part.states, reader.stretch);
+      if (++count % JOINED_SERIES === 0) await pacer.step();
+    }
+  }
+
+  /** The series, each with the steps at which it has samples; in an order that does not depend on blocks. */
+  async *series(pacer: Pacer): AsyncGenerator<readonly Series[]> {
+    const all = await sortInTurns(
+      [...this.#byKey.entries()],
+      ([a], [b]) => (a < b ? -1 : a > b ? 1 : 0),
+      pacer,
+    );
+    const points = new Points();
+    const take = (labels: Labels, key: string) => divided(points.take(labels, key), this.#divisor);
+    const seriesOf = ([key, { labels, accumulator }]: [string, Collected]) =>
+      accumulator.windows(this.panes, points, pacer)?.then(() => take(labels, key)) ??
+      take(labels, key);
+    yield* inBatches(all, seriesOf, pacer);
+  }
+
+  #takeEach(stream: StreamId, block: Block, { count, rows, labels, values }: Samples): void {
+    const lanes = lanesOf(block.times);
+    const panes = this.panes;
+    const origin = { time: 0, hash: hashOf(stream) };
+    const shared = sharedSet(labels);
+    let pane = 0;
+    let upper = panes.edges[0]!;
+    for (let index = 0; index < count; index++) {
+      const row = rows[index]!;
+      origin.time = panes.scale.at(lanes, row);
+      if (origin.time > upper) {
+        pane = panes.from(pane, origin.time);
+        upper = panes.edges[pane] ?? Number.POSITIVE_INFINITY;
+      }
+      if (panes.live[pane] !== 1) continue;
+      const set = shared ?? (labels as readonly LabelSet[])[index]!;
+      this.#collected(set).accumulator.add(pane, values[index]!, origin);
+    }
+  }
+
+  /** Rows of one series mostly come together, and many fall into one pane. */
+  #takeSums(block: Block, { count, rows, labels, values }: Samples): void {
+    const lanes = lanesOf(block.times);
+    const panes = this.panes;
+    const scale = panes.scale;
+    const shared = sharedSet(labels);
+    let pane = 0;
+    let upper = panes.edges[0]!;
+    let runSet: LabelSet | undefined;
+    let runPane = 0;
+    let sum = 0;
+    for (let index = 0; index < count; index++) {
+      const time = scale.at(lanes, rows[index]!);
+      if (time > upper) {
+        pane = panes.from(pane, time);
+        upper = panes.edges[pane] ?? Number.POSITIVE_INFINITY;
+      }
+      const set = shared ?? (labels as readonly LabelSet[])[index]!;
+      if (pane === runPane && set === runSet) {
+        sum += values[index]!;
+        continue;
+      }
+      if (runSet !== undefined) this.addSum(runSet, runPane, sum);
+      runSet = set;
+      runPane = pane;
+      sum = values[index]!;
+    }
+    if (runSet !== undefined) this.addSum(runSet, runPane, sum);
+  }
+
+  /** Adds what samples of one series come to in a pane, for aggregations that add up. */
+  addSum(set: LabelSet, pane: number, sum: number): void {
+    if (this.panes.live[pane] === 1) this.#collected(set).accumulator.add(pane, sum, NO_ORIGIN);
+  }
+
+  /** Adds a sample, for aggregations to which its time is nothing but its pane. */
+  addValue(set: LabelSet, pane: number, value: number): void {
+    if (this.panes.live[pane] === 1) this.#collected(set).accumulator.add(pane, value, NO_ORIGIN);
+  }
+
+  #collected(set: LabelSet): Collected {
+    if (set === this.#lastSet) return this.#last!;
+    let collected = this.#bySet.get(set);
+    if (collected === undefined) {
+      collected = this.#collect(set.key, set.labels);
+      this.#bySet.set(set, collected);
+    }
+    this.#lastSet = set;
+    this.#last = collected;
+    return collected;
+  }
+
+  #collect(key: string, labels: Labels): Collected {
+    let collected = this.#byKey.get(key);
+    if (collected === undefined) {
+      this.#count?.(key, labels);
+      this.#hold(300 + 4 * key.length);
+      collected = { labels, accumulator: this.#newAccumulator() };
+      this.#byKey.set(key, collected);
+    }
+    return collected;
+  }
+}
+
+function divided(series: Series, divisor: number): Series {
+  const { values } = series;
+  if (divisor !== 1) for (let at = 0; at < values.length; at++) values[at]! /= divisor;
+  return series;
+}
+
+function sharedSet(labels: Samples["labels"]): LabelSet | undefined {
+  return labels instanceof LabelSet ? labels : undefined;
+}
+
+const ADDS_UP: ReadonlySet<Leaf["op"]> = new Set([
+  "rate",
+  "bytes_rate",
+  "count_over_time",
+  "bytes_over_time",
+  "sum_over_time",
+  "absent_over_time",
+]);
+
+const NO_ORIGIN = { time: 0, hash: 0 };

@@ -1,0 +1,60 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { labelsOf } from "../../labels/labels.ts";
+import { parseLogQuery } from "../../logql/syntax/parse.ts";
+import { SINGLE_TENANT } from "../../model/tenant.ts";
+import type { Span } from "../../ports/log-source.ts";
+import { handleOf } from "../../store/open-span.ts";
+import { SourceScanner } from "./ordered-scan.ts";
+
+const CHUNKS = 100;
+
+/**
+ * How many chunks of 1.5 MB have been fetched as each block comes. Each stream has one in every ten nanoseconds, the last `held`
+ * of them in memory.
+ */
+async function fetched(query: string, direction: "forward" | "backward", streams = 1, held = 0) {
+  let count = 0;
+  const spanOf = (_: unknown, at: number): Span => {
+    const [minTime, maxTime] = [BigInt(10 * at), BigInt(10 * at + 9)];
+    const lines = { text: new Uint8Array(0), starts: new Uint32Array(2), ends: new Uint32Array(2) };
+    const open = async () => {
+      if (at < CHUNKS - held) count++;
+      return [handleOf({ rows: 2, times: BigInt64Array.of(minTime, maxTime), ...lines })];
+    };
+    return { minTime, maxTime, bytes: at < CHUNKS - held ? 1_500_000 : 0, open };
+  };
+  const found = Array.from({ length: streams }, (_, at) => ({
+    stream: { labels: labelsOf({ pod: `${at}` }), fingerprint: BigInt(at) },
+    spans: Array.from({ length: CHUNKS }, spanOf),
+  }));
+  const scanner = new SourceScanner(SINGLE_TENANT, [{ streams: async () => found }]);
+  const window = { from: 0n, through: BigInt(10 * CHUNKS), direction };
+  const counts: number[] = [];
+  for await (const _ of scanner.scan({ ...window, matchers: [], reader: parseLogQuery(query) }))
+    counts.push(count);
+  return counts;
+}
+
+for (const direction of ["forward", "backward"] as const) {
+  test(`a query that keeps every line fetches ahead by what it has read, ${direction}`, async () => {
+    const counts = await fetched('{app="x"}', direction);
+    assert.ok(counts[0]! <= 4, `${counts[0]} chunks for the first block`);
+    assert.equal(counts[50], 50 + 32);
+    assert.equal(counts.length, CHUNKS);
+  });
+
+  test(`chunks that reach over the start of a scan are fetched together, ${direction}`, async () => {
+    assert.ok((await fetched('{app="x"}', direction, 20))[0]! >= 20);
+  });
+
+  test(`a query that drops lines fetches all it may from the start, ${direction}`, async () => {
+    assert.equal((await fetched('{app="x"} |= "y"', direction))[0], 32);
+  });
+}
+
+test("nothing is fetched for the newest lines while those in memory are enough", async () => {
+  const counts = await fetched('{app="x"}', "backward", 1, 3);
+  assert.deepEqual(counts.slice(0, 3), [0, 0, 0]);
+  assert.ok(counts[3]! > 1, "the first chunk comes with others");
+});

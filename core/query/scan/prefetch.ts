@@ -1,0 +1,103 @@
+/** Opens spans before they are asked for, in the order in which a scan will ask, within a bound of bytes. */
+import type { MemoryShare } from "../../concurrency/memory-pool.ts";
+import type { BlockHandle, Span } from "../../ports/log-source.ts";
+
+export interface FetchBounds {
+  /** Fetched but not yet taken bytes of one scan. */
+  readonly bytes: number;
+  /** Spans of one scan being fetched at once. */
+  readonly spans: number;
+  /**
+   * For a scan that may have enough soon: the bytes that it will surely want. Beyond those it fetches ahead about as much as it
+   * has taken, or the newest thousand lines would cost thirty chunks.
+   */
+  readonly sureBytes?: number;
+}
+
+/** What such a scan may fetch once it needs a first chunk: little to waste, and many chunks where they are small. */
+const START_BYTES = 4 << 20;
+
+export const FETCH_BOUNDS: FetchBounds = { bytes: 48 << 20, spans: 32 };
+
+interface Opening {
+  readonly blocks: Promise<readonly BlockHandle[]>;
+  /** What it counts for: an estimate until it is there. */
+  bytes: number;
+}
+
+export class FetchAhead {
+  readonly #spans: readonly Span[];
+  readonly #bounds: FetchBounds;
+  readonly #memory: MemoryShare | undefined;
+  readonly #opening = new Map<Span, Opening>();
+  readonly #taken = new Set<Span>();
+  #next = 0;
+  #bytes = 0;
+  /** Both since the start. */
+  #openedBytes = 0;
+  #takenBytes = 0;
+
+  /** Spans in the order in which they will be taken, more or less. */
+  constructor(spans: readonly Span[], bounds = FETCH_BOUNDS, memory?: MemoryShare) {
+    this.#spans = spans;
+    this.#bounds = bounds;
+    this.#memory = memory;
+  }
+
+  /** The blocks of a span. Each span may be taken once. Throws MemoryShort when others leave no room for it. */
+  async take(span: Span): Promise<readonly BlockHandle[]> {
+    this.#taken.add(span);
+    this.#takenBytes += span.bytes;
+    const opening = this.#opening.get(span) ?? this.#needed(span);
+    this.#ahead();
+    try {
+      return await opening.blocks;
+    } finally {
+      this.#opening.delete(span);
+      this.#bytes -= opening.bytes;
+      this.#memory?.release(span.bytes);
+    }
+  }
+
+  #needed(span: Span): Opening {
+    this.#memory?.hold(span.bytes);
+    return this.#open(span);
+  }
+
+  #ahead(): void {
+    const { sureBytes = Number.POSITIVE_INFINITY } = this.#bounds;
+    // Lines in the memory of this process count for no bytes: for as long as they are enough, nothing is fetched.
+    const likelyBytes = this.#takenBytes > 0 ? START_BYTES + 2 * this.#takenBytes : 0;
+    const openedMax = Math.max(sureBytes, likelyBytes);
+    for (; this.#next < this.#spans.length; this.#next++) {
+      const span = this.#spans[this.#next]!;
+      if (this.#taken.has(span) || this.#opening.has(span)) continue;
+      const hasRoom = this.#bytes + span.bytes <= this.#bounds.bytes;
+      if (!hasRoom || this.#opening.size >= this.#bounds.spans) return;
+      if (this.#openedBytes + span.bytes > openedMax) return;
+      if (span.bytes > 0 && this.#memory?.holdSpare(span.bytes) === false) return;
+      this.#open(span);
+    }
+  }
+
+  #open(span: Span): Opening {
+    const opening: Opening = { blocks: span.open(), bytes: span.bytes };
+    this.#opening.set(span, opening);
+    this.#bytes += opening.bytes;
+    this.#openedBytes += span.bytes;
+    // Whoever takes it sees the failure; until then it must not count as unhandled.
+    opening.blocks.then(
+      () => this.#correct(span, opening),
+      () => {},
+    );
+    return opening;
+  }
+
+  /** Lines that hardly compress make a chunk larger than the index lets expect. */
+  #correct(span: Span, opening: Opening): void {
+    if (this.#opening.get(span) !== opening || span.held === undefined) return;
+    const held = span.held();
+    this.#bytes += held - opening.bytes;
+    opening.bytes = held;
+  }
+}

@@ -1,0 +1,227 @@
+/**
+ * The order in which a scan meets things. Bounds are turned so that one algorithm serves both
+ * directions: `low` is where a scan meets a span or block first, `high` where it leaves it — times for
+ * a forward scan, negated times for a backward one.
+ */
+
+import { firstRowAt, lanesOf } from "../../bytes/lanes.ts";
+import { sliceRows, trimmed } from "../../chunk/copies.ts";
+import type { Pacer } from "../../concurrency/pacer.ts";
+import { sameLabels } from "../../labels/labels.ts";
+import type { Block, StreamId } from "../../model/block.ts";
+import type { ChunkRef } from "../../model/chunk-ref.ts";
+import { msCeilOf, msOf, nsOf } from "../../model/time.ts";
+import type { BlockHandle, Span, StreamSpans } from "../../ports/log-source.ts";
+import { handleOf } from "../../store/open-span.ts";
+
+export interface ScanBounds {
+  readonly low: bigint;
+  readonly high: bigint;
+}
+
+export interface OrderedSpan extends ScanBounds {
+  readonly span: Span;
+  /** Place among the spans of the stream by age, oldest first: entries of one moment keep the order they came in. */
+  readonly age: number;
+}
+
+export interface OrderedHandle extends ScanBounds {
+  readonly handle: BlockHandle;
+  readonly span: Span;
+  /** Whether what was sent twice may be in two blocks of its span. */
+  readonly isMixed: boolean;
+  readonly age: number;
+  /** Place among the blocks of the span. */
+  readonly index: number;
+}
+
+/** A stream on its way through a scan: spans to open and opened blocks to hand out, both by `low`. */
+export interface StreamProgress {
+  readonly stream: StreamId;
+  readonly spans: readonly OrderedSpan[];
+  /** Index of the first span that is not open yet. */
+  next: number;
+  readonly pending: OrderedHandle[];
+  /**
+   * A block that is read and waits for its turn: rows at its start were damaged or are deleted, so
+   * that others come first.
+   */
+  ready?: { readonly block: Block; readonly low: bigint } | undefined;
+}
+
+export interface ScanWindow {
+  readonly from: bigint;
+  readonly through: bigint;
+  readonly direction: "forward" | "backward";
+}
+
+/** Streams between two looks at the clock. */
+const STREAMS_A_STEP = 1000;
+
+/**
+ * Every stream that has spans in the window. A stream may come several times, also from one source; labels decide. What has
+ * moved on is older: the last answer is that of the last place that data moves to.
+ */
+export async function joinStreams(
+  answers: readonly StreamSpans[][],
+  window: ScanWindow,
+  pacer?: Pacer,
+): Promise<StreamProgress[]> {
+  const joined: { stream: StreamId; spans: OrderedSpan[] }[] = [];
+  const byHash = new Map<bigint, typeof joined>();
+  let age = 0;
+  for (const { stream, spans } of answers.toReversed().flat()) {
+    const wanted: OrderedSpan[] = [];
+    for (const span of spans) {
+      if (!isInside(span, window)) continue;
+      wanted.push({ span, age: age++, ...boundsOf(span, window) });
+    }
+    if (wanted.length === 0) continue;
+    const own = { stream, spans: wanted };
+    const known = byHash.get(stream.fingerprint);
+    const same = known?.find((other) => sameLabels(other.stream.labels, stream.labels));
+    if (same !== undefined) {
+      same.spans = withoutTwins(same.spans, wanted).concat(wanted);
+      continue;
+    }
+    if (known !== undefined) known.push(own);
+    else byHash.set(stream.fingerprint, [own]);
+    if (joined.push(own) % STREAMS_A_STEP === 0) await pacer?.step();
+  }
+  return joined.map(({ stream, spans }) => {
+    return { stream, spans: spans.sort(byLow), next: 0, pending: [] };
+  });
+}
+
+/** A chunk stays in memory for a while after it is stored: it is read there, and once. */
+function withoutTwins(stored: OrderedSpan[], nearer: readonly OrderedSpan[]): OrderedSpan[] {
+  const nameOf = ({ fromMs, throughMs, checksum }: ChunkRef) =>
+    `${fromMs} ${throughMs} ${checksum}`;
+  const names = new Set(nearer.flatMap(({ span }) => (span.storedAs ? nameOf(span.storedAs) : [])));
+  if (names.size === 0) return stored;
+  return stored.filter(({ span }) => span.ref === undefined || !names.has(nameOf(span.ref)));
+}
+
+/** Where a scan meets the stream next. Undefined when it is through. */
+export function lowOf({ spans, next, pending, ready }: StreamProgress): bigint | undefined {
+  // Whatever else there is of the stream begins no earlier than this block ends.
+  if (ready !== undefined) return ready.low;
+  const [opened, unopened] = [pending[0]?.low, spans[next]?.low];
+  if (opened === undefined || unopened === undefined) return opened ?? unopened;
+  return opened < unopened ? opened : unopened;
+}
+
+/** Where a scan meets the first row of a block that has rows. */
+export function lowOfBlock({ times, rows }: Block, { direction }: ScanWindow): bigint {
+  return direction === "forward" ? times[0]! : -times[rows - 1]!;
+}
+
+/** Of the spans that reach the moment at which a scan starts: each may have its first row. */
+export function bytesAtStart(spans: readonly OrderedSpan[], window: ScanWindow): number {
+  const start = boundsOf({ minTime: window.from, maxTime: window.through - 1n }, window).low;
+  return spans.reduce((sum, { low, span }) => sum + (low <= start ? span.bytes : 0), 0);
+}
+
+/** Adds the blocks of an opened span to what is pending. */
+export function addPending(
+  progress: StreamProgress,
+  { span, age }: OrderedSpan,
+  handles: readonly BlockHandle[],
+  window: ScanWindow,
+): void {
+  // Blocks that are one and the same nanosecond keep the order of their rows only if turned with the scan.
+  const indexed = handles.map((handle, index) => ({ handle, index }));
+  if (window.direction === "backward") indexed.reverse();
+  const isMixed = areMixed(handles, span);
+  for (const { handle, index } of indexed) {
+    if (handle.rows === 0 || !isInside(handle, window)) continue;
+    progress.pending.push({ handle, span, isMixed, age, index, ...boundsOf(handle, window) });
+  }
+  progress.pending.sort(byLow);
+}
+
+/** The rows of a block up to where a scan meets `high`. The others are pending again, and decoded already. */
+export function takeUpTo(
+  { pending }: StreamProgress,
+  { block, of }: { block: Block; of: OrderedHandle },
+  high: bigint,
+  window: ScanWindow,
+): Block {
+  if (of.high <= high) return block;
+  const isForward = window.direction === "forward";
+  const cut = firstRowAt(lanesOf(block.times), block.rows, isForward ? high + 1n : -high);
+  const [early, late] = [sliceRows(block, 0, cut), sliceRows(block, cut, block.rows)];
+  const [taken, rest] = isForward ? [early, late] : [late, early];
+  if (rest.rows === 0) return block;
+  const handle = handleOf(rest);
+  if (isInside(handle, window)) {
+    const left = { ...of, handle, ...boundsOf(handle, window) };
+    const place = pending.findIndex((other) => byLow(left, other) <= 0);
+    pending.splice(place < 0 ? pending.length : place, 0, left);
+  }
+  return trimmed(taken);
+}
+
+function isInside({ minTime, maxTime }: Span | BlockHandle, window: ScanWindow): boolean {
+  return maxTime >= window.from && minTime < window.through;
+}
+
+/**
+ * Whether a group that ends at `high` must be merged with what comes next: a block that overlaps it, or that touches it and may
+ * hold the same entry. `pending` is in the order of `low`.
+ */
+export function mustJoin(
+  high: bigint,
+  spans: ReadonlySet<Span>,
+  pending: readonly OrderedHandle[],
+): boolean {
+  for (const next of pending) {
+    if (next.low !== high) return next.low < high;
+    // Blocks of a span that only touch each other do not end the look: another span may touch them all.
+    if (next.isMixed || spans.size > 1 || !spans.has(next.span)) return true;
+  }
+  return false;
+}
+
+/** Whether any block begins before one that came earlier has ended; while lines come in, at its end too. */
+function areMixed(handles: readonly BlockHandle[], { isFilling = false }: Span): boolean {
+  return handles.some(({ minTime }, index) => {
+    const before = handles[index - 1];
+    return before !== undefined && minTime < before.maxTime + (isFilling ? 1n : 0n);
+  });
+}
+
+/** What a span has within other bounds: itself, less or nothing. */
+export function cutTo(span: OrderedSpan, bounds: ScanBounds): OrderedSpan[] {
+  if (bounds.low <= span.low && bounds.high >= span.high) return [span];
+  const low = bounds.low > span.low ? bounds.low : span.low;
+  const high = bounds.high < span.high ? bounds.high : span.high;
+  return low <= high ? [{ ...span, low, high }] : [];
+}
+
+/** Of a forward scan. Outlines know no less: bounds within a millisecond would have a block decoded for the rest of it. */
+export function inWholeMs({ low, high }: ScanBounds): ScanBounds {
+  return { low: nsOf(msOf(low - 1n)) + 1n, high: nsOf(msCeilOf(high)) };
+}
+
+export function byLow(a: ScanBounds, b: ScanBounds): number {
+  return compare(a.low, b.low) || compare(a.high, b.high);
+}
+
+/** The order in which entries of one moment came in, as far as it is known. */
+export function byAge(a: OrderedHandle, b: OrderedHandle): number {
+  return a.age - b.age || a.index - b.index;
+}
+
+function compare(a: bigint, b: bigint): number {
+  return a < b ? -1 : a > b ? 1 : 0;
+}
+
+function boundsOf(
+  { minTime, maxTime }: { minTime: bigint; maxTime: bigint },
+  { direction }: ScanWindow,
+): ScanBounds {
+  return direction === "forward"
+    ? { low: minTime, high: maxTime }
+    : { low: -maxTime, high: -minTime };
+}
