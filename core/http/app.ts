@@ -1,10 +1,12 @@
 /** The HTTP API of a target: the routes of what it has, over one port. */
+
 import type { Hono } from "hono";
 import type { QueryService } from "../ports/query-service.ts";
 import { makeObserver } from "../telemetry/observer.ts";
 import { adminRoutes } from "./admin-routes.ts";
 import type { AskContext } from "./asking.ts";
 import { contextRoutes } from "./context-routes.ts";
+import { countRoutes } from "./count-routes.ts";
 import { detectedRoutes } from "./detected-routes.ts";
 import { drilldownRoutes } from "./drilldown-routes.ts";
 import { explainRoutes } from "./explain-routes.ts";
@@ -99,6 +101,7 @@ function readingRoutes(context: AskContext & { services: Services }): Route[] {
     ...explainRoutes(context),
     ...contextRoutes(context),
     ...histogramRoutes(context),
+    ...countRoutes(context),
     ...detectedRoutes(context),
     ...shardsRoutes(context),
     ...patternsRoutes(context, context.services.patterns),

@@ -8,3 +8,7 @@ export interface Matcher {
   /** A literal for `=` and `!=`; an RE2 pattern, anchored at both ends, for `=~` and `!~`. */
   readonly value: string;
 }
+
+/** The label of the selector for all streams. No index knows it: `=~".*"` also matches a stream that lacks a label. */
+export const ALL_LABEL = "__all__";
+export const ALL_STREAMS = `{${ALL_LABEL}=~".*"}`;

@@ -1,4 +1,6 @@
 /** Loki's template functions over text (spec logql 10.3). Offsets and lengths are bytes unless said otherwise. */
+
+import { lineLevel } from "../../model/line-level.ts";
 import { GoError } from "../go-error.ts";
 import { toLower, toTitle, toUpper } from "../letter-case.ts";
 import { trimSpace } from "../space.ts";
@@ -6,12 +8,13 @@ import { decodeBase64, encodeBase64 } from "./base64.ts";
 import { byteSize, sliceBytes } from "./byte-text.ts";
 import { escapeQuery, unescapeQuery } from "./escape.ts";
 import { countMatches, replaceMatches } from "./funcs-regex.ts";
-import { define, type FunctionTable, type GoFunction } from "./functions.ts";
+import { define, defineVariadic, type FunctionTable, type GoFunction } from "./functions.ts";
 import { checkSize } from "./limits.ts";
 import { includesText, splitText } from "./text-search.ts";
 import { Int } from "./values.ts";
 
 export const TEXT_FUNCTIONS: FunctionTable = {
+  logLevel: defineVariadic(["string"], "string", ([line], labels) => lineLevel(line, labels)),
   __line__: define([], (_, { row }) => row.line),
   // Go's own names: the subject comes first.
   ToLower: define(["string"], ([s]) => toLower(s)),

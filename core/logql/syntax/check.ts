@@ -1,6 +1,6 @@
 /** What Loki refuses in a query that its grammar lets pass, in its words (spec logql-parse-errors §5). */
 import { compileMatcher } from "../../labels/matcher.ts";
-import type { Matcher } from "../../model/matcher.ts";
+import { ALL_LABEL, type Matcher } from "../../model/matcher.ts";
 import type {
   Expr,
   MetricExpr,
@@ -56,8 +56,10 @@ export function checkExpr(expr: Expr): void {
   for (const matchers of selectorsOf(expr)) checkSelector(matchers);
 }
 
-/** Refuses a selector that every stream may satisfy. */
+/** Refuses a selector that every stream may satisfy, unless it asks for all streams explicitly. */
 function checkSelector(matchers: readonly Matcher[]): void {
+  if (matchers.some(({ name, op, value }) => name === ALL_LABEL && op === "=~" && value === ".*"))
+    return;
   if (matchers.every((matcher) => compileMatcher(matcher).matchesEmpty)) {
     throw new ParseError(NO_REAL_MATCHER);
   }

@@ -1,0 +1,30 @@
+/**
+ * The level of a line at query time, for lines stored without `detected_level`. The web UI, the `logLevel` template
+ * function and the counting API share it, so that a level filter selects exactly the lines that were counted.
+ */
+import { DETECTED_LEVEL, LEVEL_NAMES, LEVEL_WORDS } from "./levels.ts";
+
+/** Labels that state a level, in order of precedence. */
+export const LEVEL_LABELS = [DETECTED_LEVEL, "level", "severity", "lvl", "log_level"];
+
+/** A LogQL stage that sets `detected_level` on every line. */
+export const DETECT_LEVEL_STAGE = `| label_format ${DETECTED_LEVEL}="{{logLevel __line__ .${LEVEL_LABELS.join(" .")}}}"`;
+
+const INSPECTED_LENGTH = 16_384;
+const FIELD = /(?:^|["\s,{])(?:level|severity|lvl)"?\s*[=:]\s*"?([a-z]{3,11})\b/i;
+const WORD = new RegExp(
+  String.raw`(?:^|[\s[({"=|;,])(${[...LEVEL_WORDS.keys()].join("|")})(?=$|[\s[\](){}:,!"=|;])`,
+  "i",
+);
+
+/** The first non-empty label value decides, then a level field in the text, then the first level word. */
+export function lineLevel(line: string, labelValues: readonly (string | undefined)[]): string {
+  const stated = labelValues.find(Boolean);
+  if (stated !== undefined) return normalizeLevel(stated);
+  const text = line.slice(0, INSPECTED_LENGTH).replace(/\x1b\[[\d;]*m/g, "");
+  return normalizeLevel(FIELD.exec(text)?.[1] ?? WORD.exec(text)?.[1] ?? "");
+}
+
+export function normalizeLevel(name: string): string {
+  return LEVEL_NAMES.get(name.toLowerCase()) ?? "unknown";
+}
