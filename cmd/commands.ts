@@ -1,5 +1,6 @@
 /** The subcommands, each loaded when it is asked for. */
 import type { CommandDef } from "citty";
+import type { CommandDescription } from "./help/command-descriptions.ts";
 
 /** Each with the arguments after its name, of which the first may choose among commands of that name. */
 export const COMMANDS: Record<string, (args?: readonly string[]) => Promise<CommandDef>> = {
@@ -21,8 +22,9 @@ export const COMMANDS: Record<string, (args?: readonly string[]) => Promise<Comm
   delete: async () => (await import("./client/delete.ts")).command,
   demo: async () => (await import("./demo/demo.ts")).command,
   "hash-password": async () => (await import("./hash-password/hash-password.ts")).command,
-  completion: async () => (await import("./completion/completion.ts")).command,
-  man: async () => (await import("./help/man.ts")).command,
+  completion: async () =>
+    (await import("./completion/completion.ts")).completionCommand(describeCommands),
+  man: async () => (await import("./help/man.ts")).manCommand(describeCommands),
   fmt: async () => (await import("./client/fmt.ts")).command,
 };
 
@@ -33,3 +35,19 @@ export const ACTIONS: Readonly<Record<string, readonly string[]>> = {
   delete: ["create", "list", "cancel"],
   completion: ["bash", "zsh", "fish"],
 };
+
+/** Every command as its definition has it; after one with tools of their own these. */
+export async function describeCommands(): Promise<CommandDescription[]> {
+  const { describeCommand } = await import("./help/command-descriptions.ts");
+  const all: CommandDescription[] = [];
+  for (const [name, load] of Object.entries(COMMANDS)) {
+    const command = await load();
+    const actions = ACTIONS[name] ?? [];
+    all.push(await describeCommand(name, command, actions));
+    for (const action of actions) {
+      const tool = await load([action]);
+      if (tool !== command) all.push(await describeCommand(`${name} ${action}`, tool, []));
+    }
+  }
+  return all;
+}

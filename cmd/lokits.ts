@@ -1,7 +1,7 @@
 /** The binary: names the subcommands and loads the one that is asked for. */
 import { isMainThread } from "node:worker_threads";
 import type { ArgsDef, CommandDef, ParsedArgs } from "citty";
-import { ACTIONS, COMMANDS } from "./commands.ts";
+import { ACTIONS, COMMANDS, describeCommands } from "./commands.ts";
 import { ExitError } from "./common/exit-error.ts";
 import { UsageError } from "./common/flags.ts";
 import { programState } from "./common/program-state.ts";
@@ -81,7 +81,6 @@ async function inOrder(args: readonly string[]): Promise<readonly string[]> {
 }
 
 async function overview(): Promise<string> {
-  const { describeCommands } = await import("./help/command-descriptions.ts");
   const commands = (await describeCommands()).filter(({ name }) => COMMANDS[name] !== undefined);
   const width = Math.max(...commands.map(({ name }) => name.length));
   const lines = commands.map(({ name, summary }) => `  ${name.padEnd(width)}  ${summary}`);

@@ -47,16 +47,9 @@ const root = resolve(import.meta.dirname, "..");
 const problems: string[] = [];
 const graph = new Map<string, string[]>();
 for (const file of sources(root)) {
-  const targets = [...imports(file)].map(({ path, isLazy }) => ({
-    to: relative(root, path),
-    isLazy,
-  }));
-  for (const { to } of targets) check(relative(root, file), to);
-  // What is loaded when it is called for closes no circle.
-  graph.set(
-    relative(root, file),
-    targets.filter(({ isLazy }) => !isLazy).map(({ to }) => to),
-  );
+  const targets = [...imports(file)].map((path) => relative(root, path));
+  for (const to of targets) check(relative(root, file), to);
+  graph.set(relative(root, file), targets);
 }
 for (const circle of circles(graph)) problems.push(`circle: ${circle.join(" -> ")}`);
 for (const problem of problems) console.error(problem);
@@ -122,12 +115,13 @@ function* sources(folder: string): Generator<string> {
     if (item.name === "node_modules" || item.name.startsWith(".")) continue;
     const path = join(folder, item.name);
     if (item.isDirectory()) yield* sources(path);
-    else if (item.name.endsWith(".ts")) yield path;
+    else if (/\.tsx?$/.test(item.name)) yield path;
   }
 }
 
-function* imports(file: string): Generator<{ readonly path: string; readonly isLazy: boolean }> {
-  const pattern = /(?:from|import)\s*(\(?)\s*"(\.{1,2}\/[^"]+)"/g;
-  for (const [, bracket, path] of readFileSync(file, "utf8").matchAll(pattern))
-    yield { path: resolve(dirname(file), path!), isLazy: bracket === "(" };
+/** Static, dynamic and type-only imports alike. */
+function* imports(file: string): Generator<string> {
+  const pattern = /(?:from|import)\s*\(?\s*"(\.{1,2}\/[^"]+)"/g;
+  for (const [, path] of readFileSync(file, "utf8").matchAll(pattern))
+    yield resolve(dirname(file), path!);
 }

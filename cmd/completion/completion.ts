@@ -2,7 +2,7 @@
 import { type ArgsDef, type CommandDef, defineCommand } from "citty";
 import { parseFlags, UsageError } from "../common/flags.ts";
 import { writeStdout } from "../common/output.ts";
-import { type CommandDescription, describeCommands } from "../help/command-descriptions.ts";
+import type { CommandDescription } from "../help/command-descriptions.ts";
 import { printBash } from "./bash.ts";
 import { printFish } from "./fish.ts";
 import { printZsh } from "./zsh.ts";
@@ -11,26 +11,29 @@ const args: ArgsDef = {
   shell: { type: "positional", description: "bash, zsh or fish", required: true },
 };
 
-export const command: CommandDef = defineCommand({
-  meta: {
-    name: "completion",
-    description: `Print a script that completes lokits in your shell
+export const completionCommand = (
+  describeCommands: () => Promise<CommandDescription[]>,
+): CommandDef =>
+  defineCommand({
+    meta: {
+      name: "completion",
+      description: `Print a script that completes lokits in your shell
 
 Examples:
   lokits completion bash > /etc/bash_completion.d/lokits
   lokits completion zsh > "\${fpath[1]}/_lokits"
   lokits completion fish > ~/.config/fish/completions/lokits.fish`,
-  },
-  args,
-  run: async ({ rawArgs }) => {
-    const [shell] = parseFlags(rawArgs, { args: {} }).positionals;
-    const print = shell === undefined ? undefined : SCRIPTS[shell];
-    if (print === undefined)
-      throw new UsageError(`expected bash, zsh or fish but got "${shell ?? ""}"`);
-    await writeStdout(print(await describeCommands()));
-    return 0;
-  },
-});
+    },
+    args,
+    run: async ({ rawArgs }) => {
+      const [shell] = parseFlags(rawArgs, { args: {} }).positionals;
+      const print = shell === undefined ? undefined : SCRIPTS[shell];
+      if (print === undefined)
+        throw new UsageError(`expected bash, zsh or fish but got "${shell ?? ""}"`);
+      await writeStdout(print(await describeCommands()));
+      return 0;
+    },
+  });
 
 const SCRIPTS: Readonly<Record<string, (commands: readonly CommandDescription[]) => string>> = {
   bash: printBash,

@@ -1,7 +1,6 @@
 /** Describes commands and their options as plain data, for help, completions and the manual page. */
 import type { ArgsDef, CommandDef } from "citty";
 import { PROCESS_FLAGS, TEXT_FLAGS } from "../../core/config/flags.ts";
-import { ACTIONS, COMMANDS } from "../commands.ts";
 
 export interface CommandDescription {
   /** Of a tool of a command both words: `compact verify`. */
@@ -23,21 +22,6 @@ export interface OptionDescription {
   readonly valueHint: string;
   readonly choices: readonly string[];
   readonly fallback: string | undefined;
-}
-
-/** Every command as its definition has it; after one with tools of their own these. */
-export async function describeCommands(): Promise<CommandDescription[]> {
-  const all: CommandDescription[] = [];
-  for (const [name, load] of Object.entries(COMMANDS)) {
-    const command = await load();
-    const actions = ACTIONS[name] ?? [];
-    all.push(await describeCommand(name, command, actions));
-    for (const action of actions) {
-      const tool = await load([action]);
-      if (tool !== command) all.push(await describeCommand(`${name} ${action}`, tool, []));
-    }
-  }
-  return all;
 }
 
 /** One command as its definition has it. */

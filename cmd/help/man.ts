@@ -2,26 +2,23 @@
 import { type CommandDef, defineCommand } from "citty";
 import { writeStdout } from "../common/output.ts";
 import { VERSION } from "../common/version.ts";
-import {
-  type CommandDescription,
-  describeCommands,
-  type OptionDescription,
-} from "./command-descriptions.ts";
+import type { CommandDescription, OptionDescription } from "./command-descriptions.ts";
 
-export const command: CommandDef = defineCommand({
-  meta: {
-    name: "man",
-    description: `Print the manual page
+export const manCommand = (describeCommands: () => Promise<CommandDescription[]>): CommandDef =>
+  defineCommand({
+    meta: {
+      name: "man",
+      description: `Print the manual page
 
 Examples:
   lokits man | man -l -
   lokits man > /usr/local/share/man/man1/lokits.1`,
-  },
-  run: async () => {
-    await writeStdout(printMan(await describeCommands()));
-    return 0;
-  },
-});
+    },
+    run: async () => {
+      await writeStdout(printMan(await describeCommands()));
+      return 0;
+    },
+  });
 
 function printMan(commands: readonly CommandDescription[]): string {
   return `.TH LOKITS 1 "" "lokits ${VERSION}" "User Commands"

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { describeCommands } from "./command-descriptions.ts";
+import { describeCommands } from "../commands.ts";
 import { groupsOf, printUsage } from "./usage.ts";
 
 const commands = await describeCommands();

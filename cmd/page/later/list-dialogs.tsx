@@ -1,4 +1,5 @@
 /** Dialogs about the list: its columns, its keys, its lines as a plain document, its fields on a small screen. */
+
 import type { Column } from "../state/address.ts";
 import { letterKeys } from "../state/choices.ts";
 import { lines } from "../state/search.ts";
@@ -11,6 +12,7 @@ import { zone } from "../text/zone.ts";
 import { Button, Switch } from "../view/controls.tsx";
 import { Fields, fields } from "../view/fields.tsx";
 import { Dialog } from "./dialog.tsx";
+import { Patterns } from "./patterns.tsx";
 import { Form } from "./pieces.tsx";
 
 const PLAIN_LINES = 5000;
@@ -116,7 +118,7 @@ export function PlainDialog() {
 export function FieldsDialog() {
   return (
     <Dialog title="In these lines" kind="sheet">
-      <Fields />
+      <Fields patterns={<Patterns />} />
     </Dialog>
   );
 }

@@ -4,11 +4,11 @@ import { problemOf } from "../state/api.ts";
 import { copy } from "../state/copy.ts";
 import type { Line } from "../state/line.ts";
 import { say } from "../state/notice.ts";
+import { LETTERS } from "../text/level.ts";
 import { shownLines, shownShort } from "../text/marks.ts";
 import { clockText } from "../text/times.ts";
 import { zone } from "../text/zone.ts";
 import { Button, Problem } from "../view/controls.tsx";
-import { LETTERS } from "../view/line-row.tsx";
 import { LineText } from "../view/line-text.tsx";
 import type { Answer } from "../view/use-answer.ts";
 

@@ -35,3 +35,5 @@ export function levelNamed(name: string): Level {
   if (level === "critical" || level === "fatal") return "error";
   return level === "trace" ? "debug" : (level as Level);
 }
+
+export const LETTERS = { error: "E", warn: "W", info: "I", debug: "D", none: "" } as const;

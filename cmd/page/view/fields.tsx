@@ -1,5 +1,6 @@
 /** What the loaded lines are made of: each field with its most frequent values, a click away from a filter. */
 import { computed, signal, useSignal } from "@preact/signals";
+import type { ComponentChildren } from "preact";
 import { type FieldSummary, summarize } from "../state/loaded-fields.ts";
 import { countedBy } from "../state/query-edit.ts";
 import { numbersStep, sample, searched } from "../state/search.ts";
@@ -7,7 +8,6 @@ import { filterFor, setQuery, switchColumn } from "../state/steps.ts";
 import { shownShort } from "../text/marks.ts";
 import { countOf, countText, percentText } from "../text/sizes.ts";
 import { Button, Choice, FilterButton } from "./controls.tsx";
-import { Later } from "./later.tsx";
 
 const FIELDS_SHOWN = 25;
 const VALUES_SHOWN = 8;
@@ -17,11 +17,11 @@ const side = signal<"Fields" | "Patterns">("Fields");
 /** What the reader has opened or closed; it lasts over searches. */
 const unfolded = signal<ReadonlyMap<string, boolean>>(new Map());
 
-export function Fields() {
+export function Fields({ patterns }: { patterns: ComponentChildren }) {
   return (
     <section class={`side ${side.value}`} aria-label="Fields and patterns">
       <Choice name="Beside the lines" of={side} among={["Fields", "Patterns"]} />
-      {side.value === "Fields" ? <FieldList /> : <Later part="Patterns" />}
+      {side.value === "Fields" ? <FieldList /> : patterns}
     </section>
   );
 }

@@ -1,17 +1,17 @@
 /** One line of the list, with what stands before it and, when it is open, below it. */
+
 import type { Line } from "../state/line.ts";
 import { fieldsOf } from "../state/line-fields.ts";
 import { showsDay } from "../state/list-shape.ts";
 import { choose, toggle } from "../state/rows.ts";
 import { view } from "../state/view.ts";
+import { LETTERS } from "../text/level.ts";
 import { shownShort } from "../text/marks.ts";
 import { countText } from "../text/sizes.ts";
 import { clockText, dayText, spanText } from "../text/times.ts";
 import { zone } from "../text/zone.ts";
 import { Later } from "./later.tsx";
 import { LineText } from "./line-text.tsx";
-
-export const LETTERS = { error: "E", warn: "W", info: "I", debug: "D", none: "" } as const;
 
 interface RowProps {
   readonly line: Line;

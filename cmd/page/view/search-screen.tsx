@@ -77,7 +77,7 @@ export function SearchScreen() {
               <ResultBar />
               <LineList />
             </section>
-            <Fields />
+            <Fields patterns={<Later part="Patterns" />} />
           </div>
         </>
       )}

@@ -9,7 +9,8 @@ import { parseGoDuration } from "../../../core/golang/duration.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import type { RuleFiles } from "../../../core/ports/rules.ts";
 import { PrefixedStore } from "../../../core/store/objects/prefixed.ts";
-import { REMOTE_TYPES, type Told } from "../storage/remote-types.ts";
+import type { Told } from "../storage/remote-opener.ts";
+import { REMOTE_TYPES } from "../storage/remote-types.ts";
 
 export type RulePlace =
   | { readonly files: RuleFiles; readonly isWritable: boolean }

@@ -10,7 +10,7 @@ import { PrefixedStore } from "../../../core/store/objects/prefixed.ts";
 import { runtime } from "../runtime.ts";
 import { observed } from "../telemetry/observed.ts";
 import { bucketAddress } from "./bucket-address.ts";
-import type { ReadKey, RemoteOpener, Told } from "./remote-types.ts";
+import type { ReadKey, RemoteOpener, Told } from "./remote-opener.ts";
 
 type Env = Readonly<Record<string, string | undefined>>;
 

@@ -5,7 +5,8 @@ import { BadRequest } from "../../../core/model/errors.ts";
 import { OBJECT_STORES } from "../../../core/model/object-stores.ts";
 import { PrefixedStore } from "../../../core/store/objects/prefixed.ts";
 import type { OpenedStore } from "./opened-store.ts";
-import { REMOTE_TYPES, type RemoteType, type Told } from "./remote-types.ts";
+import type { Told } from "./remote-opener.ts";
+import { REMOTE_TYPES, type RemoteType } from "./remote-types.ts";
 import { openStore } from "./store.ts";
 
 const FOLDER = "filesystem";

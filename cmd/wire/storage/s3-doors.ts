@@ -1,7 +1,7 @@
 /** Stores that have a client of their own in Loki and speak S3 as well: here they are asked by that. */
 import type { S3Options } from "../../../core/remote/s3-settings.ts";
 import { UsageError } from "../../common/flags.ts";
-import type { ReadKey, RemoteOpener } from "./remote-types.ts";
+import type { ReadKey, RemoteOpener } from "./remote-opener.ts";
 import { openS3Options, optionsOf, remoteOf } from "./s3.ts";
 
 /** What a block of `storage_config` says, as `storage_config.aws` says it. */

@@ -15,7 +15,7 @@ import { proxyOf } from "../../common/proxy.ts";
 import { runtime } from "../runtime.ts";
 import { observed } from "../telemetry/observed.ts";
 import type { OpenedStore } from "./opened-store.ts";
-import type { ReadKey, RemoteOpener, Told } from "./remote-types.ts";
+import type { ReadKey, RemoteOpener, Told } from "./remote-opener.ts";
 import { readS3Address } from "./s3-address.ts";
 
 export type Env = Readonly<Record<string, string | undefined>>;

@@ -19,7 +19,8 @@ import { runtime } from "../runtime.ts";
 import { readTextFile } from "../text-file.ts";
 import { namedProblem, openNamed } from "./named-store.ts";
 import type { OpenedStore } from "./opened-store.ts";
-import { REMOTE_TYPES, type Told } from "./remote-types.ts";
+import type { Told } from "./remote-opener.ts";
+import { REMOTE_TYPES } from "./remote-types.ts";
 import { openStore } from "./store.ts";
 
 /** One of the stores of a schema. */

@@ -1,7 +1,7 @@
 /** Who hears of the requests to a store over the network, as a store's world has it. */
 import type { ObserveRequest, Operation } from "../../../core/remote/caller.ts";
 import type { RemoteWorld } from "../../../core/remote/open.ts";
-import type { Told } from "../storage/remote-types.ts";
+import type { Told } from "../storage/remote-opener.ts";
 
 /** Loki's words for the operations, as its metrics have them. */
 const OPERATIONS: Readonly<Record<Operation, string>> = {
