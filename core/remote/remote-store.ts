@@ -72,7 +72,8 @@ export class RemoteStore implements ObjectStore {
     const { range } = options;
     if (range?.size === 0) {
       // HTTP has no empty range, and HEAD cannot tell the store's 404 from a proxy's.
-      const first = await this.#get(place, { ...options, range: { offset: 0, size: 1 } });
+      // Two bytes, because some servers mishandle `bytes=0-0`.
+      const first = await this.#get(place, { ...options, range: { offset: 0, size: 2 } });
       return first && new Uint8Array(0);
     }
     const bytes = range && `bytes=${range.offset}-${range.offset + range.size - 1}`;

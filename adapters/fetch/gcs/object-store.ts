@@ -4,7 +4,7 @@
  */
 import { utf8 } from "../../../core/bytes/text.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
-import { ABSENT, isAbsent, RemoteFailure } from "../../../core/remote/failure.ts";
+import { ABSENT, isAbsent, NO_ANSWER, RemoteFailure } from "../../../core/remote/failure.ts";
 import type { GcsSettings } from "../../../core/remote/gcs-settings.ts";
 import { openRemote, type RemoteWorld } from "../../../core/remote/open.ts";
 import type {
@@ -191,7 +191,9 @@ class GcsWire implements Wire {
     } catch (error) {
       if (!(error instanceof RemoteFailure) || error.status !== 404 || isAbsent(error)) throw error;
       const { objects } = await this.list(place.bucket, { prefix: place.key }, attempt);
-      throw objects.some(({ key }) => key === place.key) ? error : new RemoteFailure(ABSENT, 404);
+      if (!objects.some(({ key }) => key === place.key)) throw new RemoteFailure(ABSENT, 404);
+      // It may have been written since, so the request is worth a retry.
+      throw new RemoteFailure(error.code, NO_ANSWER, "status 404 for an object that is listed");
     }
   }
 }
