@@ -26,6 +26,8 @@ export interface DialerOptions {
   readonly sendBytesMax: number;
   readonly compression?: "gzip" | "none";
   readonly tls?: ClientTls | undefined;
+  /** Metadata that is added to every call. */
+  readonly headers?: () => Readonly<Record<string, string>>;
 }
 
 /** PEM; `serverName` is expected in the peer's certificate in place of its address. */
@@ -60,11 +62,27 @@ class SparingCall extends InterceptingCall {
 
 const smallAsTheyAre: Interceptor = (options, next) => new SparingCall(next(options));
 
+function addHeaders(headers: () => Readonly<Record<string, string>>): Interceptor {
+  return (options, nextCall) =>
+    new InterceptingCall(nextCall(options), {
+      start: (metadata, listener, next) => {
+        for (const [name, value] of Object.entries(headers())) metadata.set(name, value);
+        next(metadata, listener);
+      },
+    });
+}
+
 export class GrpcDialer implements RpcDialer {
   readonly #options: ChannelOptions;
   readonly #tls: ClientTls | undefined;
 
-  constructor({ receiveBytesMax, sendBytesMax, compression = "none", tls }: DialerOptions) {
+  constructor({
+    receiveBytesMax,
+    sendBytesMax,
+    compression = "none",
+    tls,
+    headers,
+  }: DialerOptions) {
     this.#tls = tls;
     this.#options = {
       "grpc.max_receive_message_length": receiveBytesMax,
@@ -83,8 +101,11 @@ export class GrpcDialer implements RpcDialer {
       "grpc.use_local_subchannel_pool": 1,
       ...(compression === "gzip" && {
         "grpc.default_compression_algorithm": GZIP,
-        interceptors: [smallAsTheyAre],
       }),
+      interceptors: [
+        ...(headers === undefined ? [] : [addHeaders(headers)]),
+        ...(compression === "gzip" ? [smallAsTheyAre] : []),
+      ],
     };
   }
 

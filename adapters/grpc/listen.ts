@@ -1,10 +1,15 @@
 /** Serves calls over gRPC, to Loki's roles as to ours. */
+
 import {
   type handleBidiStreamingCall,
   type handleUnaryCall,
+  type Metadata,
   Server,
   ServerCredentials,
   type ServerDuplexStream,
+  ServerInterceptingCall,
+  type ServerInterceptor,
+  status,
 } from "@grpc/grpc-js";
 import { unlessAborted } from "../../core/concurrency/unless-aborted.ts";
 import type { RpcHandler, RpcHandlers, RpcListener, ServedCall } from "../../core/ports/rpc.ts";
@@ -21,7 +26,11 @@ export interface ListenOptions {
   readonly sendBytesMax: number;
   readonly concurrentStreamsMax?: number;
   readonly tls?: ServerTls | undefined;
+  readonly authenticate?: Authenticate;
 }
+
+/** Runs before any message of a call is read. Returns why the call is refused, or undefined to serve it. */
+export type Authenticate = (metadata: ServedCall["metadata"], peer: string) => string | undefined;
 
 /** PEM. With `clientCa` only clients are let in that show a certificate of it. */
 export interface ServerTls {
@@ -41,13 +50,17 @@ export async function listenGrpc(
     "grpc.keepalive_time_ms": KEEPALIVE_MS,
     "grpc.keepalive_timeout_ms": KEEPALIVE_WAIT_MS,
     "grpc.enable_channelz": 0,
-    interceptors: [takeSnappy(options.receiveBytesMax)],
+    interceptors: [
+      takeSnappy(options.receiveBytesMax),
+      ...(options.authenticate === undefined ? [] : [authenticating(options.authenticate)]),
+    ],
     ...(options.concurrentStreamsMax && {
       "grpc.max_concurrent_streams": options.concurrentStreamsMax,
     }),
   });
   for (const [path, handler] of Object.entries(handlers)) register(server, path, handler);
-  const host = options.hostname.includes(":") ? `[${options.hostname}]` : options.hostname;
+  const { hostname } = options;
+  const host = hostname.includes(":") ? `[${hostname}]` : hostname;
   const port = await new Promise<number>((resolve, reject) => {
     server.bindAsync(`${host}:${options.port}`, credentialsOf(options.tls), (error, bound) =>
       error === null ? resolve(bound) : reject(error),
@@ -64,6 +77,20 @@ export async function listenGrpc(
       clearTimeout(timer);
     },
   };
+}
+
+function authenticating(authenticate: Authenticate): ServerInterceptor {
+  return (_, call) =>
+    new ServerInterceptingCall(call, {
+      start: (start) =>
+        start({
+          onReceiveMetadata: (metadata, next) => {
+            const details = authenticate(textMetadata(metadata), peerHost(call.getPeer()));
+            if (details === undefined) next(metadata);
+            else call.sendStatus({ code: status.UNAUTHENTICATED, details });
+          },
+        }),
+    });
 }
 
 function credentialsOf(tls: ServerTls | undefined): ServerCredentials {
@@ -131,15 +158,27 @@ async function write(
 }
 
 function servedCall(
-  call: Pick<ServerDuplexStream<Uint8Array, Uint8Array>, "metadata" | "cancelled"> & {
+  call: Pick<ServerDuplexStream<Uint8Array, Uint8Array>, "metadata" | "cancelled" | "getPeer"> & {
     on(event: "cancelled", heard: () => void): unknown;
   },
 ): ServedCall {
   const ending = new AbortController();
   call.on("cancelled", () => ending.abort(new Error("the caller gave up")));
+  return {
+    metadata: textMetadata(call.metadata),
+    peer: peerHost(call.getPeer()),
+    signal: ending.signal,
+  };
+}
+
+function peerHost(peer: string): string {
+  return peer.replace(/:\d+$/, "");
+}
+
+function textMetadata(all: Metadata): Record<string, string> {
   const metadata: Record<string, string> = {};
-  for (const [name, value] of Object.entries(call.metadata.getMap())) {
+  for (const [name, value] of Object.entries(all.getMap())) {
     if (typeof value === "string") metadata[name] = value;
   }
-  return { metadata, signal: ending.signal };
+  return metadata;
 }

@@ -1,9 +1,12 @@
 /** `lokits ring --join HOST`: the rings of a cluster as one of its members knows them, be it of lokits or of Loki. */
+import { readFile } from "node:fs/promises";
 import { type ArgsDef, defineCommand } from "citty";
 import { systemResolver } from "../../adapters/dns/resolver.ts";
 import { openTcpTransport } from "../../adapters/memberlist/tcp.ts";
+import { ClusterSecret } from "../../core/auth/cluster-secret.ts";
 import { askMember } from "../../core/gossip/ask.ts";
 import { KeyValueStore } from "../../core/gossip/key-value-store.ts";
+import { Keyring } from "../../core/gossip/keyring.ts";
 import { dialled } from "../../core/gossip/peer-address.ts";
 import type { PushPull } from "../../core/gossip/push-pull.ts";
 import { Seal } from "../../core/gossip/seal.ts";
@@ -24,6 +27,11 @@ const args: ArgsDef = {
     valueHint: "HOST[:PORT]",
   },
   label: { type: "string", description: "The cluster's memberlist.cluster_label" },
+  "secret-file": {
+    type: "string",
+    description: "The cluster's secret; default: $LOKITS_CLUSTER_AUTH_SECRET",
+    valueHint: "FILE",
+  },
   json: { type: "boolean", description: "Print it as JSON, tokens and all" },
 };
 
@@ -49,7 +57,9 @@ async function ring(rawArgs: readonly string[]): Promise<number> {
   const flags = parseFlags(rawArgs, { args });
   const seed = flags.text("join") ?? flags.positionals[0];
   if (seed === undefined) throw new UsageError("--join HOST is wanted: a member of the cluster");
-  const seal = new Seal({ label: flags.text("label") ?? "" });
+  const keyring = await readKeyring(flags.text("secret-file"));
+  // A member that is still in `accept` mode answers in plain text.
+  const seal = new Seal({ label: flags.text("label") ?? "", keyring, mode: () => "send" });
   const told = await firstAnswer(await findMembers(seed, systemResolver, PORT), seal);
   const { clock } = runtime;
   const codec = ringCodec(clock, Number.POSITIVE_INFINITY);
@@ -59,6 +69,16 @@ async function ring(rawArgs: readonly string[]): Promise<number> {
   const found = store.keys().map((key) => [key, [...rings.read(key).values()]] as const);
   await print(flags.given("json") ? [asJson(told, found)] : asText(told, found));
   return 0;
+}
+
+async function readKeyring(
+  file = process.env["LOKITS_CLUSTER_AUTH_SECRET_FILE"],
+): Promise<Keyring | undefined> {
+  const text = file
+    ? await readFile(file, "utf8")
+    : process.env["LOKITS_CLUSTER_AUTH_SECRET"] || undefined;
+  if (text === undefined) return undefined;
+  return await Keyring.of(new ClusterSecret(text, runtime.clock).gossipKeys(), runtime.random);
 }
 
 /** Of the first member that answers; else the error of the last. */

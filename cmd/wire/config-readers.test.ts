@@ -42,7 +42,7 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
       "delete_batch_size delete_request_cancel_period retention_confirm retention_delete_delay retention_delete_worker_count retention_enabled retention_size retention_table_timeout skip_latest_n_tables tables_to_compact max_compaction_parallelism",
   },
   "core/settings/http-settings.ts": {
-    "": "auth_enabled",
+    "": "auth_enabled no_auth_tenant",
     distributor:
       "max_decompressed_size max_inflight_push_bytes max_inflight_pushes max_recv_msg_size",
     frontend: "compress_responses log_queries_longer_than max_body_size",
@@ -51,6 +51,9 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     server:
       "http_listen_address http_listen_port http_path_prefix http_server_read_timeout log_request_at_info_level_enabled",
   },
+  "cmd/wire/auth/cluster-auth.ts": { cluster_auth: "mode secret secret_file" },
+  "cmd/wire/cluster/seeds.ts": { memberlist: "bind_addr" },
+  "core/config/validate-auth.ts": { lbac: "enabled" },
   "cmd/wire/auth/auth.ts": {
     auth: "open_paths",
     server: "admin_routes files_reload_period trusted_proxies",
@@ -103,7 +106,7 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   "cmd/wire/cluster/gossip.ts": {
     memberlist:
-      "abort_if_cluster_join_fails advertise_addr advertise_port bind_addr bind_port broadcast_timeout_for_local_updates_on_shutdown cluster_label cluster_label_verification_disabled compression_enabled dead_node_reclaim_time gossip_interval gossip_nodes gossip_to_dead_nodes_time join_members leave_timeout left_ingesters_timeout max_join_backoff max_join_retries min_join_backoff node_name packet_dial_timeout packet_write_timeout pull_push_interval randomize_node_name rejoin_interval retransmit_factor stream_timeout",
+      "abort_if_cluster_join_fails advertise_addr advertise_port bind_port broadcast_timeout_for_local_updates_on_shutdown cluster_label cluster_label_verification_disabled compression_enabled dead_node_reclaim_time gossip_interval gossip_nodes gossip_to_dead_nodes_time join_members leave_timeout left_ingesters_timeout max_join_backoff max_join_retries min_join_backoff node_name packet_dial_timeout packet_write_timeout pull_push_interval randomize_node_name rejoin_interval retransmit_factor stream_timeout",
   },
   "cmd/wire/cluster/ring-stores.ts": {
     ...each(KVSTORES, ".consul", "host acl_token http_client_timeout consistent_reads"),

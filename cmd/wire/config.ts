@@ -15,6 +15,7 @@ import { limitsFrom, TenantLimits } from "../../core/settings/tenant-limits.ts";
 import { LISTING_MS } from "../../core/store/index/listings.ts";
 import { describeUnread } from "../../core/store/index/unread-periods.ts";
 import { BUILD, versionPage } from "../common/version.ts";
+import { openPortWarnings } from "./auth/open-ports.ts";
 import { sharesRings } from "./cluster/rings.ts";
 import { isNewFolder } from "./data-folder.ts";
 import { locateData } from "./data-location.ts";
@@ -85,7 +86,11 @@ export async function loadSettings(
     check: limitProblems,
   });
   const checked = checkedSettings(loaded);
-  const warnings = [...checked.warnings, ...(await checkRuler(loaded.config))];
+  const warnings = [
+    ...checked.warnings,
+    ...(await checkRuler(loaded.config)),
+    ...(loaded.health === undefined ? await openPortWarnings(loaded.config) : []),
+  ];
   const settings = { ...checked, warnings, isNewFolder: isNew };
   if (loaded.print) process.stderr.write(`${heading()}${loaded.text("all")}`);
   if (loaded.logReversed) logReversed(loaded.text("all"));

@@ -1,4 +1,5 @@
 /** The HTTP server as a part of the process: what it serves, over which listener. */
+
 import { bunProfiler } from "../../adapters/bun/profiler.ts";
 import { maskCommandLine } from "../../core/config/mask-command-line.ts";
 import type { Fetch } from "../../core/frontend/http-messages.ts";
@@ -9,10 +10,12 @@ import type { PatternStore } from "../../core/patterns/pattern-store.ts";
 import { upgrade } from "../../core/ports/http-server.ts";
 import type { Journal } from "../../core/ports/journal.ts";
 import type { QueryService } from "../../core/ports/query-service.ts";
+import type { ServedCall } from "../../core/ports/rpc.ts";
 import type { Tracer } from "../../core/ports/tracer.ts";
 import { limitsPage } from "../../core/settings/limits-page.ts";
 import type { Metrics } from "../../core/telemetry/metrics.ts";
 import { openEntrance } from "./auth/auth.ts";
+import { QUERY_QUEUE, rpcCallers } from "./auth/rpc-caller.ts";
 import { sharesRings } from "./cluster/rings.ts";
 import { startRateStore } from "./cluster/stream-rates.ts";
 import type { Deletes } from "./compactor/deletes.ts";
@@ -46,8 +49,8 @@ export interface Served {
 
 export interface Server {
   readonly url: string;
-  /** Answers what comes from other roles, which have let it in already. */
-  readonly answer: Fetch;
+  /** Answers HTTP carried over gRPC. */
+  readonly answer: (request: Request, call: ServedCall) => Response | Promise<Response>;
   /** The same past the frontend of this process: for what comes from a queue. */
   readonly answerQueued: Fetch;
   /** Lets nobody in any more, and waits so long for those who are being answered. May be called again. */
@@ -67,7 +70,11 @@ export async function openServer(
   const { tracer, rings } = served;
   const query = served.frontend ?? querier;
   const watching = { journal, meter: metrics, signal };
-  const entrance = await openEntrance(config, { tenants: settings.http, ...watching });
+  const entrance = await openEntrance(config, {
+    tenants: settings.http,
+    zeroConfig: settings.zeroConfig,
+    ...watching,
+  });
   const services = {
     ...(tracer === undefined ? {} : { tracer }),
     ...(distributor && {
@@ -95,11 +102,11 @@ export async function openServer(
   };
   const routes = [...(deletes?.routes ?? []), ...served.retention, ...served.routes];
   const web = makeApp(services, settings.http, routes);
-  const { gate: _, ...behind } = services;
-  const inner = makeApp(behind, { ...settings.http, pathPrefix: "" }, routes);
+  const identify = await rpcCallers(config, { isFrontend: served.frontend !== undefined });
+  const inner = makeApp(services, { ...settings.http, pathPrefix: "" }, routes);
   const queued =
     served.frontend && querier
-      ? makeApp({ ...behind, query: querier }, { ...settings.http, pathPrefix: "" })
+      ? makeApp({ ...services, query: querier }, { ...settings.http, pathPrefix: "" })
       : inner;
   const listening = await entrance.listen({
     hostname: settings.http.address,
@@ -116,8 +123,8 @@ export async function openServer(
   let stopped: Promise<void> | undefined;
   return {
     url: listening.url,
-    answer: (request) => inner.fetch(request),
-    answerQueued: (request) => queued.fetch(request),
+    answer: (request, call) => inner.fetch(request, identify(request, call)),
+    answerQueued: (request) => queued.fetch(request, QUERY_QUEUE),
     stop: (waitMs) => {
       stopped ??= listening.stop(waitMs);
       return stopped;

@@ -7,12 +7,20 @@ import type { AppSettings } from "./config.ts";
 export function namesOf({ loaded, limitsReloadMs }: AppSettings, roles: readonly Role[]): string[] {
   const { config } = loaded;
   const isShared = sharesRings(config);
+  // A querier beside an ingester answers its own port, and works for a queue only when one is configured.
+  const hasQueue =
+    config.text("frontend_worker.frontend_address") !== "" ||
+    config.text("frontend_worker.scheduler_address") !== "" ||
+    (isShared &&
+      loaded.isSet("query_scheduler.use_scheduler_ring") &&
+      config.bool("query_scheduler.use_scheduler_ring"));
   return [
     ...["server", ...(isShared ? ["ring"] : []), ...(usesStore(roles) ? ["store"] : [])],
     ...(config.bool("pattern_ingester.enabled") ? ["pattern-ingester"] : []),
     ...roles,
-    // A querier alone has its queries from others, too.
-    ...(roles.includes("querier") && !roles.includes("ingester") ? ["querier-worker"] : []),
+    ...(roles.includes("querier") && (hasQueue || !roles.includes("ingester"))
+      ? ["querier-worker"]
+      : []),
     ...(limitsReloadMs > 0 ? ["runtime-config"] : []),
   ];
 }

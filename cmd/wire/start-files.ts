@@ -1,10 +1,12 @@
 /** The checks of `-verify-config` beside the configuration itself: files, folders and stores that a start needs. */
+
 import { readFile } from "node:fs/promises";
 import { assertTls } from "../../adapters/bun/tls-front.ts";
 import type { Config } from "../../core/config/config.ts";
 import { targetProblem, unknownTarget } from "../../core/config/targets.ts";
 import { signsIn } from "../../core/config/validate-auth.ts";
 import { SILENT } from "../../core/ports/journal.ts";
+import { clusterAuth } from "./auth/cluster-auth.ts";
 import { readTls, speaksTls, tlsKeys } from "./auth/listener-tls.ts";
 import { SignInFiles } from "./auth/sign-in.ts";
 import { type CheckedSettings, readOverrides } from "./config.ts";
@@ -37,6 +39,7 @@ export async function startProblems(settings: CheckedSettings): Promise<StartPro
     () => readOverrides(settings),
     () => checkTls(config),
     () => signIn(config),
+    () => clusterAuth(config),
   ]) {
     await check().catch((error) => {
       (error.cause?.code === "ENOENT" ? missing : wrong).push(error.message);

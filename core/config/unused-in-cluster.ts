@@ -24,7 +24,15 @@ const RINGS = [
 
 export const UNUSED_IN_CLUSTER: readonly UnusedBlock[] = [
   {
-    paths: RINGS.flatMap((ring) => [`${ring}.kvstore`, `${ring}.instance_enable_ipv6`]),
+    paths: [
+      ...RINGS.map((ring) => `${ring}.instance_enable_ipv6`),
+      "ingester.lifecycler.enable_inet6",
+      "frontend.instance_enable_ipv6",
+    ],
+    why: "IPv6 is always on, and is advertised for an interface that has no IPv4 address",
+  },
+  {
+    paths: RINGS.map((ring) => `${ring}.kvstore`),
     except: RINGS.flatMap((ring) => KVSTORE_KEYS.map((key) => `${ring}.kvstore.${key}`)),
     why: "a ring has one store, and Consul and etcd are read once a second",
   },
@@ -48,9 +56,7 @@ export const UNUSED_IN_CLUSTER: readonly UnusedBlock[] = [
   },
   {
     paths: [
-      ...["final_sleep", "enable_inet6", "heartbeat_timeout"].map(
-        (name) => `ingester.lifecycler.${name}`,
-      ),
+      ...["final_sleep", "heartbeat_timeout"].map((name) => `ingester.lifecycler.${name}`),
       ...["ingester.sync_period", "ingester.sync_min_utilization"],
       "ingester.owned_streams_check_interval",
     ],
@@ -71,7 +77,7 @@ export const UNUSED_IN_CLUSTER: readonly UnusedBlock[] = [
     paths: ["frontend"],
     except: [
       ...["max_body_size", "compress_responses", "log_queries_longer_than"],
-      ...["address", "port", "instance_interface_names"],
+      ...["address", "port", "instance_interface_names", "instance_enable_ipv6"],
       ...["scheduler_address", "scheduler_dns_lookup_period", "scheduler_worker_concurrency"],
       ...["max_outstanding_per_tenant", "downstream_url", "tail_proxy_url"],
       ...CLIENT_KEYS.map((key) => `grpc_client_config.${key}`),

@@ -1,7 +1,9 @@
 /** What must hold in `auth`, and in the keys of `server` that say who comes in. A mistake here must not open a door. */
+
 import { parseNetwork } from "../auth/addresses.ts";
 import { CERTIFICATE_MARKS, normalDigest } from "../auth/certificates.ts";
 import { quote } from "../golang/quote.ts";
+import { storedTenant } from "../model/tenant.ts";
 import type { Config } from "./config.ts";
 import { suiteNames, TLS_SUITES, TLS_VERSIONS, tlsVersionMin } from "./tls.ts";
 import type { Item } from "./value.ts";
@@ -23,7 +25,17 @@ export function authProblems(config: Config): string[] {
     ...certificateProblems(config.items("auth.certificates")),
     ...jwtProblems(config),
     ...listenerProblems(config),
+    ...clusterAuthProblems(config),
   ];
+  if (config.bool("lbac.enabled")) {
+    problems.push(
+      "lbac (label-based access control) is not supported: X-Prom-Label-Policy would not restrict reads; use separate tenants and remove lbac",
+    );
+  }
+  const tenant = config.text("no_auth_tenant");
+  if (storedTenant(tenant) === undefined || tenant.includes("|")) {
+    problems.push(`no_auth_tenant is ${quote(tenant)}, want one valid tenant ID`);
+  }
   const isUsed = !config.isDefaultBelow("auth");
   if (isUsed && !signsIn(config)) {
     problems.push(
@@ -41,6 +53,28 @@ export function signsIn(config: Config): boolean {
     takesJwt(config) ||
     takesCertificates(config)
   );
+}
+
+export function hasClusterSecret(config: Config): boolean {
+  return CLUSTER_SECRETS.some((key) => config.text(key) !== "");
+}
+
+const CLUSTER_SECRETS = ["cluster_auth.secret", "cluster_auth.secret_file"];
+const CLUSTER_MODES = ["enforce", "send", "accept", "open"];
+
+function clusterAuthProblems(config: Config): string[] {
+  const mode = config.text("cluster_auth.mode");
+  if (!CLUSTER_MODES.includes(mode))
+    return [`cluster_auth.mode is ${quote(mode)}, want ${CLUSTER_MODES.join(", ")}`];
+  if (CLUSTER_SECRETS.every((key) => config.text(key) !== ""))
+    return ["cluster_auth has secret and secret_file, want one"];
+  if (hasClusterSecret(config))
+    return mode === "open"
+      ? ["cluster_auth.mode open would ignore the secret: remove one of them"]
+      : [];
+  return mode === "send" || mode === "accept"
+    ? [`cluster_auth.mode ${mode} needs secret or secret_file`]
+    : [];
 }
 
 export function takesJwt(config: Config): boolean {

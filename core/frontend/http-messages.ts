@@ -10,7 +10,7 @@ export type HttpResponseMessage = MessageOf<typeof HTTP_RESPONSE>;
 export type Fetch = (request: Request) => Response | Promise<Response>;
 
 /** The host is nobody's: the request does not leave this process. */
-const HERE = "http://querier";
+const HERE = "http://localhost";
 
 /** Of the connection that a request came over, which is not that of its message. */
 export const HOP_HEADERS: ReadonlySet<string> = new Set([

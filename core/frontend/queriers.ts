@@ -45,12 +45,16 @@ export function ownQuerier(fetch: Fetch): Queriers {
 }
 
 /** Queriers behind a URL, `http://querier:3100`: whoever stands there shares out the requests. */
-export function httpQueriers(base: string): Queriers {
+export function httpQueriers(
+  base: string,
+  credentials = (): Record<string, string> => ({}),
+): Queriers {
   return {
     ask: async (_, { method = "GET", url = "", headers = [], body }, signal) => {
       const sent = headers.flatMap(({ key = "", values = [] } = {}) =>
         values.map((value): [string, string] => [key, value]),
       );
+      sent.push(...Object.entries(credentials()));
       const hasBody = body !== undefined && body.length > 0;
       const request = {
         ...{ method, headers: sent, signal },

@@ -15,7 +15,7 @@ export async function askMember(
   try {
     await writeMessage(stream, { kind: "pushPull", told: NOTHING }, ways);
     const answer = await readMessage(stream, ways, true).catch((cause) => {
-      const why = "it is no member of memberlist, or its cluster has another label";
+      const why = "it is no member of memberlist, or its cluster has another label or secret";
       throw new Unavailable(`${address} does not answer: ${why}`, { cause });
     });
     if (answer.kind === "pushPull") return answer.told;

@@ -18,7 +18,17 @@ export interface SealSettings {
   /** `memberlist.cluster_label_verification_disabled`: takes messages of other clusters, while a label is introduced. */
   readonly anyLabel?: boolean;
   readonly keyring?: Keyring | undefined;
+  /** Read for each message; `enforce` by default. */
+  readonly mode?: () => EncryptionMode;
 }
+
+/**
+ * The steps by which a running cluster turns encryption on; each works beside the one before.
+ * `accept` sends plain text and reads both forms, `send` encrypts and reads both, `enforce` refuses plain text.
+ */
+export type EncryptionMode = "accept" | "send" | "enforce";
+
+const UNAUTHENTICATED = "members need the same cluster_auth.secret";
 
 const LABEL_SIZE_MAX = 255;
 const STREAM_SIZE_MAX = 20 * 1024 * 1024;
@@ -27,12 +37,14 @@ export class Seal {
   readonly #label: Uint8Array;
   readonly #anyLabel: boolean;
   readonly #keyring: Keyring | undefined;
+  readonly #mode: () => EncryptionMode;
   /** Bytes that it adds to a packet. */
   readonly packetSize: number;
   /** What goes before each message. */
   readonly head: Uint8Array;
 
-  constructor({ label, anyLabel = false, keyring }: SealSettings) {
+  constructor({ label, anyLabel = false, keyring, mode = () => "enforce" }: SealSettings) {
+    this.#mode = mode;
     this.#label = utf8(label);
     if (this.#label.length > LABEL_SIZE_MAX)
       throw new BadRequest(
@@ -48,20 +60,26 @@ export class Seal {
   }
 
   async packet(payload: Uint8Array): Promise<Uint8Array> {
-    const secret = await this.#keyring?.encrypt(payload, this.#label);
+    const secret =
+      this.#mode() === "accept" ? undefined : await this.#keyring?.encrypt(payload, this.#label);
     return joined(this.head, secret ?? payload);
   }
 
   /** Throws Corrupt for messages of others. */
   async openPacket(bytes: Uint8Array): Promise<Uint8Array> {
     const payload = this.#checked(bytes);
-    return this.#keyring === undefined ? payload : this.#keyring.decrypt(payload, this.#label);
+    if (this.#keyring === undefined) return payload;
+    // Nothing marks a packet as encrypted: only trying tells.
+    return await this.#keyring.decrypt(payload, this.#label).catch((error: Error) => {
+      if (this.#mode() === "enforce") throw new Corrupt(`${error.message}: ${UNAUTHENTICATED}`);
+      return payload;
+    });
   }
 
   /** A message of a stream. Its answer has no label: the stream has shown one. */
   async stream(message: Uint8Array, isAnswer = false): Promise<Uint8Array> {
     const head = isAnswer ? NO_BYTES : this.head;
-    if (this.#keyring === undefined) return joined(head, message);
+    if (this.#keyring === undefined || this.#mode() === "accept") return joined(head, message);
     const sized = new ByteWriter(8);
     sized.u8(TYPE.encrypt);
     sized.u32(message.length + ENCRYPTION_SIZE);
@@ -73,11 +91,15 @@ export class Seal {
   async openStream(bytes: Uint8Array, isAnswer = false): Promise<Uint8Array> {
     const rest = isAnswer ? bytes : this.#checked(bytes);
     if (this.#keyring === undefined) {
-      if (rest[0] === TYPE.encrypt) throw new Corrupt("message is encrypted and there is no key");
+      if (rest[0] === TYPE.encrypt)
+        throw new Corrupt(`message is encrypted and there is no key: ${UNAUTHENTICATED}`);
       return rest;
     }
     if (rest.length < 5) throw new Unfinished(bytes.length - rest.length + 5);
-    if (rest[0] !== TYPE.encrypt) throw new Corrupt("message is not encrypted");
+    if (rest[0] !== TYPE.encrypt) {
+      if (this.#mode() !== "enforce") return rest;
+      throw new Corrupt(`message is not encrypted: ${UNAUTHENTICATED}`);
+    }
     const size = new DataView(rest.buffer, rest.byteOffset).getUint32(1);
     if (size > STREAM_SIZE_MAX)
       throw new Corrupt(`message of ${size} bytes, at most ${STREAM_SIZE_MAX}`);

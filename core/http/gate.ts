@@ -36,6 +36,10 @@ export interface GateOptions {
   readonly closed?: (path: string, peer: string) => void;
   /** Proxies whose `X-Forwarded-For` is believed. */
   readonly trustedProxies: readonly Network[];
+  /** Whether another cluster member sent the request. Members may read every tenant, and nothing else. */
+  readonly isMember?: (request: Request, env: unknown) => boolean;
+  /** When set, requests must be addressed to localhost, an IP address or one of these names. This stops DNS rebinding. */
+  readonly hostNames?: readonly string[] | undefined;
   /** The address at the other end of the connection, where the runtime knows it. */
   readonly peerOf: (request: Request, env: unknown) => string | undefined;
   /** What its client showed when the connection was made, verified; undefined when it showed none. */
@@ -58,6 +62,10 @@ const CLOSED =
   "this route is open to peers on the server's own machine only; to open it set server.admin_routes " +
   "to signed-in or open (-server.admin-routes)\n";
 
+const FOREIGN_HOST =
+  "without a configuration file this server answers only for localhost and IP addresses; " +
+  "behind a proxy, start it with -server.trusted-proxies=127.0.0.1\n";
+
 export function makeGate(options: GateOptions): Gate {
   const { signIn, openPaths, adminRoutes, trustedProxies, peerOf } = options;
 
@@ -67,7 +75,9 @@ export function makeGate(options: GateOptions): Gate {
       options.closed?.(path, peer);
       return textResponse(403, CLOSED);
     }
+    if (!isAllowedHost(request, peer)) return textResponse(403, FOREIGN_HOST);
     if (signIn === undefined || access === "open") return undefined;
+    if (access === "read" && options.isMember?.(request, env)) return undefined;
     if (access === "page" && openPaths.includes(path)) return undefined;
 
     const client = clientAddress(peer, request.headers.get("x-forwarded-for"), trustedProxies);
@@ -83,6 +93,12 @@ export function makeGate(options: GateOptions): Gate {
       return administersAll(grants) ? undefined : refused("operate this server");
     return tenantCheck(request, access, grants);
   };
+
+  function isAllowedHost(request: Request, peer: string): boolean {
+    const { hostNames } = options;
+    if (hostNames === undefined || isOwnName(request)) return true;
+    return hostNames.includes(urlOf(request).hostname) || isTrusted(peer, trustedProxies);
+  }
 
   function tenantCheck(request: Request, access: Access, grants: Grants): Response | undefined {
     const { headers } = request;

@@ -2,7 +2,7 @@
 import { dialled } from "../gossip/peer-address.ts";
 import type { GossipNode } from "../gossip/state.ts";
 import type { Clock } from "../ports/clock.ts";
-import { escapeHtml } from "./html.ts";
+import { escapeHtml, STATUS_PAGE_HEADERS } from "./html.ts";
 import { type Route, route } from "./route.ts";
 import { MEMBERS, textAnswer } from "./route-docs.ts";
 
@@ -27,7 +27,7 @@ export function memberlistRoutes({ member, store }: MemberlistView, clock: Clock
       `<h2>Memberlist Cluster Members</h2>${table(["Name", "Address", "State", "Incarnation"], members)}`;
     return new Response(
       `<!DOCTYPE html><html><head><meta charset="UTF-8"><title>Memberlist Status</title></head><body>${body}</body></html>\n`,
-      { headers: { "Content-Type": "text/html; charset=utf-8" } },
+      { headers: STATUS_PAGE_HEADERS },
     );
   };
   return [

@@ -2,11 +2,13 @@
  * `/debug/pprof/*` and `/debug/fgprof` at Go's paths (spec http-api §2). Where time goes and what memory holds
  * are told in pprof's format; what only Go has is refused with a text that says so.
  */
+
 import { ENCODINGS } from "../ports/codecs.ts";
 import type { Profiler } from "../ports/profiler.ts";
 import { encodePprof, type Profile } from "../telemetry/pprof.ts";
 import { urlOf } from "./address.ts";
 import { textResponse } from "./errors.ts";
+import { STATUS_PAGE_HEADERS } from "./html.ts";
 import { sizedResponse } from "./responses.ts";
 import { type Call, type Route, route } from "./route.ts";
 import { OPERATING, parameter, textAnswer } from "./route-docs.ts";
@@ -177,6 +179,6 @@ function index(): Response {
   const table = `<table>${[...rows, ...absent].join("\n")}</table>`;
   const page = `<!DOCTYPE html><html><head><meta charset="UTF-8"><title>/debug/pprof/</title></head><body><h1>/debug/pprof/</h1>${table}</body></html>\n`;
   return sizedResponse(page, {
-    headers: { "Content-Type": "text/html; charset=utf-8", "X-Content-Type-Options": "nosniff" },
+    headers: STATUS_PAGE_HEADERS,
   });
 }

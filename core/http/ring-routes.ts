@@ -2,7 +2,7 @@
 import { shareOf } from "../ring/ownership.ts";
 import { urlOf } from "./address.ts";
 import { type BodyDoor, readForm } from "./form.ts";
-import { escapeHtml } from "./html.ts";
+import { escapeHtml, STATUS_PAGE_HEADERS } from "./html.ts";
 import { JSON_TYPE, jsonResponse } from "./responses.ts";
 import { type Call, type Route, type RouteDoc, route } from "./route.ts";
 import { MEMBERS, parameter, textAnswer } from "./route-docs.ts";
@@ -66,7 +66,7 @@ function show(ring: RingView, request: Request, nowMs: number): Response {
 function html(body: string): Response {
   return new Response(
     `<!DOCTYPE html><html><head><meta charset="UTF-8"><title>Ring Status</title></head><body>${body}</body></html>\n`,
-    { headers: { "Content-Type": "text/html; charset=utf-8" } },
+    { headers: STATUS_PAGE_HEADERS },
   );
 }
 

@@ -115,7 +115,7 @@ const UNRESERVED = /[\w.~-]/;
  * a part of the path is decoded once, by whoever takes it apart. Slashes in a row are one: they come from an
  * address that ends in a slash, and Loki sends such clients on, which those that push do not follow.
  */
-function pathOf(request: Request): string {
+export function pathOf(request: Request): string {
   const { pathname: asked } = urlOf(request);
   const pathname = asked.includes("//") ? asked.replace(/\/{2,}/g, "/") : asked;
   // Fast path: hardly anybody escapes what needs no escape.

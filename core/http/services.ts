@@ -153,6 +153,7 @@ export interface RingMember {
 
 export interface HttpSettings {
   readonly authEnabled: boolean;
+  readonly noAuthTenant?: Tenant;
   /** `querier.multi_tenant_queries_enabled`: `a|b` in the header asks several tenants at once. */
   readonly multiTenantQueries: boolean;
   /** `server.http_path_prefix`. */

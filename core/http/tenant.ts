@@ -6,12 +6,14 @@ export const TENANT_HEADER = "X-Scope-OrgID";
 
 export interface TenantSettings {
   readonly authEnabled: boolean;
+  /** The tenant without `authEnabled`; `fake` by default. */
+  readonly noAuthTenant?: Tenant;
   readonly multiTenantQueries: boolean;
 }
 
 /** The tenants that a read may ask: one, or with multi-tenant queries the parts of `a|b`, sorted. */
 export function tenantsOf(header: string | null, settings: TenantSettings): readonly Tenant[] {
-  if (!settings.authEnabled) return [SINGLE_TENANT];
+  if (!settings.authEnabled) return [settings.noAuthTenant ?? SINGLE_TENANT];
   if (header === null || header === "") throw new BadRequest("no org id", { status: 401 });
   if (!settings.multiTenantQueries) return [literalTenant(header)];
   return [...new Set(header.split("|").map(checkTenant))].sort();

@@ -41,6 +41,8 @@ export interface RpcDialer {
 
 /** A call as its server sees it. */
 export interface ServedCall {
+  /** The caller's IP address, where the transport knows it. */
+  readonly peer?: string;
   readonly metadata: Metadata;
   /** Aborted when nobody waits for the answer any more. */
   readonly signal: AbortSignal;
@@ -75,6 +77,7 @@ export const RPC_CODES = {
   unimplemented: 12,
   internal: 13,
   unavailable: 14,
+  unauthenticated: 16,
 } as const;
 
 /** A message of any type inside a status, google.protobuf.Any. */

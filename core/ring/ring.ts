@@ -38,6 +38,8 @@ export interface RingParts {
   readonly key: string;
   readonly clock: Clock;
   readonly settings: RingSettings;
+  /** Whether this process has ever seen other members, which the store may have forgotten. */
+  readonly history?: { readonly hadPeers: boolean } | undefined;
 }
 
 type Choose = (instances: readonly RingInstance[]) => readonly RingInstance[];
@@ -74,6 +76,11 @@ export class StoredRing implements Ring {
     if (instances.length === 0) throw new Unavailable("empty ring");
     const { replicationFactor, zoneAware } = this.#parts.settings;
     const healthy = this.#healthyOf(instances, operation);
+    // The count of zones below would take the only known member for the whole cluster.
+    if (instances.length === 1 && replicationFactor > 1 && this.#parts.history?.hadPeers) {
+      const majority = Math.floor(replicationFactor / 2) + 1;
+      throw new Unavailable(tooFew(majority, healthy.length, [], zoneAware));
+    }
     if (zoneAware) return wholeZones(instances, healthy, replicationFactor);
     const needed =
       Math.max(instances.length, replicationFactor) - Math.floor(replicationFactor / 2);

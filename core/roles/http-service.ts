@@ -1,16 +1,18 @@
 /** `httpgrpc.HTTP/Handle`: a request of HTTP that comes as a call, as rulers ask frontends. */
 
 import { fromUtf8 } from "../bytes/text.ts";
-import { type Fetch, messageOfResponse, requestOf } from "../frontend/http-messages.ts";
-import type { RpcHandlers } from "../ports/rpc.ts";
+import { messageOfResponse, requestOf } from "../frontend/http-messages.ts";
+import type { RpcHandlers, ServedCall } from "../ports/rpc.ts";
 import { answering } from "../rpc/call.ts";
 import { HTTP } from "../rpc/methods.ts";
 import { httpFailure } from "../rpc/status.ts";
 
 /** An answer of 5xx is a failed call, as with Loki's servers. */
-export function httpCalls(fetch: Fetch): RpcHandlers {
-  return answering(HTTP.handle, async (request, { signal }) => {
-    const answer = await messageOfResponse(await fetch(requestOf(request, signal)));
+export function httpCalls(
+  fetch: (request: Request, call: ServedCall) => Response | Promise<Response>,
+): RpcHandlers {
+  return answering(HTTP.handle, async (request, call) => {
+    const answer = await messageOfResponse(await fetch(requestOf(request, call.signal), call));
     if (answer.code >= 500) throw httpFailure(answer.code, fromUtf8(answer.body));
     return answer;
   });

@@ -1,7 +1,9 @@
 /** What the configuration says of the HTTP API and its listener. */
+
 import type { LoadedConfig } from "../config/load.ts";
 import { rolesOf } from "../config/targets.ts";
 import { DEFAULT_HTTP_SETTINGS, type HttpSettings } from "../http/services.ts";
+import { literalTenant } from "../model/tenant.ts";
 
 export type ListenerSettings = HttpSettings & { readonly address: string; readonly port: number };
 
@@ -12,6 +14,7 @@ export function httpSettings({ config, target }: LoadedConfig): ListenerSettings
   return {
     ...DEFAULT_HTTP_SETTINGS,
     authEnabled: config.bool("auth_enabled"),
+    noAuthTenant: literalTenant(config.text("no_auth_tenant")),
     multiTenantQueries: config.bool("querier.multi_tenant_queries_enabled"),
     pathPrefix: config.text("server.http_path_prefix"),
     pushBytesMax: config.number("distributor.max_recv_msg_size"),

@@ -1,5 +1,7 @@
 /** Sign-in and TLS of the listener from the configuration, with their files, which may change while we run. */
+
 import { readFile } from "node:fs/promises";
+import { hostname } from "node:os";
 import {
   certificateOf,
   type ListeningTls,
@@ -7,7 +9,8 @@ import {
   peerOf,
 } from "../../../adapters/bun/serve-tls.ts";
 import { assertTls, type Refused } from "../../../adapters/bun/tls-front.ts";
-import { parseNetwork } from "../../../core/auth/addresses.ts";
+import { isLoopback, parseNetwork } from "../../../core/auth/addresses.ts";
+import { MEMBER_HEADER } from "../../../core/auth/cluster-secret.ts";
 import { ReloadedFiles, type ReloadParts, reloadEvery } from "../../../core/auth/reload.ts";
 import { SignIn } from "../../../core/auth/sign-in.ts";
 import { Throttle } from "../../../core/auth/throttle.ts";
@@ -22,12 +25,16 @@ import type { Meter } from "../../../core/ports/meter.ts";
 import { listen } from "../listen.ts";
 import { runtime } from "../runtime.ts";
 import { withKeysInError } from "../telemetry/error-keys.ts";
+import { clusterAuth } from "./cluster-auth.ts";
 import { readTls, speaksTls, tlsKeys } from "./listener-tls.ts";
 import { passwords } from "./passwords.ts";
+import { RpcCaller } from "./rpc-caller.ts";
 import { SignInFiles } from "./sign-in.ts";
 
 export interface EntranceParts {
   readonly tenants: TenantSettings;
+  /** Whether the server was started without a configuration file. */
+  readonly zeroConfig: boolean;
   readonly journal: Journal;
   readonly meter: Meter;
   /** Ends the watch over the files. */
@@ -47,14 +54,22 @@ export async function openEntrance(config: Config, parts: EntranceParts): Promis
   const reload: ReloadParts = { clock, journal, meter, read };
   const groups: ReloadedFiles[] = [];
   const signIn = signsIn(config) ? await openSignIn(config, reload, groups) : undefined;
+  const members = await clusterAuth(config);
+  const address = config.text("server.http_listen_address");
+  const isPrivate =
+    parts.zeroConfig && signIn === undefined && (address === "localhost" || isLoopback(address));
   const gate = makeGate({
     ...(signIn === undefined ? {} : { signIn }),
     tenants: parts.tenants,
     openPaths: config.list("auth.open_paths"),
     adminRoutes: config.text("server.admin_routes") as AdminRoutes,
     trustedProxies: config.list("server.trusted_proxies").map((text) => parseNetwork(text)!),
-    peerOf,
-    certificateOf,
+    hostNames: isPrivate ? [hostname().toLowerCase(), ...CONTAINER_HOSTS] : undefined,
+    peerOf: (request, env) => (env instanceof RpcCaller ? env.peer : peerOf(request, env)),
+    certificateOf: (request, env) =>
+      env instanceof RpcCaller ? undefined : certificateOf(request, env),
+    isMember: (request, env) =>
+      env instanceof RpcCaller ? env.isMember : members.verify(request.headers.get(MEMBER_HEADER)),
     closed: oncePerPath(journal),
   });
   return {
@@ -69,6 +84,14 @@ export async function openEntrance(config: Config, parts: EntranceParts): Promis
     },
   };
 }
+
+/** Names by which containers reach their host's loopback address. Nobody can register them. */
+const CONTAINER_HOSTS = [
+  "host.docker.internal",
+  "host.containers.internal",
+  "host.lima.internal",
+  "host.minikube.internal",
+];
 
 /** Once, for whoever is refused may ask again and again; and of so many paths, for they may be made up. */
 const CLOSED_PATHS_MAX = 100;

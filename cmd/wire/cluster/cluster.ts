@@ -1,4 +1,5 @@
 /** What this process has of a cluster: gossip, rings, its places in them, and calls to other processes. */
+
 import type { Role } from "../../../core/config/targets.ts";
 import { memberlistRoutes } from "../../../core/http/memberlist-routes.ts";
 import type { Route } from "../../../core/http/route.ts";
@@ -12,10 +13,13 @@ import { PeerPool } from "../../../core/rpc/peer-pool.ts";
 import { usesSchedulerRing } from "../../../core/settings/queue-config.ts";
 import { isWhole, NO_RING_HOME, storeProblem } from "../../../core/settings/ring-settings.ts";
 import type { Metrics } from "../../../core/telemetry/metrics.ts";
+import { closedWhileSingle, clusterAuth } from "../auth/cluster-auth.ts";
+import { memberPortsWarning } from "../auth/open-ports.ts";
 import type { AppSettings } from "../config.ts";
 import { runtime } from "../runtime.ts";
 import type { Gossip } from "./gossip.ts";
 import { grpcDialer, serveGrpc } from "./grpc.ts";
+import { PeerHistory } from "./peer-history.ts";
 import { openRings, type Rings, sharesRings } from "./rings.ts";
 
 export interface Cluster {
@@ -47,11 +51,36 @@ export async function openCluster(settings: AppSettings, told: ClusterTold): Pro
   const isShared = sharesRings(config);
   const problem = isWhole(roles) ? undefined : problemOf(settings);
   if (problem !== undefined) throw new Error(problem);
+  const auth = await clusterAuth(config);
+  const peersFound = () => {
+    const warning = auth.peersFound() && memberPortsWarning(config);
+    if (warning) journal.log("warn", `this process has peers, so ${warning}`);
+  };
   const stores = isShared
-    ? await (await import("./ring-stores.ts")).openRingStores(config, told)
+    ? await (await import("./ring-stores.ts")).openRingStores(config, { ...told, peersFound })
     : undefined;
   const gossip = stores?.gossip;
-  const rings = openRings(config, stores?.store, journal);
+  const folder = settings.ingester.wal.enabled
+    ? settings.walDir
+    : settings.dataDir || settings.walDir;
+  const history =
+    stores !== undefined && roles.includes("ingester")
+      ? new PeerHistory(folder, journal)
+      : undefined;
+  const rings = openRings(config, stores?.store, journal, history);
+  history?.watch(
+    rings.ring("ingester"),
+    rings.place("ingester").id,
+    rings.config("ingester").lookup.replicationFactor,
+  );
+  if (stores !== undefined && closedWhileSingle(config)) {
+    watchForPeers(rings, peersFound);
+    if (auth.requiresToken())
+      journal.log(
+        "info",
+        "single process with an auth block: other members need cluster_auth.secret, or cluster_auth.mode: open, to join it",
+      );
+  }
   // The ingester joins by itself, when it has read its log.
   const places = placesOf(settings, roles).map((name) => rings.place(name));
   await Promise.all(places.map((place) => place.join()));
@@ -77,13 +106,25 @@ export async function openCluster(settings: AppSettings, told: ClusterTold): Pro
     ...{ rings, peers },
     routes: gossip === undefined ? [] : memberlistRoutes(gossip, runtime.clock),
     serve: async (handlers) =>
-      isShared || !roles.includes("distributor") ? await serveGrpc(config, handlers) : undefined,
+      isShared || !roles.includes("distributor")
+        ? await serveGrpc(config, handlers, told)
+        : undefined,
     close: async () => {
       ending.abort();
       await Promise.all(places.map((place) => place.leave()));
       await stores?.close();
     },
   };
+}
+
+/** Unauthenticated callers cannot enter a closed ring, so a peer in it came through Consul, etcd or mutual TLS. */
+function watchForPeers(rings: Rings, found: () => void): void {
+  const ring = rings.ring("ingester");
+  const check = () => {
+    if (ring.instances().some(({ id }) => id !== rings.place("ingester").id)) found();
+  };
+  ring.watch(check);
+  check();
 }
 
 /** Consul is the default, and is not looked for unless somebody has named it. */

@@ -2,6 +2,7 @@
 
 import { Outbox } from "../../../core/concurrency/outbox.ts";
 import { HOP_HEADERS } from "../../../core/frontend/http-messages.ts";
+import { gatewayGate } from "../../../core/http/gateway-gate.ts";
 import { upgrade } from "../../../core/ports/http-server.ts";
 import { makeGateway, type Pass, URL_KEYS } from "../../../core/roles/gateway.ts";
 import { fetchBy, openWebSocket } from "../../common/network.ts";
@@ -17,7 +18,14 @@ export async function startGateway(settings: AppSettings): Promise<App> {
   const journal = openJournal(settings, meter);
   const ending = new AbortController();
   const { signal } = ending;
-  const entrance = await openEntrance(config, { tenants: settings.http, journal, meter, signal });
+  const entrance = await openEntrance(config, {
+    tenants: settings.http,
+    zeroConfig: settings.zeroConfig,
+    journal,
+    meter,
+    signal,
+  });
+  const authenticate = gatewayGate(entrance.gate, settings.http);
   const gateway = makeGateway({
     urlOf: (role) => config.text(URL_KEYS[role]).replace(/\/$/, ""),
     ...{ pass, passSocket },
@@ -30,7 +38,8 @@ export async function startGateway(settings: AppSettings): Promise<App> {
     hostname: settings.http.address,
     port: settings.http.port,
     fetch: async (request, env) =>
-      new URL(request.url).pathname === "/ready" ? ready() : await gateway(request, env),
+      (await authenticate(request, env)) ??
+      (new URL(request.url).pathname === "/ready" ? ready() : await gateway(request, env)),
     // The role behind has its bounds.
     bodyBytesMax: Number.MAX_SAFE_INTEGER,
     idleMs: config.ms("server.http_server_idle_timeout"),

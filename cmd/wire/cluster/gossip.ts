@@ -1,6 +1,6 @@
 /** `memberlist`: this process as a member of the cluster, and what all members know. */
+
 import { hostname, networkInterfaces } from "node:os";
-import { systemResolver } from "../../../adapters/dns/resolver.ts";
 import { openTcpTransport } from "../../../adapters/memberlist/tcp.ts";
 import type { Config } from "../../../core/config/config.ts";
 import {
@@ -17,12 +17,14 @@ import { DSKIT_GOSSIP, type GossipSettings } from "../../../core/gossip/settings
 import type { Journal } from "../../../core/ports/journal.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { RingStore } from "../../../core/ports/ring.ts";
-import { findMembers } from "../../../core/remote/members.ts";
 import { GossipRingStore, ringCodec } from "../../../core/ring/gossip-store.ts";
+import { clusterAuth } from "../auth/cluster-auth.ts";
 import { runtime } from "../runtime.ts";
 import { withKeysInError } from "../telemetry/error-keys.ts";
-import { joinHost } from "./member-address.ts";
+import { advertisable, joinHost } from "./member-address.ts";
 import { readMemberTls } from "./member-tls.ts";
+import { includesPeer, resolveSeeds } from "./seeds.ts";
+import { wildcardHost } from "./wildcard-host.ts";
 
 export interface Gossip {
   readonly member: GossipMember;
@@ -37,11 +39,12 @@ export interface GossipTold {
   readonly meter: Meter;
   /** Ends the search for others. */
   readonly signal: AbortSignal;
+  /** Called whenever `join_members` resolves to another process, before it is contacted. */
+  readonly peersFound?: () => void;
 }
 
 /** Loki's members speak these versions of memberlist, and none of anything built on it. */
 const VERSIONS = [1, 5, 2, 0, 0, 0] as const;
-const DEFAULT_PORT = 7946;
 
 export async function openGossip(config: Config, told: GossipTold): Promise<Gossip> {
   const { clock, random } = runtime;
@@ -49,6 +52,7 @@ export async function openGossip(config: Config, told: GossipTold): Promise<Goss
   const ms = (key: string) => config.ms(`memberlist.${key}`);
   const codec = ringCodec(clock, ms("left_ingesters_timeout"));
   const store = new KeyValueStore([codec], journal);
+  const auth = await clusterAuth(config);
   const transport = await withKeysInError("memberlist.bind_addr, bind_port", () =>
     openTransport(config),
   );
@@ -60,6 +64,7 @@ export async function openGossip(config: Config, told: GossipTold): Promise<Goss
     },
     settings: gossipSettings(config),
     seal: new Seal({
+      ...auth.gossip,
       label: config.text("memberlist.cluster_label"),
       anyLabel: config.bool("memberlist.cluster_label_verification_disabled"),
     }),
@@ -107,7 +112,7 @@ async function openTransport(config: Config) {
   const hosts = config.list("memberlist.bind_addr");
   const advertised = config.text("memberlist.advertise_addr");
   const transport = await openTcpTransport({
-    hosts: hosts.length > 0 ? hosts : ["0.0.0.0"],
+    hosts: hosts.length > 0 ? hosts : [await wildcardHost()],
     port: config.number("memberlist.bind_port"),
     dialTimeoutMs: config.ms("memberlist.packet_dial_timeout"),
     writeTimeoutMs: config.ms("memberlist.packet_write_timeout"),
@@ -125,10 +130,11 @@ async function openTransport(config: Config) {
 
 /** The first address of this machine in a private network, else any, else its own. */
 function privateAddress(): string {
-  const all = Object.values(networkInterfaces())
-    .flatMap((addresses) => addresses ?? [])
-    .filter(({ family, internal }) => family === "IPv4" && !internal)
-    .map(({ address }) => address);
+  const all = advertisable(
+    Object.values(networkInterfaces())
+      .flatMap((addresses) => addresses ?? [])
+      .filter(({ internal, address }) => !internal && !address.startsWith("fe80:")),
+  );
   return all.find((address) => PRIVATE.test(address)) ?? all[0] ?? "127.0.0.1";
 }
 
@@ -138,19 +144,16 @@ const PRIVATE =
 async function join(
   config: Config,
   member: GossipMember,
-  { journal, signal, own }: GossipTold & { readonly own: string },
+  { journal, signal, own, peersFound }: GossipTold & { readonly own: string },
 ): Promise<void> {
   const seeds = config.list("memberlist.join_members");
   if (seeds.length === 0) return;
   const parts: JoinParts = {
     find: async () => {
-      const found = await Promise.allSettled(
-        seeds.map((seed) => findMembers(seed, systemResolver, DEFAULT_PORT)),
-      );
-      const addresses = found.flatMap((each) => (each.status === "fulfilled" ? each.value : []));
-      const [failure] = found.flatMap((each) => (each.status === "rejected" ? [each.reason] : []));
-      if (addresses.length === 0 && failure !== undefined) throw failure;
-      return [...new Set(addresses)].filter((address) => address !== own);
+      const { addresses, failures } = await resolveSeeds(config);
+      if (addresses.length === 0 && failures.length > 0) throw failures[0];
+      if (await includesPeer(config, addresses)) peersFound?.();
+      return addresses.filter((address) => address !== own);
     },
     join: (addresses) => member.join(addresses),
     isMember: (address) => member.knows(address),

@@ -1,31 +1,68 @@
 /** gRPC as the configuration wants it: what this process serves to other roles, and how it calls them. */
+
 import { readFile } from "node:fs/promises";
+import type { Authenticate } from "../../../adapters/grpc/listen.ts";
+import { MEMBER_HEADER } from "../../../core/auth/cluster-secret.ts";
+import { Throttle } from "../../../core/auth/throttle.ts";
 import type { Config } from "../../../core/config/config.ts";
+import type { Journal } from "../../../core/ports/journal.ts";
+import type { Meter } from "../../../core/ports/meter.ts";
 import type { RpcDialer, RpcHandlers, RpcListener } from "../../../core/ports/rpc.ts";
 import { answering } from "../../../core/rpc/call.ts";
 import { HEALTH } from "../../../core/rpc/methods.ts";
+import { clusterAuth, hasGrpcMtls } from "../auth/cluster-auth.ts";
+import { runtime } from "../runtime.ts";
 import { withKeysInError } from "../telemetry/error-keys.ts";
+import { wildcardHost } from "./wildcard-host.ts";
 
 /** Whoever asks for the health of a process that answers hears that it serves. */
 const SERVING = answering(HEALTH.check, async () => ({ status: 1 }));
 
-export async function serveGrpc(config: Config, handlers: RpcHandlers): Promise<RpcListener> {
+interface Telemetry {
+  readonly journal: Journal;
+  readonly meter: Meter;
+}
+
+export async function serveGrpc(
+  config: Config,
+  handlers: RpcHandlers,
+  telemetry: Telemetry,
+): Promise<RpcListener> {
   const number = (key: string) => config.number(`server.${key}`);
   const { listenGrpc } = await import("../../../adapters/grpc/listen.ts");
   const tls = await serverTls(config);
+  const hostname = config.text("server.grpc_listen_address") || (await wildcardHost());
+  const authenticate = await memberCheck(config, telemetry);
   return await withKeysInError("server.grpc_listen_port", () =>
     listenGrpc(
       { ...SERVING, ...handlers },
       {
-        hostname: config.text("server.grpc_listen_address") || "0.0.0.0",
+        hostname,
         port: number("grpc_listen_port"),
         receiveBytesMax: number("grpc_server_max_recv_msg_size"),
         sendBytesMax: number("grpc_server_max_send_msg_size"),
         concurrentStreamsMax: number("grpc_server_max_concurrent_streams"),
         tls,
+        authenticate,
       },
     ),
   );
+}
+
+async function memberCheck(config: Config, { journal, meter }: Telemetry): Promise<Authenticate> {
+  const auth = await clusterAuth(config);
+  const logged = new Throttle({ failuresMax: 1, windowMs: 60_000 }, runtime.clock);
+  return (metadata, peer) => {
+    const token = metadata[MEMBER_HEADER];
+    if (!auth.requiresToken() || auth.verify(token)) return undefined;
+    const why =
+      token === undefined
+        ? "this port serves cluster members only: they need the same cluster_auth.secret"
+        : "invalid member token: cluster_auth.secret differs, or the clocks do by over 10 minutes";
+    meter.count("lokits_auth_failures_total", 1, { kind: "member" });
+    if (logged.failed(peer) === 1) journal.log("warn", "gRPC call refused", { peer, why });
+    return why;
+  };
 }
 
 async function serverTls(config: Config) {
@@ -37,7 +74,7 @@ async function serverTls(config: Config) {
     return text === "" ? undefined : new TextEncoder().encode(text);
   };
   const [cert, key, ca] = await Promise.all(["cert", "key", "client_ca"].map(read));
-  const isRequired = config.text(`${block}.client_auth_type`).startsWith("Require");
+  const isRequired = hasGrpcMtls(config);
   // Half of the settings must not leave the port open to everybody.
   if (isRequired && ca === undefined)
     throw new Error(`${block}: client_auth_type needs client_ca_file`);
@@ -57,6 +94,7 @@ export async function grpcDialer(config: Config, client: string): Promise<RpcDia
     sendBytesMax: config.number(`${client}.max_send_msg_size`),
     compression: text("grpc_compression") === "gzip" ? "gzip" : "none",
     tls: await clientTls(config, client),
+    headers: (await clusterAuth(config)).headers,
   });
 }
 

@@ -33,7 +33,7 @@ interface StoredLines {
 }
 
 /**
- * Where no other ingester is in the ring this process reads its own memory without a call. `index` is what the store's index
+ * A standalone process reads its own memory without a call. `index` is what the store's index
  * says, here or at index gateways.
  */
 export function sourcesOf(
@@ -49,8 +49,7 @@ export function sourcesOf(
   if (memory === undefined) return { ingester: all, store, named };
   const own = memory.source;
   if (!rings.isShared) return { ingester: own, store, named: store };
-  const { id } = rings.place("ingester");
-  const isAlone = () => ring.instances().every((instance) => instance.id === id);
+  const isAlone = () => rings.history?.isStandalone;
   return {
     ingester: either(() => (isAlone() ? own : all)),
     store,

@@ -5,11 +5,17 @@ import { networkInterfaces } from "node:os";
 export function firstAddress(names: readonly string[]): string {
   const interfaces = networkInterfaces();
   for (const name of names.length > 0 ? names : ["eth0", "en0"]) {
-    const found =
-      interfaces[name]?.find(({ family }) => family === "IPv4") ?? interfaces[name]?.[0];
-    if (found !== undefined) return found.address;
+    const [found] = advertisable(interfaces[name] ?? []);
+    if (found !== undefined) return found;
   }
   return "127.0.0.1";
+}
+
+/** Best first: IPv4, then IPv6, then link-local addresses, which other hosts can seldom reach. */
+export function advertisable(addresses: readonly { readonly address: string }[]): string[] {
+  const rank = (address: string) =>
+    (/^(169\.254\.|fe[89ab].:)/i.test(address) ? 2 : 0) + (address.includes(":") ? 1 : 0);
+  return addresses.map(({ address }) => address).sort((a, b) => rank(a) - rank(b));
 }
 
 export function joinHost(host: string, port: number): string {

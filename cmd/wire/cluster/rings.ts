@@ -1,4 +1,5 @@
 /** The rings of this process: where each is kept, its members as others look them up, and this process's own places. */
+
 import { hostname } from "node:os";
 import type { Config } from "../../../core/config/config.ts";
 import type { Journal } from "../../../core/ports/journal.ts";
@@ -14,12 +15,15 @@ import {
 } from "../../../core/settings/ring-settings.ts";
 import { runtime } from "../runtime.ts";
 import { firstAddress, joinHost } from "./member-address.ts";
+import type { PeerHistory } from "./peer-history.ts";
 import { tokensFile } from "./tokens-file.ts";
 
 export interface Rings {
   /** Whether other processes are in them. */
   readonly isShared: boolean;
   readonly store: RingStore;
+  /** Defined for an ingester in a shared ring. */
+  readonly history: PeerHistory | undefined;
   config(name: RingName): RingConfig;
   ring(name: RingName): Ring;
   /** As they are in the store, whatever their health. */
@@ -31,17 +35,29 @@ export interface Rings {
 }
 
 /** Without a store that others share this process is alone in each ring. */
-export function openRings(config: Config, shared: RingStore | undefined, journal: Journal): Rings {
+export function openRings(
+  config: Config,
+  shared: RingStore | undefined,
+  journal: Journal,
+  history?: PeerHistory,
+): Rings {
   const { clock, random } = runtime;
   const store = shared ?? new MemoryRingStore();
   const places = new Map<RingName, Lifecycler>();
   return {
     ...{ isShared: shared !== undefined, store },
+    history,
     config: (name) => ringConfig(config, name),
     members: (name) => store.read(ringConfig(config, name).key),
     ring: (name) => {
       const { key, lookup: settings } = ringConfig(config, name);
-      return new StoredRing({ store, key, clock, settings });
+      return new StoredRing({
+        store,
+        key,
+        clock,
+        settings,
+        history: name === "ingester" ? history : undefined,
+      });
     },
     place: (name) => {
       const known = places.get(name);

@@ -1,4 +1,5 @@
 /** Delete requests for a querier whose compactor is another process: asked of it, or read where it keeps them. */
+
 import type { Config } from "../../../core/config/config.ts";
 import { ActiveDeletes } from "../../../core/deletes/active.ts";
 import { FilteredSource } from "../../../core/deletes/filtered-source.ts";
@@ -6,6 +7,7 @@ import type { Journal } from "../../../core/ports/journal.ts";
 import { CompactorClient } from "../../../core/roles/compactor/compactor-client.ts";
 import { compactorByHttp, compactorByRpc } from "../../../core/roles/compactor/compactor-ways.ts";
 import type { Metrics } from "../../../core/telemetry/metrics.ts";
+import { clusterAuth } from "../auth/cluster-auth.ts";
 import { grpcDialer } from "../cluster/grpc.ts";
 import type { AppSettings } from "../config.ts";
 import { runtime } from "../runtime.ts";
@@ -24,8 +26,12 @@ export async function compactorClient(
 async function wayToCompactor(config: Config, signal: AbortSignal) {
   const address = config.text("common.compactor_grpc_address");
   const url = config.text("common.compactor_address");
-  if (address === "")
-    return url === "" ? undefined : compactorByHttp(url, (request) => fetch(request));
+  const { headers } = await clusterAuth(config);
+  const fetchAsMember = (request: Request) => {
+    for (const [name, value] of Object.entries(headers())) request.headers.set(name, value);
+    return fetch(request);
+  };
+  if (address === "") return url === "" ? undefined : compactorByHttp(url, fetchAsMember);
   const peer = (await grpcDialer(config, "compactor_grpc_client")).connect(address);
   signal.addEventListener("abort", () => peer.close(), { once: true });
   return compactorByRpc(peer);

@@ -52,14 +52,13 @@ export function openWay(settings: AppSettings, parts: DistributorParts): WayToIn
   };
   ring.watch(greet);
   greet();
-  const isAlone = () => ring.instances().every(({ id }) => id === own?.id);
   const ratesMs = config.ms("distributor.rate_store.ingester_request_timeout");
   const distributors = rings.ring("distributor");
   return {
     pusher: {
       // A monolith that nobody has joined yet keeps each line once rather than none.
       push: (tenant, streams) =>
-        local !== undefined && isAlone()
+        local !== undefined && rings.history?.isStandalone
           ? local.push(tenant, streams)
           : replicated.push(tenant, streams),
     },

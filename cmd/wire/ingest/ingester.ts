@@ -121,6 +121,15 @@ export function ingesterPart(
       const recalled = sharesRings(config) ? recall(settings, parts) : undefined;
       await life.start();
       await Promise.race([recalled, runtime.clock.sleep(RECALL_MS)]);
+      const { history } = rings();
+      if (history?.hadPeers === false) {
+        // Lines accepted alone have one copy, which a quorum read can miss until they are stored.
+        history.firstPeer
+          .then(() => life.flush(FLUSH_WAIT_MS))
+          .catch((err) =>
+            parts.journal.log("warn", "unreplicated lines were not flushed", { err }),
+          );
+      }
       await parts.place().join();
     },
     stop: async () => {

@@ -1,10 +1,12 @@
 /** The query frontend as the configuration wants it: its queue, its caches, its way to tails. */
+
 import type { Config } from "../../../core/config/config.ts";
 import { QuerierApi } from "../../../core/frontend/querier-api.ts";
 import { ResultsCache } from "../../../core/frontend/results-cache.ts";
 import { Frontend } from "../../../core/frontend/service.ts";
 import type { LimitsOf } from "../../../core/model/limits.ts";
 import type { QueryService } from "../../../core/ports/query-service.ts";
+import { clusterAuth } from "../auth/cluster-auth.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { compactorClient } from "../compactor/deletes-elsewhere.ts";
 import { runtime } from "../runtime.ts";
@@ -39,7 +41,7 @@ export async function openFrontend(
     ...cachesOf(config, told),
     isSharding: config.bool("query_range.parallelise_shardable_queries"),
     ...(compactor && { generation: (tenants) => compactor.generation(tenants) }),
-    ...(tailUrl !== "" && { tail: tailThrough(tailUrl) }),
+    ...(tailUrl !== "" && { tail: tailThrough(tailUrl, (await clusterAuth(config)).headers) }),
     ...(querier && { tail: querier.tail.bind(querier), lines: querier.lines.bind(querier) }),
   });
   return { ...queue, service, close: () => ending.abort() };

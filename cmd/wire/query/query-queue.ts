@@ -1,4 +1,5 @@
 /** The way of queries between frontends and queriers: the parts of it that this process has. */
+
 import { hostname } from "node:os";
 import type { Config } from "../../../core/config/config.ts";
 import { forFrontends } from "../../../core/frontend/for-frontends.ts";
@@ -18,6 +19,7 @@ import { PeerPool } from "../../../core/rpc/peer-pool.ts";
 import type { Part } from "../../../core/service/part.ts";
 import { frontendQueue, querierQueue } from "../../../core/settings/queue-config.ts";
 import type { Metrics } from "../../../core/telemetry/metrics.ts";
+import { clusterAuth } from "../auth/cluster-auth.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { grpcDialer } from "../cluster/grpc.ts";
 import { firstAddress, joinHost } from "../cluster/member-address.ts";
@@ -65,7 +67,11 @@ export async function openFrontendQueue(
 ): Promise<FrontendQueue> {
   const queue = frontendQueue(config);
   if (queue.kind === "http") {
-    return { queriers: httpQueriers(queue.url), handlers: {}, unready: () => undefined };
+    return {
+      queriers: httpQueriers(queue.url, (await clusterAuth(config)).headers),
+      handlers: {},
+      unready: () => undefined,
+    };
   }
   if (queue.kind === "frontend") {
     const queriers = new QueuedQueriers(

@@ -25,12 +25,16 @@ interface Categories {
   readonly parsed?: LabelObject;
 }
 
-export function tailThrough(base: string): QueryService["tail"] {
+export function tailThrough(
+  base: string,
+  credentials: () => Record<string, string>,
+): QueryService["tail"] {
   return async function* (tenant, { query, start, limit, delayMs }, signal) {
     const params = new URLSearchParams({ query, start: `${start}`, limit: `${limit}` });
     if (delayMs > 0) params.set("delay_for", `${Math.round(delayMs / 1000)}`);
     const url = `${base.replace(/^http/, "ws").replace(/\/$/, "")}/loki/api/v1/tail?${params}`;
     const headers = {
+      ...credentials(),
       "X-Scope-OrgID": tenant,
       "X-Loki-Response-Encoding-Flags": "categorize-labels",
     };

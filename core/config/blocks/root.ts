@@ -1,7 +1,9 @@
 /** The keys at the top of the file, and the list of blocks below them. */
+
 import { ignored, type Row, under } from "../row.ts";
 import { AUTH } from "./auth.ts";
 import { CHUNK_STORE } from "./chunk-store.ts";
+import { CLUSTER_AUTH } from "./cluster-auth.ts";
 import { COMMON } from "./common.ts";
 import { COMPACTOR } from "./compactor.ts";
 import { DISTRIBUTOR } from "./distributor.ts";
@@ -68,6 +70,23 @@ export const ROOT: readonly Row[] = [
   ["tenant_limits_allow_publish", "strings", [], "", { added: true, hidden: true }],
   ...under("server", SERVER),
   ...under("auth", AUTH),
+  ...under("cluster_auth", CLUSTER_AUTH),
+  [
+    "no_auth_tenant",
+    "string",
+    "fake",
+    "auth.no-auth-tenant",
+    { ours: "the tenant of every request when `auth_enabled` is false, as on Loki's main branch" },
+  ],
+  [
+    "lbac.enabled",
+    "bool",
+    "false",
+    "lbac.enabled",
+    {
+      ours: "label-based access control of Loki's main branch; not supported, so `true` stops the start",
+    },
+  ],
   ["internal_server.enable", "bool", "false", ""],
   ...under("internal_server", internalServer()),
   ...under("distributor", DISTRIBUTOR),
