@@ -11,6 +11,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ["model", "golang"],
   ["ports"],
   ["bytes", "concurrency"],
+  ["cache"],
   ["regex", "auth"],
   ["golang/template", "compress", "labels", "config", "sim", "remote", "rpc"],
   ["chunk", "index", "wal", "logql/syntax", "telemetry", "gossip"],

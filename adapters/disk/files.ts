@@ -1,5 +1,5 @@
 /** What both adapters of this folder need of a file system: errors in our words, names that last. */
-import { type FileHandle, open } from "node:fs/promises";
+import { type FileHandle, open, readFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import { Unavailable } from "../../core/model/errors.ts";
 
@@ -54,6 +54,11 @@ export async function readRange(
   size = Number.POSITIVE_INFINITY,
   shared = false,
 ): Promise<Uint8Array> {
+  if (offset === 0 && size === Number.POSITIVE_INFINITY && !shared) {
+    // One round trip to the I/O threads instead of four.
+    const { buffer, byteOffset, length } = await readFile(path);
+    return new Uint8Array(buffer, byteOffset, length);
+  }
   const file = await open(path);
   try {
     return await readFrom(file, offset, size, shared);

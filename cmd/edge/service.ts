@@ -5,6 +5,7 @@
 import { bunSearch } from "../../adapters/bun/byte-search.ts";
 import { systemRandom } from "../../adapters/bun/random.ts";
 import { workerClock as clock } from "../../adapters/web/clock.ts";
+import { MemoryCache } from "../../core/cache/cache.ts";
 import { ActiveDeletes } from "../../core/deletes/active.ts";
 import { BucketDeleteRequests } from "../../core/deletes/bucket-home.ts";
 import { FilteredSource } from "../../core/deletes/filtered-source.ts";
@@ -70,10 +71,13 @@ export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<
     pushBytesInflightMax: 2 * PUSH_BYTES,
   };
   const gate = await openGate(bindings, { config, tenants: settings, journal, meter: metrics });
+  const memory = new MemoryCache(CACHE_BYTES + INDEX_BYTES);
+  metrics.onPrint((meter) => memory.report(meter));
   const unread = new Bucket({
     objects: store,
     ...{ codecs, clock, limits, journal, meter: metrics, form: "plain", indexPrefix: "index/" },
     uploader: `worker-${clock.now()}`,
+    memory,
     cacheBytes: CACHE_BYTES,
     keeping: { readersBytes: INDEX_BYTES, listingMs: LISTING_MS },
   });

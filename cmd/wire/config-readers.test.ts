@@ -136,6 +136,7 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
       "grpc_listen_address grpc_listen_port grpc_server_max_concurrent_streams grpc_server_max_recv_msg_size grpc_server_max_send_msg_size grpc_tls_config",
   },
   "cmd/wire/storage/caches.ts": {
+    storage_config: "memory_cache_bytes",
     ...each(RESULT_CACHES, ".embedded_cache", "max_size_mb ttl"),
     ...each(CACHES, "", "default_validity memcached.batch_size memcached.expiration"),
     ...each(

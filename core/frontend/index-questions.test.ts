@@ -10,7 +10,7 @@ import {
   signal,
   TENANTS,
 } from "../../fixtures/http/frontend.ts";
-import { MemoryCache } from "../concurrency/memory-cache.ts";
+import { EmbeddedCache } from "../cache/embedded-cache.ts";
 import { printLabels } from "../labels/labels.ts";
 import { nsOf } from "../model/time.ts";
 import type { QueryService } from "../ports/query-service.ts";
@@ -22,7 +22,7 @@ import { ResultsCache } from "./results-cache.ts";
 const OLD = { start: START, end: START + nsOf(1_200_000) };
 
 function cached(generationOf = () => "") {
-  const cache = new MemoryCache({ bytesMax: 1 << 24, ttlMs: 0, clock: new SimClock() });
+  const cache = new EmbeddedCache({ bytesMax: 1 << 24, ttlMs: 0, clock: new SimClock() });
   const indexCaches = { labels: cache, series: cache, stats: cache, volume: cache };
   return given(0, {
     results: new ResultsCache(cache),

@@ -10,7 +10,7 @@ import {
   signal,
   TENANTS,
 } from "../../fixtures/http/frontend.ts";
-import { MemoryCache } from "../concurrency/memory-cache.ts";
+import { EmbeddedCache } from "../cache/embedded-cache.ts";
 import { BadRequest } from "../model/errors.ts";
 import type { QueryRequest, QueryService } from "../ports/query-service.ts";
 import { SimClock } from "../sim/clock.ts";
@@ -50,7 +50,7 @@ for (const minutes of [0, 5, 15]) {
 
 test("what is known is not asked for again, and answers stay the same", async () => {
   const clock = new SimClock(END);
-  const cache = new MemoryCache({ bytesMax: 64 << 20, ttlMs: 0, clock });
+  const cache = new EmbeddedCache({ bytesMax: 64 << 20, ttlMs: 0, clock });
   const { frontend, querier, asked } = given(15 * 60_000, { results: new ResultsCache(cache) });
   const minute = 60_000_000_000n;
   const windows = [

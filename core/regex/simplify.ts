@@ -4,7 +4,7 @@
  * failedexpired", and on a label `foo.*` is no longer anchored. Users see these answers from Loki, so
  * they get the same from us.
  */
-import { Lately } from "../model/lately.ts";
+import { Memo } from "../cache/cache.ts";
 import type { Node } from "./node.ts";
 import { parseRegex } from "./parse.ts";
 import { compileRegex, type Regex } from "./regex.ts";
@@ -34,11 +34,11 @@ const CONCAT_MAX = 3;
 
 /** The filters that stand for a pattern. Throws BadRequest in Go's words when it is none. */
 export function simplifyRegex(pattern: string, mode: SimplifyMode): Simplified {
-  return lately.get(`${mode} ${pattern}`, () => simplifyAnew(pattern, mode));
+  return simplified.get(`${mode} ${pattern}`, () => simplifyAnew(pattern, mode));
 }
 
 /** Each part of a query asks for the same, and has the automaton that those before it built. Few, for one may take megabytes. */
-const lately = new Lately<Simplified>(4);
+const simplified = new Memo<Simplified>(4);
 
 function simplifyAnew(pattern: string, mode: SimplifyMode): Simplified {
   const whole = mode === "label" ? compileRegex(pattern, { anchored: true }) : undefined;

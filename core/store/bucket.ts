@@ -2,6 +2,8 @@
  * One bucket with everything to read it and, when its schema is known, to write it. Of a schema whose
  * periods lie in several stores it has those of its own; core/store/objects/buckets.ts puts such buckets together.
  */
+
+import { MemoryCache } from "../cache/cache.ts";
 import { boltIngesterName, ingesterFileName, tableNamed } from "../index/table.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
 import type { LimitsOf } from "../model/limits.ts";
@@ -45,6 +47,8 @@ export interface BucketOptions {
   /** How index files are kept. */
   readonly keeping?: IndexKeeping;
   readonly meter?: Meter;
+  /** The cache of the process. Without it the bucket has its own. */
+  readonly memory?: MemoryCache;
   /** Queries do without what the store does not give while it is away. */
   readonly impatient?: boolean;
   /** Makes what lies beside chunks that are put here; without it they have nothing. */
@@ -78,7 +82,7 @@ export class Bucket implements ChunkSink {
     this.#options = options;
     this.#owns = owns;
     this.#head = schema === undefined ? undefined : new IndexHead(schema, owns);
-    const { journal, meter = UNMETERED } = options;
+    const { journal, meter = UNMETERED, memory = new MemoryCache() } = options;
     const name = "loki_boltdb_shipper_request_duration_seconds";
     const asked = (store: ObjectStore) => (options.impatient ? new ImpatientStore(store) : store);
     const metered = new MeteredStore(asked(this.indexObjects), { meter, clock, name });
@@ -89,6 +93,7 @@ export class Bucket implements ChunkSink {
       prefix,
       journal,
       meter,
+      memory,
       ...options.keeping,
     });
     const { makeSkipFile, skipFilesLater, cacheBytes } = options;
@@ -101,6 +106,7 @@ export class Bucket implements ChunkSink {
       skipCacheBytes: options.skipCacheBytes,
       makeSkipFile,
       skipFilesLater,
+      memory,
       cacheBytes,
       ...known,
     });

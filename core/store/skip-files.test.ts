@@ -6,7 +6,7 @@ import { portableSearch } from "../bytes/search.ts";
 import { utf8 } from "../bytes/text.ts";
 import { encodeChunk } from "../chunk/builder.ts";
 import { chunkKey } from "../chunk/keys.ts";
-import { encodeObject, openObject } from "../chunk/object.ts";
+import { encodeObject } from "../chunk/object.ts";
 import { portableCodecs } from "../compress/table.ts";
 import { ENCODINGS } from "../ports/codecs.ts";
 import { SimClock } from "../sim/clock.ts";
@@ -177,40 +177,6 @@ test("what is unpacked of a file counts against the memory of all", async () => 
   assert.ok(skips.held(other));
   await skips.held(place)!.outline({ metadata: "all", words: new Set() }, portableCodecs);
   assert.deepEqual([skips.held(other), skips.held(place)?.blocks], [undefined, 1]);
-});
-
-test("a chunk that is put while queries come is in the cache, with bytes of its own", async () => {
-  const { objects, place } = await given();
-  const key = chunkKey("v13", place.tenant, 7n, place.ref);
-  const object = (await objects.get(key))!;
-  const chunks = new ChunkStore({ objects, form: "plain", cacheBytes: 1 << 20 });
-  const afterPut = async () => {
-    const lent = object.slice();
-    await chunks.put({ ...place, tenant: "t" as never, labels: [], object: lent });
-    lent.fill(0);
-    await objects.delete(key);
-    return (await chunks.get(place))?.chunk.slice();
-  };
-  assert.equal(await afterPut(), undefined);
-  chunks.skips.held(place);
-  assert.deepEqual([...(await afterPut())!], [...openObject(object).chunk]);
-});
-
-test("chunks that are put fill the cache once in two minutes at most", async () => {
-  const { objects, place } = await given();
-  const object = (await objects.get(chunkKey("v13", place.tenant, 7n, place.ref)))!;
-  const clock = new SimClock();
-  const chunks = new ChunkStore({ objects, clock, form: "plain", cacheBytes: 2 * object.length });
-  const isCached = async (checksum: number) => {
-    const own = { ...place, ref: { ...place.ref, checksum } };
-    chunks.skips.held(own);
-    await chunks.put({ ...own, tenant: "t" as never, labels: [], object });
-    await objects.delete(chunkKey("v13", own.tenant, 7n, own.ref));
-    return (await chunks.get(own)) !== undefined;
-  };
-  assert.deepEqual([await isCached(1), await isCached(2), await isCached(3)], [true, true, false]);
-  await clock.advance(61_000);
-  assert.deepEqual([await isCached(4), await isCached(5)], [true, false]);
 });
 
 test("a file that leaves the cache is released, unless it was asked for lately", async () => {

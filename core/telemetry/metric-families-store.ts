@@ -49,6 +49,11 @@ export const STORE: readonly Row[] = [
     OUTCOMES,
   ],
   ["loki_chunk_fetcher_fetched_size_bytes", "histogram", "Size of chunks fetched from the store."],
+  ["lokits_cache_budget_bytes", "gauge", "Limit of all regions of the in-process cache together."],
+  ["lokits_cache_bytes", "gauge", "Size of a region of the in-process cache."],
+  ["lokits_cache_hits_total", "counter", "Lookups that the in-process cache answered."],
+  ["lokits_cache_misses_total", "counter", "Lookups that the in-process cache did not answer."],
+  ["lokits_cache_evictions_total", "counter", "Entries evicted from the in-process cache."],
   ["lokits_index_open_bytes", "gauge", "Index files that are kept open, decompressed."],
   ["loki_boltdb_shipper_compactor_running", "gauge", "Whether this process compacts.", ONE],
   [

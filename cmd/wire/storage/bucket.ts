@@ -1,5 +1,6 @@
 /** Opens buckets by an address or a configuration; their schema comes from the latter, or from what is in them. */
 
+import type { MemoryCache } from "../../../core/cache/cache.ts";
 import type { LimitsOf } from "../../../core/model/limits.ts";
 import type { Schema } from "../../../core/model/schema.ts";
 import type { Journal } from "../../../core/ports/journal.ts";
@@ -78,6 +79,7 @@ export interface BucketParts {
   readonly isQueried?: boolean;
   readonly skipCacheBytes?: number;
   readonly skipFilesLater?: boolean;
+  readonly memory?: MemoryCache;
   readonly cacheBytes?: number;
   /** How each store's index files are kept, in the order of the stores. */
   readonly keepings?: readonly IndexKeeping[];

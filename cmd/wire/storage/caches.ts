@@ -1,11 +1,13 @@
 /** A cache as Loki's blocks describe it: memcached, or memory of this process. */
 import { MemcachedCache } from "../../../adapters/memcached/cache.ts";
-import { MemoryCache } from "../../../core/concurrency/memory-cache.ts";
+import { MemoryCache } from "../../../core/cache/cache.ts";
+import { EmbeddedCache } from "../../../core/cache/embedded-cache.ts";
 import type { Config } from "../../../core/config/config.ts";
 import type { Cache } from "../../../core/ports/cache.ts";
 import type { Journal } from "../../../core/ports/journal.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import { cachedObjects } from "../../../core/store/objects/cached-objects.ts";
+import { memoryLimit } from "../memory.ts";
 import { addressesOf } from "../names.ts";
 import { runtime } from "../runtime.ts";
 import { type ConfiguredStore, throughCalls } from "./store-config.ts";
@@ -17,6 +19,42 @@ const WAITING_BYTES_MAX = 32 << 20;
 const EXPIRATION_MAX = 30 * 86_400;
 /** Servers that were not found are looked for again so soon. */
 const MISSING_MS = 5000;
+
+const DEFAULT_BUDGET_MAX = 512 << 20;
+const REGION_SIZES = ["chunk_cache_bytes", "skip_cache_bytes", "tsdb_shipper.open_files_bytes"];
+const RESULTS_CACHES = [
+  "results_cache",
+  "index_stats_results_cache",
+  "volume_results_cache",
+  "series_results_cache",
+  "label_results_cache",
+];
+
+const memoryCaches = new WeakMap<Config, MemoryCache>();
+
+/** The one in-process cache of the server that has this configuration. */
+export function memoryCache(config: Config): MemoryCache {
+  let cache = memoryCaches.get(config);
+  if (cache === undefined) {
+    const budget = config.bytes("storage_config.memory_cache_bytes") || defaultBudget(config);
+    memoryCaches.set(config, (cache = new MemoryCache(budget)));
+  }
+  return cache;
+}
+
+/** A region size that is set explicitly is granted in full. */
+function defaultBudget(config: Config): number {
+  let bytes = Math.min(DEFAULT_BUDGET_MAX, Math.floor(memoryLimit() / 4));
+  for (const name of REGION_SIZES) {
+    const key = `storage_config.${name}`;
+    if (!config.isDefault(key)) bytes += config.bytes(key);
+  }
+  for (const name of RESULTS_CACHES) {
+    const key = `query_range.${name}.cache.embedded_cache.max_size_mb`;
+    if (!config.isDefault(key)) bytes += config.number(key) * 2 ** 20;
+  }
+  return bytes;
+}
 
 export interface CacheTold {
   readonly journal: Journal;
@@ -65,7 +103,12 @@ function cacheOf(config: Config, block: string, { journal, signal }: CacheTold):
   if (names === "") {
     const megabytes = config.number(`${block}.embedded_cache.max_size_mb`);
     const ttlMs = config.ms(`${block}.embedded_cache.ttl`);
-    return new MemoryCache({ bytesMax: megabytes * 2 ** 20, ttlMs, clock: runtime.clock });
+    return new EmbeddedCache({
+      memory: memoryCache(config),
+      bytesMax: megabytes * 2 ** 20,
+      ttlMs,
+      clock: runtime.clock,
+    });
   }
   let servers: readonly string[] = [];
   const look = async () => {

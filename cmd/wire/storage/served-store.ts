@@ -23,7 +23,7 @@ import { PrefixedStore } from "../../../core/store/objects/prefixed.ts";
 import { memoryLimit } from "../memory.ts";
 import { runtime } from "../runtime.ts";
 import { bucketsOf } from "./bucket.ts";
-import { behindCaches } from "./caches.ts";
+import { behindCaches, memoryCache } from "./caches.ts";
 import { IN_IDLE_TIME, skipCacheBytes, skippingOf } from "./skip-files.ts";
 import type { ConfiguredStore, PeriodStore } from "./store-config.ts";
 
@@ -90,6 +90,7 @@ export class ServedStore {
       meter,
       uploader,
       keepings,
+      memory: memoryCache(config),
       isQueried: parts.roles.includes("querier"),
       skipCacheBytes: skipCacheBytes(config) / storage.stores.length,
       ...IN_IDLE_TIME,

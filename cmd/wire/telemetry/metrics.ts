@@ -14,6 +14,7 @@ import { Metrics } from "../../../core/telemetry/metrics.ts";
 import { BUILD } from "../../common/version.ts";
 import { MEMBER_STATES } from "../cluster/member-states.ts";
 import { runtime } from "../runtime.ts";
+import { memoryCache } from "../storage/caches.ts";
 
 export function openMetrics(config: Config): Metrics {
   const metrics = new Metrics(FAMILIES);
@@ -39,6 +40,7 @@ export function openMetrics(config: Config): Metrics {
   const limit = config.number("server.http_listen_conn_limit");
   metrics.gauge("loki_tcp_connections_limit", limit, protocol);
   metrics.onPrint(gaugeProcess);
+  metrics.onPrint((meter) => memoryCache(config).report(meter));
   return metrics;
 }
 

@@ -57,9 +57,18 @@ export const STORAGE: readonly Row[] = [
   ],
   ...SHIPPERS,
   [
+    "memory_cache_bytes",
+    "size",
+    "0",
+    "store.memory-cache-bytes",
+    {
+      ours: "limit of all in-process caches together; 0 is a quarter of what the process may use, 512MB at most, plus the cache sizes that are set explicitly",
+    },
+  ],
+  [
     "chunk_cache_bytes",
     "size",
-    "64MB",
+    "32MB",
     "store.chunk-cache-bytes",
     {
       ours: "chunks that stay in memory, packed, for the next query; the default gives way to a 16th of the memory",

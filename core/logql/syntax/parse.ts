@@ -6,9 +6,9 @@
 
 import * as ohm from "ohm-js";
 import { utf8Size } from "../../bytes/text.ts";
+import { Memo } from "../../cache/cache.ts";
 import { quote } from "../../golang/quote.ts";
 import { BadRequest } from "../../model/errors.ts";
-import { Lately } from "../../model/lately.ts";
 import type { Matcher } from "../../model/matcher.ts";
 import type { Expr, LogExpr } from "./ast.ts";
 import { buildQuery } from "./build.ts";
@@ -86,7 +86,7 @@ export function parseSelector(
 }
 
 /** Trees of texts that came lately: dashboards and rules send the same again and again, and nobody changes a tree. */
-const trees = new Lately<Expr>(512);
+const trees = new Memo<Expr>(512);
 const KEPT_CHARS_MAX = 1024;
 
 function parseTree(text: string, options: ParseOptions): Expr {

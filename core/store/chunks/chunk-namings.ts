@@ -20,6 +20,8 @@ export class ChunkNamings {
   readonly #form: KeyForm;
   /** The naming that found an object last where its own did not, by that. */
   readonly #found = new Map<string, Naming>();
+  /** Results of `all` by native schema. */
+  readonly #orders = new Map<SchemaVersion, readonly Naming[]>();
 
   constructor({ schema, form }: { readonly schema?: Schema; readonly form: KeyForm }) {
     this.#schema = schema;
@@ -34,8 +36,14 @@ export class ChunkNamings {
   }
 
   /** Each once, the one that worked last first. */
-  all(ref: ChunkRef): Naming[] {
+  all(ref: ChunkRef): readonly Naming[] {
     const native = this.native(ref);
+    let order = this.#orders.get(native.schema);
+    if (order === undefined) this.#orders.set(native.schema, (order = this.#order(native)));
+    return order;
+  }
+
+  #order(native: Naming): Naming[] {
     const all = [native];
     const found = this.#found.get(kindOf(native));
     if (found !== undefined) all.unshift(found);
@@ -51,6 +59,7 @@ export class ChunkNamings {
 
   worked(ref: ChunkRef, naming: Naming): void {
     this.#found.set(kindOf(this.native(ref)), naming);
+    this.#orders.clear();
   }
 
   /** The key as Loki would write it; where no schema says it, as others were found. */

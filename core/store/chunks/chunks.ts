@@ -2,17 +2,17 @@
 
 import { shared } from "../../bytes/copy.ts";
 import { release } from "../../bytes/release.ts";
+import { type CacheRegion, MemoryCache } from "../../cache/cache.ts";
 import { type ChunkObject, openObject } from "../../chunk/object.ts";
-import { TokenBucket } from "../../concurrency/token-bucket.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { Schema, SchemaVersion } from "../../model/schema.ts";
+import type { ScanStats } from "../../model/stats.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { GetOptions, ObjectStore } from "../../ports/object-store.ts";
 import { Later } from "../later.ts";
 import type { ChunkPlace, StoredChunk } from "../sink.ts";
 import { type MakeSkipFile, SkipFiles } from "../skip-files.ts";
-import { ChunkCache, type Sized } from "./chunk-cache.ts";
 import { ChunkNamings, type KeyForm, objectName } from "./chunk-namings.ts";
 
 export interface ChunkStoreOptions {
@@ -27,6 +27,7 @@ export interface ChunkStoreOptions {
   readonly isQueried?: boolean | undefined;
   readonly skipCacheBytes?: number | undefined;
   readonly clock?: Clock;
+  readonly memory?: MemoryCache;
   /** Bytes of chunks that stay in memory for the next query; none when left out. */
   readonly cacheBytes?: number | undefined;
 }
@@ -35,14 +36,18 @@ export interface ChunkStoreOptions {
 const MISSES = 16;
 /** Deleted chunks whose names are looked for. */
 const PROBES = 16;
-/** Chunks that are put may fill the cache once in so many seconds. More would be gone before they are asked for, and take the rest along. */
-const TURNOVER_SECONDS = 120;
+/** Smaller chunks are copied to a thread faster than shared memory is allocated. Uncompressed KiB. */
+const SHARED_MIN_KB = 512;
+/** The key, labels and object headers of a cached chunk. */
+const ENTRY_OVERHEAD_BYTES = 1024;
 
 export class ChunkStore {
   /** What lies beside the chunks: it comes and goes with them. */
   readonly skips: SkipFiles;
   readonly #options: ChunkStoreOptions;
-  readonly #cache: ChunkCache<ChunkObject & Sized> | undefined;
+  /** The cache of the process, for values derived from these chunks. */
+  readonly memory: MemoryCache;
+  readonly #cache: CacheRegion<ChunkObject>;
   readonly #namings: ChunkNamings;
   /** How many chunks were deleted with a look at every name, and whether one had another than its own. */
   #probes = 0;
@@ -51,8 +56,6 @@ export class ChunkStore {
   #misses = 0;
   /** Chunks that get their skip files when there is time; one that a stop leaves out has its file from the compactor. */
   readonly #skipless: Later<ChunkPlace>;
-  /** Bytes that puts may add to the cache. */
-  readonly #putRoom: TokenBucket;
 
   constructor(options: ChunkStoreOptions) {
     this.#options = options;
@@ -62,9 +65,8 @@ export class ChunkStore {
     // A flush needs the memory first, unless queries read text for want of the files.
     const waitsMax = () => (this.skips.areWanted ? 0 : 10);
     this.#skipless = new Later((place) => this.#skipStored(place), { clock, waitsMax });
-    const { cacheBytes = 0 } = options;
-    this.#cache = cacheBytes > 0 ? new ChunkCache(cacheBytes) : undefined;
-    this.#putRoom = new TokenBucket(cacheBytes, clock?.ticksMs() ?? 0);
+    this.memory = options.memory ?? new MemoryCache();
+    this.#cache = this.memory.region("chunks", { maxBytes: options.cacheBytes ?? 0 });
   }
 
   /** The same chunks through another way to the same store, such as one that refuses writes. */
@@ -78,18 +80,9 @@ export class ChunkStore {
     meter?.count("loki_chunk_store_stored_chunks_total", 1, { user: tenant });
     meter?.count("loki_chunk_store_stored_chunk_bytes_total", object.length, { user: tenant });
     const place = { tenant, fingerprint, ref };
-    // While queries run, the next ones will want what is about to leave the ingester's memory.
-    if (this.skips.areWanted && this.#takesPut(object.length))
-      await this.#cache?.get(cacheKeyOf(place), async () => copyOf(object));
     if (filters !== undefined) this.skips.expect(place, filters);
     if (this.#options.skipFilesLater && this.skips.areMade) this.#skipless.add(place);
     else await this.#skip(place, object);
-  }
-
-  #takesPut(bytes: number): boolean {
-    const { cacheBytes: burst = 0, clock } = this.#options;
-    const limits = { rate: burst / TURNOVER_SECONDS, burst };
-    return this.#putRoom.take(bytes, limits, clock?.ticksMs() ?? 0);
   }
 
   /** Whether queries are about, and would read the text of a chunk that was put, since its skip file is yet to be made. */
@@ -100,7 +93,7 @@ export class ChunkStore {
   }
 
   async #skipStored(place: ChunkPlace): Promise<void> {
-    const held = this.#cache?.held(cacheKeyOf(place));
+    const held = this.#cache.peek(cacheKeyOf(place));
     if (held !== undefined) return void (await this.skips.add(place, held.chunk));
     // Not in memory that threads share: that waits for a full collection, and a flush reads all its chunks so.
     const bytes = await this.#read(place, {});
@@ -122,13 +115,24 @@ export class ChunkStore {
    * Undefined when there is no such object; Corrupt when it is not what its key says. What lies in its
    * blocks is checked when they are read.
    */
-  async get(place: ChunkPlace, signal?: AbortSignal): Promise<ChunkObject | undefined> {
-    if (this.#cache === undefined) return await this.#fetch(place, signal);
-    const fetch = async (own: AbortSignal) => {
-      const object = await this.#fetch(place, own);
-      return object && sized(object);
+  async get(
+    place: ChunkPlace,
+    signal?: AbortSignal,
+    stats?: ScanStats,
+  ): Promise<ChunkObject | undefined> {
+    signal?.throwIfAborted();
+    if (this.#cache.maxBytes === 0) return await this.#fetch(place, signal, stats);
+    const key = cacheKeyOf(place);
+    const cached = this.#cache.get(key);
+    if (cached !== undefined) {
+      if (stats !== undefined) stats.chunkCacheHits++;
+      return cached;
+    }
+    const loader = async () => {
+      const value = await this.#fetch(place, signal, stats);
+      return value && { value, bytes: value.chunk.length + ENTRY_OVERHEAD_BYTES };
     };
-    return await this.#cache.get(cacheKeyOf(place), fetch, signal);
+    return await this.#cache.load(key, loader, signal);
   }
 
   /** The object, or a part of it; undefined when there is no such object. */
@@ -140,17 +144,24 @@ export class ChunkStore {
     return await this.#read(place, { ...(range && { range }), ...(signal && { signal }) });
   }
 
-  async #fetch(place: ChunkPlace, signal?: AbortSignal): Promise<ChunkObject | undefined> {
+  async #fetch(
+    place: ChunkPlace,
+    signal?: AbortSignal,
+    stats?: ScanStats,
+  ): Promise<ChunkObject | undefined> {
     const count = (status: string) =>
       this.#options.meter?.count("loki_store_chunks_downloaded_total", 1, { status });
     try {
-      const bytes = await this.#read(place, { shared: true, ...(signal && { signal }) });
+      const isShared = place.ref.kb >= SHARED_MIN_KB;
+      const bytes = await this.#read(place, { shared: isShared, ...(signal && { signal }) }, stats);
       if (bytes !== undefined) {
+        if (stats !== undefined) stats.chunkRequestBytes += bytes.length;
         const source = { source: "store" };
         this.#options.meter?.observe("loki_chunk_fetcher_fetched_size_bytes", bytes.length, source);
       }
       // One that stays is copied once, and not for each part of each query that has a block of it.
-      const chunk = bytes && openAs(place, this.#cache === undefined ? bytes : shared(bytes));
+      const chunk =
+        bytes && openAs(place, isShared && this.#cache.maxBytes > 0 ? shared(bytes) : bytes);
       count(chunk === undefined ? "failure" : "success");
       return chunk;
     } catch (error) {
@@ -164,7 +175,7 @@ export class ChunkStore {
    * Loki would use, so have the others, and one request is enough.
    */
   async remove(place: ChunkPlace): Promise<void> {
-    this.#cache?.forget(cacheKeyOf(place));
+    this.#cache.delete(cacheKeyOf(place));
     await this.skips.remove(place);
     const native = this.#namings.native(place.ref);
     if (this.#probes >= PROBES && !this.#isForeign) {
@@ -191,9 +202,14 @@ export class ChunkStore {
     return undefined;
   }
 
-  async #read(place: ChunkPlace, options: GetOptions): Promise<Uint8Array | undefined> {
+  async #read(
+    place: ChunkPlace,
+    options: GetOptions,
+    stats?: ScanStats,
+  ): Promise<Uint8Array | undefined> {
     const namings = this.#namings.all(place.ref);
     for (const naming of namings) {
+      if (stats !== undefined) stats.chunkRequests++;
       const bytes = await this.#options.objects.get(objectName(place, naming), options);
       if (bytes === undefined) continue;
       if (naming !== namings[0]) this.#namings.worked(place.ref, naming);
@@ -202,20 +218,11 @@ export class ChunkStore {
     // An index names it, so it was there: a store whose copies lag may have it in a moment.
     if (this.#misses++ >= MISSES && this.#misses % MISSES !== 0) return undefined;
     const name = objectName(place, namings[0]!);
+    if (stats !== undefined) stats.chunkRequests++;
     const bytes = await this.#options.objects.get(name, { ...options, named: true });
     if (bytes !== undefined) this.#misses = 0;
     return bytes;
   }
-}
-
-/** One that outlasts its bytes, which are somebody else's. */
-function copyOf(object: Uint8Array): ChunkObject & Sized {
-  const copy = shared(object);
-  return sized(openObject(copy === object ? object.slice() : copy));
-}
-
-function sized(object: ChunkObject): ChunkObject & Sized {
-  return { ...object, size: object.chunk.length };
 }
 
 function cacheKeyOf({ tenant, fingerprint, ref }: ChunkPlace): string {

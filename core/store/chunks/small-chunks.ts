@@ -2,6 +2,8 @@
  * Reads the exact size of small chunks: an index knows whole KiB, so a stream of a few lines would weigh nothing
  * or twice as much. Where a question is about few chunks, the small ones among them are looked at, each once.
  */
+
+import type { CacheRegion } from "../../cache/cache.ts";
 import { readTable } from "../../chunk/decode.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Away, Corrupt } from "../../model/errors.ts";
@@ -12,16 +14,17 @@ import type { ChunkStore } from "./chunks.ts";
 
 /** Chunks of a question that are looked at; of more the sums are right enough. */
 export const LOOKED_AT_MAX = 64;
-/** Sizes that are remembered. */
-const KNOWN_MAX = 10_000;
+const CACHE_BYTES = 1 << 20;
+const ENTRY_BYTES = 128;
 
 export class SmallChunks {
   readonly #chunks: ChunkStore;
   /** KiB by place. */
-  readonly #known = new Map<string, number>();
+  readonly #known: CacheRegion<number>;
 
   constructor(chunks: ChunkStore) {
     this.#chunks = chunks;
+    this.#known = chunks.memory.region("chunk_sizes", { maxBytes: CACHE_BYTES });
   }
 
   /** The same chunks, the small ones with a size that is no whole number of KiB. */
@@ -55,8 +58,7 @@ export class SmallChunks {
       if (error instanceof Away) return ref.kb;
       throw error;
     }
-    if (this.#known.size >= KNOWN_MAX) this.#known.clear();
-    this.#known.set(key, kb);
+    this.#known.set(key, kb, ENTRY_BYTES);
     return kb;
   }
 

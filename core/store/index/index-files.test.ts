@@ -70,19 +70,3 @@ test("a file that was let go of while it is looked at does not count when it is 
   for (let asked = 0; asked < 2; asked++) old.find(EVERYTHING, []);
   assert.equal(gauge.bytes, young.bytes);
 });
-
-test("what is uploaded stays open while queries come, and not otherwise", async () => {
-  const [objects, clock] = [new MemoryObjectStore(), new SimClock(0n)];
-  const files = new IndexFiles({ objects, clock, codecs: portableCodecs, prefix: "index/" });
-  const staysOpen = async (name: string) => {
-    await files.upload("index_1", name, new IndexWriter({ version: 3 }).finish());
-    const key = `index/index_1/${name}.gz`;
-    await objects.delete(key);
-    return (await files.open({ key, common: true }))?.common === true;
-  };
-  assert.equal(await staysOpen("a.tsdb"), false);
-  await Array.fromAsync(files.listAll(["index_1"], SINGLE_TENANT));
-  assert.equal(await staysOpen("b.tsdb"), true);
-  await clock.advance(31_000);
-  assert.equal(await staysOpen("c.tsdb"), false);
-});

@@ -3,6 +3,7 @@
  * is fetched once however many ask for it at once; with a cache on disk, once for good.
  */
 
+import { type CacheRegion, MemoryCache } from "../../cache/cache.ts";
 import { startedAhead } from "../../concurrency/started-ahead.ts";
 import { IndexReader } from "../../index/reader.ts";
 import { GZIP_SUFFIX, isBoltKey, TENANT_LABEL } from "../../index/table.ts";
@@ -15,16 +16,15 @@ import { type Journal, SILENT } from "../../ports/journal.ts";
 import { type Meter, UNMETERED } from "../../ports/meter.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { IndexCache } from "./index-cache.ts";
-import { KeptIndexes } from "./kept-indexes.ts";
 import type { Listing } from "./listing.ts";
 import { Listings, type Look } from "./listings.ts";
-import type { OpenIndex } from "./open-index.ts";
+import { OpenIndex } from "./open-index.ts";
 import { fetchStoredIndex } from "./stored-index.ts";
 
 /** Files and listings that one question waits for at once. */
 const FETCHES_AT_ONCE = 8;
-/** So long after a query, what is uploaded stays open. */
-const ASKED_MS = 30_000;
+/** Default limit of open files: their decompressed bytes and decoded columns. */
+const READERS_BYTES = 256 << 20;
 
 export interface IndexPlace {
   readonly key: string;
@@ -45,6 +45,7 @@ export interface IndexFilesOptions extends IndexKeeping {
   readonly clock: Clock;
   /** Where tables lie: `index/`. */
   readonly prefix: string;
+  readonly memory?: MemoryCache;
   readonly journal?: Journal;
   readonly meter?: Meter;
 }
@@ -58,14 +59,13 @@ export interface OpenedIndex {
 export class IndexFiles {
   readonly #options: IndexFilesOptions;
   readonly #listings: Listings;
-  readonly #kept: KeptIndexes;
-  readonly #opening = new Map<string, Promise<OpenIndex | undefined>>();
-  #askedMs = Number.NEGATIVE_INFINITY;
+  readonly #readers: CacheRegion<OpenIndex>;
 
   constructor(options: IndexFilesOptions) {
     this.#options = options;
     this.#listings = new Listings(options);
-    this.#kept = new KeptIndexes(options.readersBytes, options.meter);
+    const { memory = new MemoryCache(), readersBytes: maxBytes = READERS_BYTES } = options;
+    this.#readers = memory.region("index", { maxBytes, keepsOversized: true });
   }
 
   /** Table names, newest first. */
@@ -92,7 +92,6 @@ export class IndexFiles {
     tenant: Tenant,
     look?: Look,
   ): AsyncGenerator<readonly [string, readonly IndexPlace[]]> {
-    this.#askedMs = this.#options.clock.ticksMs();
     yield* startedAhead(tables, FETCHES_AT_ONCE, (table) => this.list(table, tenant, look));
   }
 
@@ -131,17 +130,18 @@ export class IndexFiles {
 
   /** Undefined when the file is gone: a compactor has replaced it, the next listing will say by what. */
   async open({ key, common }: IndexPlace): Promise<OpenIndex | undefined> {
-    const known = this.#kept.use(key);
+    const known = this.#readers.get(key);
     if (known !== undefined) {
+      this.#resize(key, known);
       this.#options.cache?.use(this.#placeOf(key));
       return known;
     }
-    let opening = this.#opening.get(key);
-    if (opening === undefined) {
-      opening = this.#read({ key, common }).finally(() => this.#opening.delete(key));
-      this.#opening.set(key, opening);
-    }
-    return await opening;
+    const file = await this.#readers.load(key, async () => {
+      const value = await this.#read({ key, common });
+      return value && { value, bytes: value.bytes };
+    });
+    if (file !== undefined) this.#resize(key, file);
+    return file;
   }
 
   /** What the entries of a file of the older index look like; undefined when it is gone or of another kind. */
@@ -159,7 +159,7 @@ export class IndexFiles {
 
   /** Writes an index file and makes it known. `packed` is what the bucket gets of it, when that is not the same compressed. */
   async upload(table: string, name: string, bytes: Uint8Array, packed?: Uint8Array): Promise<void> {
-    const { codecs, prefix, objects, meter = UNMETERED, cache, clock } = this.#options;
+    const { codecs, prefix, objects, meter = UNMETERED, cache } = this.#options;
     const stored = packed ?? (await codecs.compress(ENCODINGS.gzip, bytes));
     const key = `${prefix}${table}/${name}${GZIP_SUFFIX}`;
     const count = (status: string) =>
@@ -171,9 +171,6 @@ export class IndexFiles {
       throw error;
     }
     count("success");
-    // The next query would fetch it, and wait for that.
-    if (clock.ticksMs() - this.#askedMs < ASKED_MS)
-      this.#kept.keep(key, !name.includes("/"), bytes);
     this.#listings.add(key);
     await cache?.put(this.#placeOf(key), bytes);
   }
@@ -181,7 +178,7 @@ export class IndexFiles {
   /** Forgets listings and readers, so that the next look asks the store. */
   forget(): void {
     this.#listings.forget();
-    this.#kept.clear();
+    this.#readers.clear();
   }
 
   /** Where the cache has a file: its key without prefix and compression. */
@@ -201,7 +198,20 @@ export class IndexFiles {
   async #read({ key, common }: IndexPlace): Promise<OpenIndex | undefined> {
     const cached = await this.#options.cache?.get(this.#placeOf(key));
     const bytes = cached ?? (await this.#fetch(key));
-    return bytes && this.#kept.keep(key, common, bytes);
+    if (bytes === undefined) return undefined;
+    const file: OpenIndex = new OpenIndex(IndexReader.open(bytes), {
+      common,
+      isSized: !isBoltKey(key),
+      bytesMax: this.#readers.maxBytes,
+      grown: () => this.#resize(key, file),
+    });
+    return file;
+  }
+
+  /** An open file grows as queries decode parts of it. */
+  #resize(key: string, file: OpenIndex): void {
+    if (this.#readers.peek(key) === file) this.#readers.set(key, file, file.bytes);
+    this.#options.meter?.gauge("lokits_index_open_bytes", this.#readers.bytes);
   }
 
   async #fetch(key: string): Promise<Uint8Array | undefined> {

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crc32c } from "../../bytes/crc32c.ts";
 import { utf8 } from "../../bytes/text.ts";
+import { EmbeddedCache } from "../../cache/embedded-cache.ts";
 import { filesystemKey } from "../../chunk/keys.ts";
-import { MemoryCache } from "../../concurrency/memory-cache.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
 import { Metrics } from "../../telemetry/metrics.ts";
@@ -15,7 +15,7 @@ const KEY = `fake/c3a8d9abf646ef12/18bcfe56800:18bcfe56be8:${crc32c(BYTES).toStr
 const INDEX = "index/index_19658/1-a-1.tsdb.gz";
 
 function given(hasWritten = false) {
-  const cache = new MemoryCache({ bytesMax: 1 << 20, ttlMs: 0, clock: new SimClock() });
+  const cache = new EmbeddedCache({ bytesMax: 1 << 20, ttlMs: 0, clock: new SimClock() });
   const [store, meter] = [new MemoryObjectStore(), new Metrics()];
   const caches = hasWritten ? { written: cache } : { chunks: cache, index: cache };
   return { cache, store, meter, cached: cachedObjects(store, { ...caches, meter }) };

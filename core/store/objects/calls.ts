@@ -18,6 +18,8 @@ export class StoreCalls {
   readonly #clock: Clock;
   readonly #journal: Journal;
   readonly #end = new AbortController();
+  /** A query makes thousands of calls with one signal, and combining signals is slow. */
+  readonly #combined = new WeakMap<AbortSignal, AbortSignal>();
   #waiting = 0;
   /** When a call was answered last, or the first began to wait. */
   #heardMs = 0;
@@ -93,6 +95,9 @@ export class StoreCalls {
   #ending<O extends CallOptions>(options?: O): O | CallOptions {
     const { signal: end } = this.#end;
     const own = options?.signal;
-    return { ...options, signal: own === undefined ? end : AbortSignal.any([end, own]) };
+    if (own === undefined) return { ...options, signal: end };
+    let signal = this.#combined.get(own);
+    if (signal === undefined) this.#combined.set(own, (signal = AbortSignal.any([end, own])));
+    return { ...options, signal };
   }
 }

@@ -3,11 +3,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { cacheContract } from "../ports/cache.contract.ts";
 import { SimClock } from "../sim/clock.ts";
-import { MemoryCache } from "./memory-cache.ts";
+import { EmbeddedCache } from "./embedded-cache.ts";
 
 function given({ bytesMax = 1 << 20, ttlMs = 0 } = {}) {
   const clock = new SimClock();
-  return { clock, cache: new MemoryCache({ bytesMax, ttlMs, clock }) };
+  return { clock, cache: new EmbeddedCache({ bytesMax, ttlMs, clock }) };
 }
 
 cacheContract("memory", async () => given().cache);
