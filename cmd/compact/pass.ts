@@ -1,4 +1,5 @@
 /** One pass over a bucket, as Loki's compactor makes it: `lokits compact` without a word after it. */
+
 import { readFile } from "node:fs/promises";
 import { type ArgsDef, defineCommand } from "citty";
 import { runPass } from "../../core/compactor/pass.ts";
@@ -17,6 +18,7 @@ import {
   sitesOf,
 } from "../wire/compactor/compactor.ts";
 import { bucketRequests } from "../wire/compactor/deletes.ts";
+import { commandBarrier } from "../wire/compactor/flush-barrier.ts";
 import { checkedSettings } from "../wire/config.ts";
 import { COMMAND_LIMITS } from "../wire/query/command-limits.ts";
 import { runtime } from "../wire/runtime.ts";
@@ -189,7 +191,9 @@ async function configured(
     tenantLimits: limits,
     unreadMs: 2 * loaded.config.ms("compactor.compaction_interval"),
     retention: { ...retention, confirmed: retention.confirmed || flags.on("confirm") },
-    ...(requests && { deletes: { requests, settings: deletes } }),
+    ...(requests && {
+      deletes: { requests, settings: deletes, barrier: commandBarrier(settings, journal) },
+    }),
   };
 }
 

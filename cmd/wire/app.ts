@@ -3,6 +3,7 @@
 import { watchGarbage, watchLimit, watchSpares } from "../../adapters/bun/garbage.ts";
 import { type Role, rolesOf } from "../../core/config/targets.ts";
 import { serveCompactor } from "../../core/roles/compactor/compactor-service.ts";
+import { serveFlush } from "../../core/roles/compactor/flush-barrier.ts";
 import { httpCalls } from "../../core/roles/http-service.ts";
 import { serveIndex } from "../../core/roles/index-gateway/index-gateway.ts";
 import { opened, type Part } from "../../core/service/part.ts";
@@ -20,6 +21,7 @@ import { sharesRings } from "./cluster/rings.ts";
 import { startCompactor } from "./compactor/compactor.ts";
 import { openDeletes } from "./compactor/deletes.ts";
 import { openDeletesElsewhere } from "./compactor/deletes-elsewhere.ts";
+import { localFlush, serverBarrier } from "./compactor/flush-barrier.ts";
 import { retentionOf } from "./compactor/retention.ts";
 import type { AppSettings } from "./config.ts";
 import { beginFolder } from "./data-folder.ts";
@@ -159,7 +161,8 @@ export async function startApp(settings: AppSettings): Promise<App> {
         ...(isA("query-frontend") && frontend.it?.handlers),
         ...(serves("query-scheduler") && scheduler.it.handlers()),
         ...(serves("index-gateway") && serveIndex(buckets.source, { limits })),
-        ...(isA("compactor") && serveCompactor(deletes.it.requests)),
+        ...(isA("compactor") && serveCompactor(deletes.it.requests, deletes.it.isActive)),
+        ...(memory && serveFlush(localFlush(memory))),
         ...(isA("ruler") && rules.it.handlers),
       }),
     close: (it) => it?.stop(GRPC_STOP_MS),
@@ -169,7 +172,14 @@ export async function startApp(settings: AppSettings): Promise<App> {
     needs: ["grpc", "deletes", isA("ingester") ? "ingester" : "store"],
     open: () => {
       const { rings } = cluster.it;
-      return startCompactor(settings, { rings, buckets, requests: deletes.it.requests, ...told });
+      const barrier = serverBarrier(settings, cluster.it, memory, journal);
+      return startCompactor(settings, {
+        rings,
+        buckets,
+        barrier,
+        requests: deletes.it.requests,
+        ...told,
+      });
     },
     close: (it) => it.stop(),
   });
@@ -192,7 +202,11 @@ export async function startApp(settings: AppSettings): Promise<App> {
       journal,
     }),
     { name: "store", needs: [], start: () => store.start(), stop: () => store.close() },
-    { name: "pattern-ingester", needs: [] },
+    {
+      name: "pattern-ingester",
+      needs: memory ? ["deletes"] : [],
+      start: () => memory?.patterns?.hideDeleted(deletes.it.filters),
+    },
     { name: "runtime-config", needs: ["limits"] },
     ...(memory === undefined
       ? []

@@ -42,7 +42,18 @@ export interface DeleteSettings {
   readonly batchSize: number;
 }
 
+/**
+ * Selects the requests whose acknowledged lines are all in the store and its index, flushing them where it
+ * can. The others must wait: a run would miss their lines, which would be stored afterwards and stay.
+ */
+export type FlushBarrier = (
+  requests: readonly DeleteRequest[],
+  signal?: AbortSignal,
+) => Promise<readonly DeleteRequest[]>;
+
 export interface DeleteParts {
+  readonly barrier?: FlushBarrier;
+  readonly signal?: AbortSignal;
   readonly store: ObjectStore;
   readonly requests: DeleteRequests;
   readonly limits: LimitsOf;
@@ -102,7 +113,10 @@ export class DeleteRun {
       return request.createdMs <= readyMs && mayGo(request.tenant) && !left.includes(request);
     });
     // Those that wait take nobody's place, or a damaged chunk would keep all requests from being done.
-    const due = inOrder([...left, ...inOrder(fresh).slice(0, batchSize)]);
+    const next = inOrder(fresh).slice(0, batchSize);
+    const stored =
+      next.length > 0 && parts.barrier ? await parts.barrier(next, parts.signal) : next;
+    const due = inOrder([...left, ...stored]);
     if (due.length === 0) return undefined;
     if (!dryRun) await store.put(BATCH, encodeOwn({ requests: due.map(idOf) }));
     return new DeleteRun(parts, due);

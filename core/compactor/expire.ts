@@ -150,6 +150,14 @@ class TenantRun {
       deletes!.obstruct(own.requests, { key: chunks.keyOf(place), err: error.message });
       return { kind: "same" as const };
     });
+    if (rewritten.kind === "absent") {
+      this.#parts.journal.log("warn", "chunk selected by a delete request is not in the store", {
+        chunk: chunks.keyOf(place),
+        requests: own.requests.map(({ id }) => id).join(","),
+        hint: "if the chunk is restored, repeat the requests",
+      });
+      return ref;
+    }
     if (rewritten.kind === "same") return ref;
     const lines = [...rewritten.counts.values()].reduce((sum, count) => sum + count, 0);
     if (rewritten.kind === "gone") {

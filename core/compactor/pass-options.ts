@@ -9,7 +9,7 @@ import type { Journal } from "../ports/journal.ts";
 import type { Meter } from "../ports/meter.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
 import type { ChunkStore } from "../store/chunks/chunks.ts";
-import type { DeleteSettings } from "./delete-run.ts";
+import type { DeleteSettings, FlushBarrier } from "./delete-run.ts";
 import type { PackSettings } from "./pack.ts";
 import type { RetentionOptions, RetentionSettings } from "./retention-options.ts";
 import type { OnTable, TableChoice } from "./run.ts";
@@ -39,7 +39,11 @@ export interface PassOptions {
   readonly packing?: PackSettings;
   /** False leaves chunks of merged tables without skip files where they have none. */
   readonly makesSkipFiles?: boolean;
-  readonly deletes?: { readonly requests: DeleteRequests; readonly settings: DeleteSettings };
+  readonly deletes?: {
+    readonly requests: DeleteRequests;
+    readonly settings: DeleteSettings;
+    readonly barrier?: FlushBarrier;
+  };
   readonly search?: ByteSearch;
   /** Says what would be done and changes nothing. */
   readonly dryRun?: boolean;

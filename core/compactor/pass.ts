@@ -5,6 +5,7 @@
  */
 
 import { UnknownVersion } from "../bytes/own-json.ts";
+import { Corrupt } from "../model/errors.ts";
 import type { Schema } from "../model/schema.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
@@ -12,6 +13,7 @@ import { DeleteRun, type FinishedRequest } from "./delete-run.ts";
 import { isFull } from "./full-store.ts";
 import type { IndexParts } from "./index-set.ts";
 import { Losses } from "./losses.ts";
+import { deleteOrphanSkipFiles } from "./orphan-skip-files.ts";
 import { type PackReport, packCold } from "./pack.ts";
 import type { PassOptions, Site } from "./pass-options.ts";
 import { proveUnknown } from "./prove.ts";
@@ -54,6 +56,7 @@ export async function runPass(given: PassOptions): Promise<PassReport> {
   });
   const packed = await runPacking(options);
   const sweep = await runSweep(options);
+  await runSkipFileCleanup(options);
   return { compaction, retention, packed, sweep, skipFiles: await skipFiles.make(options) };
 }
 
@@ -143,6 +146,19 @@ export async function runSweep(options: PassOptions): Promise<SweepReport> {
   }));
 }
 
+export async function runSkipFileCleanup(options: PassOptions): Promise<void> {
+  const { sites, journal } = options;
+  for (const site of new Map(sites.map((each) => [each.objects, each])).values()) {
+    try {
+      const count = await deleteOrphanSkipFiles(sweepOf(site, options));
+      if (count > 0) journal.log("info", "deleted skip files of removed chunks", { count });
+    } catch (err) {
+      if (!(err instanceof Corrupt)) throw err;
+      journal.log("warn", "skip files of removed chunks are not deleted", { err });
+    }
+  }
+}
+
 /** The sweep of one store, and of every index that can name its chunks. */
 export function sweepOf(
   { objects, chunks }: Pick<Site, "objects" | "chunks">,
@@ -156,8 +172,8 @@ export function sweepOf(
 async function beginDeletes(options: PassOptions): Promise<DeleteRun | undefined> {
   const { deletes, tenantLimits: limits, sites } = options;
   if (deletes === undefined) return undefined;
-  const { requests, settings } = deletes;
-  const parts = { ...options, requests, limits, store: sites.at(-1)!.objects };
+  const { settings, ...own } = deletes;
+  const parts = { ...options, ...own, limits, store: sites.at(-1)!.objects };
   try {
     return await DeleteRun.begin(parts, settings);
   } catch (error) {

@@ -14,6 +14,7 @@ import type { ChunkPlace } from "../store/sink.ts";
 
 export type Rewritten =
   | { readonly kind: "same" }
+  | { readonly kind: "absent" }
   | { readonly kind: "gone"; readonly counts: DeleteCounts }
   | {
       readonly kind: "rewritten";
@@ -34,8 +35,7 @@ export async function rewriteChunk(
 ): Promise<Rewritten> {
   const { codecs } = parts;
   const object = await parts.chunks.get(place, parts.signal);
-  // Gone are its lines too.
-  if (object === undefined) return { kind: "same" };
+  if (object === undefined) return { kind: "absent" };
   const table = readTable(object.chunk);
   // Fast path: the times of the blocks are finer than those of the index.
   const isTouched = table.blocks.some(({ minTime, maxTime }) => deletes.touches(minTime, maxTime));

@@ -40,6 +40,9 @@ export interface WantedRules {
   readonly confirmed: boolean;
 }
 
+/** No tenant has this name, so it has the default limits. */
+const NO_TENANT = "" as Tenant;
+
 const NOTHING_GOES: RulesPlan = {
   of: () => KEEP_ALL,
   withheld: () => undefined,
@@ -79,12 +82,17 @@ export async function planRules(
   }
   const old = last instanceof Corrupt ? undefined : last;
   // A tenant whose lines are nowhere to be seen now may have some again.
-  const known = new Set([...(old?.tenants.keys() ?? []), ...tenants]);
+  const known = new Set([
+    ...(old?.tenants.keys() ?? []),
+    ...tenants,
+    ...(tenantLimits.overridden?.() ?? []),
+  ]);
   const now: AppliedRules = {
     tenants: new Map([...known].map((tenant) => [tenant, rules(tenant)])),
+    defaults: rules(NO_TENANT),
     sizeBytes: Math.max(0, wanted.sizeBytes),
   };
-  const found = old === undefined || wanted.confirmed ? [] : shrinkages(old, now);
+  const found = old === undefined || wanted.confirmed ? [] : shrinkages(old, now, tenants);
   if (found.length === 0) {
     if (!dryRun && (old === undefined || !sameRules(old, now))) await writeRules(store, now);
     return {
@@ -97,7 +105,7 @@ export async function planRules(
     };
   }
   // Until somebody says so, only what both the old rules and the new ones let go goes.
-  const before = (tenant: Tenant) => old!.tenants.get(tenant) ?? rules(tenant);
+  const before = (tenant: Tenant) => old!.tenants.get(tenant) ?? old!.defaults ?? forEver;
   const fresh = (tenant: Tenant) => cutoffsOf(rules(tenant), nowMs);
   return {
     of: (tenant) => bothOf(fresh(tenant), cutoffsOf(before(tenant), nowMs)),

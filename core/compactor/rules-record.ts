@@ -14,8 +14,10 @@ import type { ObjectStore } from "../ports/object-store.ts";
 import { RULES } from "./places.ts";
 
 export interface AppliedRules {
-  /** By tenant, of those that had lines in the bucket. */
+  /** By tenant, of those that had lines in the bucket or overrides. */
   readonly tenants: ReadonlyMap<Tenant, RetentionRules>;
+  /** Of all other tenants; earlier releases did not record it. */
+  readonly defaults: RetentionRules | undefined;
   /** `retention_size`, bytes; 0 for none. */
   readonly sizeBytes: number;
 }
@@ -27,25 +29,30 @@ export async function readRules(store: ObjectStore): Promise<AppliedRules | unde
   const fields = decodeOwn(bytes);
   const tenants = Object.entries(fieldsOf(fields["tenants"], "tenants"));
   const known = tenants.map(([tenant, rules]) => [tenant as Tenant, read(rules)] as const);
-  return { tenants: new Map(known), sizeBytes: wholeOf(fields, "sizeBytes") };
+  const defaults = fields["defaults"] === undefined ? undefined : read(fields["defaults"]);
+  return { tenants: new Map(known), defaults, sizeBytes: wholeOf(fields, "sizeBytes") };
 }
 
 export async function writeRules(store: ObjectStore, applied: AppliedRules): Promise<void> {
-  const { tenants, sizeBytes } = applied;
-  await store.put(RULES, encodeOwn({ tenants: Object.fromEntries(tenants), sizeBytes }));
+  const { tenants, defaults, sizeBytes } = applied;
+  await store.put(RULES, encodeOwn({ tenants: Object.fromEntries(tenants), defaults, sizeBytes }));
 }
 
 export function sameRules(a: AppliedRules, b: AppliedRules): boolean {
-  const text = ({ tenants, sizeBytes }: AppliedRules) =>
-    JSON.stringify([sizeBytes, [...tenants].sort(([x], [y]) => (x < y ? -1 : 1))]);
+  const text = ({ tenants, defaults, sizeBytes }: AppliedRules) =>
+    JSON.stringify([sizeBytes, defaults, [...tenants].sort(([x], [y]) => (x < y ? -1 : 1))]);
   return text(a) === text(b);
 }
 
 /** What would be kept for a shorter time than before, one sentence each; none when nothing is. */
-export function shrinkages(old: AppliedRules, now: AppliedRules): string[] {
+export function shrinkages(
+  old: AppliedRules,
+  now: AppliedRules,
+  stored: ReadonlySet<Tenant>,
+): string[] {
   const found: string[] = [];
   for (const [tenant, rules] of now.tenants) {
-    const before = old.tenants.get(tenant);
+    const before = old.tenants.get(tenant) ?? (stored.has(tenant) ? old.defaults : undefined);
     if (before === undefined || !shrinks(before, rules)) continue;
     found.push(`tenant ${tenant}: ${printRules(before)} becomes ${printRules(rules)}`);
   }

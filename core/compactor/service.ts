@@ -11,6 +11,7 @@ import {
   runCompaction,
   runPacking,
   runRetention,
+  runSkipFileCleanup,
   runSweep,
   sweepOf,
   sweptWhenFull,
@@ -21,6 +22,8 @@ import { isSweepDue } from "./sweep.ts";
 
 /** How often marks are looked at. */
 const SWEEP_MS = 60_000;
+/** Looking for orphaned skip files reads the whole index, so only one pass in so many does it. */
+const CLEANUP_PASSES = 36;
 
 const RUNNING = "loki_boltdb_shipper_compactor_running";
 
@@ -42,6 +45,7 @@ export class Compactor {
   /** Files that need no merging are read once in the life of a process. */
   #hasProved = false;
   #hasWorked = false;
+  #passes = 0;
   readonly #skipFiles = new MissingSkipFiles();
 
   constructor(options: CompactorOptions) {
@@ -126,6 +130,7 @@ export class Compactor {
     });
     const { chunksDeleted } = await runSweep(options);
     if (chunksDeleted > 0) journal.log("info", "deleted marked chunks", { count: chunksDeleted });
+    if (this.#passes++ % CLEANUP_PASSES === 0) await runSkipFileCleanup(options);
     const { made } = await this.#skipFiles.make(options, untilMs);
     if (made > 0) journal.log("info", "made skip files of chunks without one", { count: made });
     const packed = await runPacking(options, untilMs);

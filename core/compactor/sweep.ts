@@ -165,7 +165,7 @@ export async function deleteChunk(
 }
 
 /** Those that an index file names. Throws when a file that could name one cannot be read: then nobody knows. */
-async function namedAmong(
+export async function namedAmong(
   chunks: ReadonlyMap<string, ChunkName>,
   options: SweepOptions,
 ): Promise<Set<string>> {

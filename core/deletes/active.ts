@@ -2,6 +2,8 @@
  * The delete requests that queries look through, per tenant: read anew at a short interval, at once
  * after a change in this process, and compiled only when they differ.
  */
+import { crc32c } from "../bytes/crc32c.ts";
+import { utf8 } from "../bytes/text.ts";
 import type { DeleteRequest, UnreadRequest } from "../model/delete-request.ts";
 import type { LimitsOf } from "../model/limits.ts";
 import type { Tenant } from "../model/tenant.ts";
@@ -21,6 +23,8 @@ export interface ActiveParts {
   readonly journal: Journal;
   readonly meter: Meter;
   readonly search: ByteSearch;
+  /** `ingester.chunk_retain_period`: ingesters answer from flushed chunks for that long. */
+  readonly retainMs?: number;
 }
 
 /** A list older than this is read anew beside the query. */
@@ -42,6 +46,7 @@ interface TenantFilter {
 export class ActiveDeletes implements DeleteFilters {
   readonly #parts: ActiveParts;
   #byTenant = new Map<Tenant, TenantFilter>();
+  #generations = new Map<Tenant, string>();
   #pending: readonly DeleteRequest[] = [];
   #unread: readonly UnreadRequest[] = [];
   #loadedAt: number | undefined;
@@ -74,6 +79,23 @@ export class ActiveDeletes implements DeleteFilters {
   async listOf(tenant: Tenant): Promise<readonly DeleteRequest[]> {
     await this.#refresh();
     return this.#byTenant.get(tenant)?.requests ?? [];
+  }
+
+  /** Whether queries must hide the lines of a request. */
+  readonly isActive = ({ status, receipt }: DeleteRequest): boolean => {
+    const { clock, retainMs = 0 } = this.#parts;
+    return (
+      status === "received" || clock.nowMs() - (receipt?.processedMs ?? 0) < LINGER_MS + retainMs
+    );
+  };
+
+  /** A digest of the tenants' requests, equal in all processes that have read the same list; "" without any. */
+  async generation(tenants: readonly Tenant[]): Promise<string> {
+    await this.#refresh();
+    return tenants
+      .flatMap((tenant) => this.#generations.get(tenant) ?? [])
+      .sort()
+      .join();
   }
 
   /** To be called after a change in this process: the next query waits for the new list. */
@@ -133,13 +155,15 @@ export class ActiveDeletes implements DeleteFilters {
   }
 
   #take(list: readonly DeleteRequest[]): void {
-    const now = this.#parts.clock.nowMs();
-    const isActive = ({ status, receipt }: DeleteRequest) =>
-      status === "received" || now - (receipt?.processedMs ?? 0) < LINGER_MS;
+    this.#generations = new Map();
+    for (const [tenant, own] of grouped(list, (one) => one.tenant)) {
+      const states = own.map((one) => `${one.id}:${one.part}:${one.status}:${this.isActive(one)}`);
+      this.#generations.set(tenant, `${own.length}-${crc32c(utf8(states.sort().join()))}`);
+    }
     const before = this.#byTenant;
     this.#byTenant = new Map();
     this.#pending = list.filter(({ status }) => status === "received");
-    for (const [tenant, requests] of grouped(list.filter(isActive), (one) => one.tenant)) {
+    for (const [tenant, requests] of grouped(list.filter(this.isActive), (one) => one.tenant)) {
       const key = requests.map(({ id, part }) => `${id}:${part}`).join();
       const known = before.get(tenant);
       const isSame = known?.key === key;

@@ -17,6 +17,7 @@ import type { ByteSearch } from "../ports/byte-search.ts";
 export class CompiledQuery {
   /** True when there is nothing to ask a line: the selector says all. */
   readonly takesLines: boolean;
+  readonly #readsTextOnly: boolean;
   readonly #matchers: readonly CompiledMatcher[];
   readonly #machine: Machine | undefined;
 
@@ -26,6 +27,7 @@ export class CompiledQuery {
     const { stages: own, tail } = splitTail(stages);
     if (tail.length > 0) throw new BadRequest(`${tail[0]!.kind} looks at more than one line`);
     this.#matchers = matchers.map(compileMatcher);
+    this.#readsTextOnly = own.every(({ kind }) => kind === "line-filter");
     this.takesLines = own.length === 0;
     this.#machine = this.takesLines
       ? undefined
@@ -38,17 +40,36 @@ export class CompiledQuery {
 
   /** The test of the rows of one stream; undefined when every row passes. */
   forStream(labels: Labels): RowTest | undefined {
-    return this.#machine && new RowTest(this.#machine, labels);
+    return this.#machine && new RowTest(this.#machine, labels, this.#readsTextOnly);
   }
 }
 
 export class RowTest {
   readonly #machine: Machine;
   readonly #base: StreamBase;
+  readonly #readsTextOnly: boolean;
 
-  constructor(machine: Machine, labels: Labels) {
+  constructor(machine: Machine, labels: Labels, readsTextOnly: boolean) {
+    this.#readsTextOnly = readsTextOnly;
     this.#machine = machine;
     this.#base = new StreamBase(labels, machine.names);
+  }
+
+  /** False only if the query yields no row with this text, whatever its metadata. */
+  mayMatch(text: Uint8Array): boolean {
+    if (!this.#readsTextOnly) return true;
+    const block = {
+      rows: 1,
+      times: new BigInt64Array(1),
+      text,
+      starts: Uint32Array.of(0),
+      ends: Uint32Array.of(text.length),
+    };
+    let matches = false;
+    this.run(block, { first: 0, end: 1 }, () => {
+      matches = true;
+    });
+    return matches;
   }
 
   /** Calls `found` with each row of the range that the query yields, in order. */

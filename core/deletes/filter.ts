@@ -6,6 +6,7 @@
  * A row goes when its time is in [startMs, endMs], to the end of that millisecond, and the request's
  * query yields it. So parts that end and start a millisecond apart leave nothing between them.
  */
+
 import { portableSearch } from "../bytes/search.ts";
 import { rowsWithin } from "../chunk/merge.ts";
 import { pickRows } from "../chunk/sort.ts";
@@ -13,9 +14,11 @@ import type { Block } from "../model/block.ts";
 import type { DeleteRequest } from "../model/delete-request.ts";
 import { BadRequest } from "../model/errors.ts";
 import type { Labels } from "../model/labels.ts";
+import type { Tenant } from "../model/tenant.ts";
 import { nsOf } from "../model/time.ts";
 import type { ByteSearch } from "../ports/byte-search.ts";
 import { CompiledQuery, type RowTest } from "./compiled.ts";
+import { grouped } from "./grouped.ts";
 
 /** Lines that a request matched. A line that several match counts for the first of them. */
 export type DeleteCounts = Map<DeleteRequest, number>;
@@ -77,6 +80,11 @@ export class DeleteFilter {
   }
 }
 
+export function filtersByTenant(requests: readonly DeleteRequest[]): Map<Tenant, DeleteFilter> {
+  const byTenant = grouped(requests, ({ tenant }) => tenant);
+  return new Map(Array.from(byTenant, ([tenant, own]) => [tenant, new DeleteFilter(own)]));
+}
+
 interface StreamRequest {
   readonly request: DeleteRequest;
   readonly start: bigint;
@@ -106,6 +114,11 @@ export class StreamDeletes {
     return this.#requests.find(
       ({ start, end, test }) => test === undefined && start <= from && through < end,
     )?.request;
+  }
+
+  /** Whether a line may be deleted of which only the text is known, and not its time or metadata. */
+  mayMatch(line: Uint8Array): boolean {
+    return this.#requests.some(({ test }) => test?.mayMatch(line) ?? true);
   }
 
   /** The rows that stay: the block itself when all do, else one over the same text. Adds to `counts` what goes. */

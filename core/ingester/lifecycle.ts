@@ -2,6 +2,7 @@
  * An ingester's life: replay, then flush and checkpoint on their rhythms until it is told to stop. At
  * the end the WAL has everything that the store has not.
  */
+import { Unavailable } from "../model/errors.ts";
 import type { LogDisk } from "../ports/log-disk.ts";
 import type { ChunkSink } from "../store/sink.ts";
 import { replay } from "../wal/reader.ts";
@@ -11,6 +12,7 @@ import { Flusher, type FlushProgress } from "./flush.ts";
 import type { Ingester } from "./ingester.ts";
 import { meterReplay } from "./meters.ts";
 import { Recovery } from "./recover.ts";
+import { type UnindexedChunk, unindexedChunks } from "./unindexed-chunks.ts";
 import { LOOK_MS, WalRoom } from "./wal-room.ts";
 
 export type IngesterPhase =
@@ -91,6 +93,30 @@ export class IngesterLife {
     return "done";
   }
 
+  /**
+   * Stores and indexes the selected chunks, and takes them out of the WAL so that no replay brings them back.
+   * Rejects unless all of that is done.
+   */
+  async flushSelected(isSelected: (chunk: UnindexedChunk) => boolean): Promise<void> {
+    const phase = this.#phase.name;
+    const selected = [...unindexedChunks(this.#ingester)].filter(isSelected);
+    if (phase === "stopped" && selected.length === 0) return;
+    if (phase !== "running") throw new Unavailable(`the ingester is ${phase}`);
+    for (const { stream, chunk } of selected) {
+      chunk.closed = true;
+      stream.forgetLastLine();
+    }
+    if (selected.length > 0) {
+      await this.flusher.sweep({ signal: this.#stop.signal });
+      await this.flusher.uploadIndex();
+    }
+    const left = selected.filter(({ chunk }) => !chunk.indexed).length;
+    if (left > 0) throw new Unavailable(`${left} chunks could not be flushed`);
+    this.#stop.signal.throwIfAborted();
+    // Also with nothing selected: chunks indexed since the last checkpoint are still in the WAL.
+    await this.#checkpoint();
+  }
+
   /** Takes no more pushes; with `flush` everything goes to the store first. May be called more than once. */
   stop(options: { flush: boolean }): Promise<void> {
     this.#stopped ??= this.#shutDown(options);
@@ -111,6 +137,7 @@ export class IngesterLife {
       }
     } finally {
       await this.#room?.idle;
+      await this.#checkpointing;
       await this.#wal?.close();
       this.#phase = { name: "stopped" };
     }

@@ -57,6 +57,12 @@ export class Stream implements StreamId {
     this.#lastPairs = metadata === undefined ? NONE : textsOf(pairsOf(metadata, row));
   }
 
+  /** Keeps the text of the last entry out of later checkpoints. */
+  forgetLastLine(): void {
+    this.lastLine = NO_LINE;
+    this.#lastPairs = undefined;
+  }
+
   /** Whether a row repeats the entry that was taken last, in an earlier push that lasts. */
   repeatsLast(rows: Block, row: number): boolean {
     const [pairs, lastLine] = [this.#lastPairs, this.lastLine];

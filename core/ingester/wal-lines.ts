@@ -13,6 +13,8 @@ export interface WalLine {
   readonly tenant: string;
   /** Stream labels and structured metadata together, as a query shows them. */
   readonly labels: Labels;
+  /** The stream labels alone. */
+  readonly stream: Labels;
   readonly time: bigint;
   readonly line: string;
 }
@@ -83,6 +85,7 @@ function* linesOf(tenant: string, labels: Labels, rows: Block): Generator<WalLin
     yield {
       tenant,
       labels: withMetadata(labels, rows, row),
+      stream: labels,
       time: rows.times[row]!,
       line: fromUtf8(rows.text, rows.starts[row]!, rows.ends[row]!),
     };

@@ -161,4 +161,6 @@ export interface RetentionRule {
 /** Asks for the limits of a tenant each time anew: they are reloaded while we run, so nobody keeps the answer. */
 export interface LimitsOf {
   of(tenant: Tenant): Limits;
+  /** The tenants that have overrides, where they can be listed. */
+  overridden?(): Iterable<Tenant>;
 }

@@ -41,6 +41,11 @@ export class Cluster {
     this.size = this.#text.length + 13 * count + 400;
   }
 
+  /** The line that all words of the pattern come from; undefined if only its beginning is kept. */
+  get firstLine(): Uint8Array | undefined {
+    return this.#open ? undefined : this.#text;
+  }
+
   /**
    * How much of a line of this shape is said here, too: the part of its words that are equal; all where the
    * pattern finds the line as it is. Numbers on both sides tell nothing.

@@ -13,6 +13,10 @@ export class Counts {
     this.#bucketsMax = bucketsMax;
   }
 
+  get first(): number {
+    return this.#first;
+  }
+
   /** Number of the newest bucket. */
   get last(): number {
     return this.#first + this.#size - 1;

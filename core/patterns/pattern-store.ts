@@ -5,9 +5,12 @@
  */
 
 import { lanesOf } from "../bytes/lanes.ts";
+import type { DeleteFilter } from "../deletes/filter.ts";
+import type { DeleteFilters } from "../deletes/filtered-source.ts";
 import { type CompiledMatcher, compileMatcher, matchesAll } from "../labels/matcher.ts";
 import type { Block, StreamId } from "../model/block.ts";
 import type { Tenant } from "../model/tenant.ts";
+import { nsOf } from "../model/time.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { PatternRequest, PatternSeries, PatternSource } from "../ports/patterns.ts";
 import type { Cluster } from "./cluster.ts";
@@ -54,6 +57,7 @@ export class PatternStore implements PatternSource {
   readonly #levels = new LevelReader();
   #bytes = 0;
   #sweptMs = 0;
+  #deletes: DeleteFilters | undefined;
 
   constructor(settings: PatternSettings, clock: Clock) {
     this.#settings = settings;
@@ -98,14 +102,34 @@ export class PatternStore implements PatternSource {
   async patterns(tenant: Tenant, request: PatternRequest): Promise<readonly PatternSeries[]> {
     const matchers = request.matchers.map(compileMatcher);
     const stepMs = Math.max(BUCKET_MS, request.stepMs);
-    return mergePatterns(this.#matching(tenant, matchers), { ...request, stepMs });
+    const filter = await this.#deletes?.of(tenant);
+    return mergePatterns(this.#matching(tenant, matchers, filter), { ...request, stepMs });
   }
 
-  *#matching(tenant: Tenant, matchers: readonly CompiledMatcher[]): Generator<LevelCluster> {
+  /** From now on, answers leave out the patterns that may quote lines of active delete requests. */
+  hideDeleted(deletes: DeleteFilters | undefined): void {
+    this.#deletes = deletes;
+  }
+
+  /** Removes such patterns for good. */
+  forget(tenant: Tenant, filter: DeleteFilter): void {
+    for (const own of this.#tenants.get(tenant)?.values() ?? []) {
+      this.#remove([own], (cluster) => mayQuoteDeleted(cluster, own.stream, filter));
+    }
+    this.#dropEmpty();
+  }
+
+  *#matching(
+    tenant: Tenant,
+    matchers: readonly CompiledMatcher[],
+    filter: DeleteFilter | undefined,
+  ): Generator<LevelCluster> {
     for (const { stream, byLevel } of this.#tenants.get(tenant)?.values() ?? []) {
       if (!matchesAll(matchers, stream.labels)) continue;
       for (const [level, drain] of byLevel) {
-        for (const cluster of drain.clusters()) yield { level, cluster };
+        for (const cluster of drain.clusters()) {
+          if (!filter || !mayQuoteDeleted(cluster, stream, filter)) yield { level, cluster };
+        }
       }
     }
   }
@@ -189,6 +213,16 @@ export class PatternStore implements PatternSource {
       if (known.size === 0) this.#tenants.delete(tenant);
     }
   }
+}
+
+function mayQuoteDeleted(
+  { counts, firstLine }: Cluster,
+  stream: StreamId,
+  filter: DeleteFilter,
+): boolean {
+  const from = nsOf(counts.first * BUCKET_MS);
+  const deletes = filter.of(stream.labels, from, nsOf((counts.last + 1) * BUCKET_MS));
+  return deletes !== undefined && (firstLine === undefined || deletes.mayMatch(firstLine));
 }
 
 function drainOf({ byLevel }: StreamPatterns, level: string, bucketsMax: number): Drain {

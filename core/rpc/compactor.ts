@@ -27,3 +27,5 @@ export const DELETE_REQUESTS_RESPONSE = message({
 });
 
 export const CACHE_GEN_NUMBERS_RESPONSE = message({ resultsCacheGen: [1, string] });
+
+export const FLUSH_FOR_DELETES_RESPONSE = message({ flushed: [1, bool] });

@@ -3,6 +3,7 @@ import {
   CACHE_GEN_NUMBERS_RESPONSE,
   DELETE_REQUESTS_REQUEST,
   DELETE_REQUESTS_RESPONSE,
+  FLUSH_FOR_DELETES_RESPONSE,
 } from "./compactor.ts";
 import { HTTP_REQUEST, HTTP_RESPONSE } from "./httpgrpc.ts";
 import * as index from "./index-gateway.ts";
@@ -133,5 +134,12 @@ export const COMPACTOR = {
   ),
   cacheGenerations: method("/grpc.Compactor/GetCacheGenNumbers", EMPTY, CACHE_GEN_NUMBERS_RESPONSE),
 };
+
+/** From the compactor, with the requests that it is about to process. Loki's ingesters do not have it. */
+export const FLUSH_FOR_DELETES = method(
+  "/lokits.Ingester/FlushForDeletes",
+  DELETE_REQUESTS_RESPONSE,
+  FLUSH_FOR_DELETES_RESPONSE,
+);
 
 export const RULER = { rules: method("/base.Ruler/Rules", RULES_REQUEST, RULES_RESPONSE) };

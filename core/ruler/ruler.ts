@@ -15,7 +15,7 @@ import { type GroupStatus, statusOf } from "./status.ts";
 import type { RuleStore } from "./store/store.ts";
 import { within } from "./within.ts";
 
-export interface RulerParts extends OutletsParts, Pick<ScheduleParts, "offsetOf"> {
+export interface RulerParts extends OutletsParts, Pick<ScheduleParts, "offsetOf" | "deletes"> {
   readonly store: RuleStore;
   /** Where alerts are saved. */
   readonly objects: ObjectStore;

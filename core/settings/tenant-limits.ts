@@ -34,6 +34,10 @@ export class TenantLimits implements LimitsOf {
     return this.#own.get(tenant) ?? this.#base;
   }
 
+  overridden(): Iterable<Tenant> {
+    return this.#own.keys() as Iterable<Tenant>;
+  }
+
   /** Of all tenants the most. */
   get queryReadyIndexDaysMax(): number {
     const all = [this.#base, ...this.#own.values()];

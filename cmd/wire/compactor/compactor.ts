@@ -1,5 +1,7 @@
 /** The compactor of a configuration: its settings, its sites, and the one that a server starts. */
+
 import { hostname } from "node:os";
+import type { FlushBarrier } from "../../../core/compactor/delete-run.ts";
 import type { PackSettings } from "../../../core/compactor/pack.ts";
 import type { Site } from "../../../core/compactor/pass-options.ts";
 import { Compactor } from "../../../core/compactor/service.ts";
@@ -45,6 +47,7 @@ export interface CompactorParts {
   readonly buckets: Buckets;
   /** Undefined when deletes are off. */
   readonly requests: DeleteRequests | undefined;
+  readonly barrier: FlushBarrier;
   readonly journal: Journal;
   readonly meter: Meter;
 }
@@ -52,7 +55,7 @@ export interface CompactorParts {
 /** Started, and to be stopped before the ingester is. */
 export function startCompactor(settings: AppSettings, parts: CompactorParts): Compactor {
   const { config } = settings.loaded;
-  const { buckets, requests, journal, meter } = parts;
+  const { buckets, requests, barrier, journal, meter } = parts;
   const { deletes, ...rest } = compactorSettings(config);
   const compactor = new Compactor({
     ...runtime,
@@ -62,7 +65,7 @@ export function startCompactor(settings: AppSettings, parts: CompactorParts): Co
     sites: sitesOf(buckets),
     schema: settings.schema,
     tenantLimits: settings.limits,
-    ...(requests && { deletes: { requests, settings: deletes } }),
+    ...(requests && { deletes: { requests, settings: deletes, barrier } }),
     holder: leaseHolder(settings.instanceId),
     isChosen: () => leads(parts.rings),
     compactionIntervalMs: config.ms("compactor.compaction_interval"),

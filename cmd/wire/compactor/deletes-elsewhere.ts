@@ -1,9 +1,10 @@
 /** Delete requests for a querier whose compactor is another process: asked of it, or read where it keeps them. */
 
 import type { Config } from "../../../core/config/config.ts";
-import { ActiveDeletes } from "../../../core/deletes/active.ts";
 import { FilteredSource } from "../../../core/deletes/filtered-source.ts";
+import type { GenerationOf } from "../../../core/frontend/generation.ts";
 import type { Journal } from "../../../core/ports/journal.ts";
+import type { Meter } from "../../../core/ports/meter.ts";
 import { CompactorClient } from "../../../core/roles/compactor/compactor-client.ts";
 import { compactorByHttp, compactorByRpc } from "../../../core/roles/compactor/compactor-ways.ts";
 import type { Metrics } from "../../../core/telemetry/metrics.ts";
@@ -11,14 +12,13 @@ import { clusterAuth } from "../auth/cluster-auth.ts";
 import { grpcDialer } from "../cluster/grpc.ts";
 import type { AppSettings } from "../config.ts";
 import { runtime } from "../runtime.ts";
-import { bucketRequests, type Deletes } from "./deletes.ts";
+import { activeDeletes, bucketRequests, type Deletes } from "./deletes.ts";
 
-/** Undefined where nothing is deleted, or the configuration does not say where the compactor is. */
-export async function compactorClient(
+/** Undefined where the configuration does not say where the compactor is. */
+async function compactorClient(
   config: Config,
   { journal, signal }: { readonly journal: Journal; readonly signal: AbortSignal },
 ): Promise<CompactorClient | undefined> {
-  if (!config.bool("compactor.retention_enabled")) return undefined;
   const way = await wayToCompactor(config, signal);
   return way && new CompactorClient({ way, clock: runtime.clock, search: runtime.search, journal });
 }
@@ -45,21 +45,44 @@ export async function openDeletesElsewhere(
   const none = { requests: undefined, routes: [], close: async () => {} };
   if (!config.bool("compactor.retention_enabled")) return { ...none, through: (source) => source };
   const { journal, metrics: meter } = told;
-  const compactor = await compactorClient(config, told);
-  if (compactor !== undefined) {
-    return {
-      ...none,
-      through: (source) => new FilteredSource(source, compactor),
-      generation: (tenants) => compactor.generation(tenants),
-    };
-  }
-  const { clock, search } = runtime;
-  const { limits } = settings;
-  const requests = await bucketRequests(settings, journal);
-  const active = new ActiveDeletes({ requests, limits, clock, journal, meter, search });
+  const filters =
+    (await compactorClient(config, told)) ??
+    activeDeletes(settings, await bucketRequests(settings, journal), { journal, meter });
   return {
     ...none,
-    through: (source) => new FilteredSource(source, active),
-    close: () => requests.close(),
+    filters,
+    through: (source) => new FilteredSource(source, filters),
+    generation: (tenants) => filters.generation(tenants),
   };
+}
+
+/** The part of a frontend's cache keys that changes with delete requests; undefined when retention is off. */
+export async function cacheGeneration(
+  settings: AppSettings,
+  told: { readonly journal: Journal; readonly meter: Meter; readonly signal: AbortSignal },
+): Promise<GenerationOf | undefined> {
+  const { config } = settings.loaded;
+  const { journal } = told;
+  if (!config.bool("compactor.retention_enabled")) return undefined;
+  const compactor = await compactorClient(config, told);
+  if (compactor !== undefined) return (tenants) => compactor.generation(tenants);
+  if (!config.bool("query_range.cache_results")) {
+    const caches = ["label", "series", "index_stats", "volume"];
+    if (caches.every((name) => config.isDefaultBelow(`query_range.${name}_results_cache.cache`)))
+      return undefined;
+  }
+  journal.log(
+    "warn",
+    "the frontend needs the object store to keep deleted lines out of its caches",
+    {
+      hint: "set common.compactor_grpc_address to ask the compactor instead",
+    },
+  );
+  const active = activeDeletes(settings, await bucketRequests(settings, journal), told);
+  return (tenants) =>
+    active.generation(tenants).catch((err) => {
+      journal.log("warn", "delete requests not read, the results cache is bypassed", { err });
+      // No querier agrees with this generation, so nothing is ever cached under it.
+      return "unknown";
+    });
 }

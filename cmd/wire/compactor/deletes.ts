@@ -2,13 +2,15 @@
  * Delete requests of a server: in SQLite under the compactor's folder with their copy in the bucket,
  * or in the bucket alone when there is no folder. Only when retention is on, as in Loki.
  */
+
 import { mkdir, rename } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { SqliteDeleteRequests } from "../../../adapters/sqlite/delete-requests.ts";
 import { UnknownVersion } from "../../../core/bytes/own-json.ts";
+import type { Config } from "../../../core/config/config.ts";
 import { ActiveDeletes } from "../../../core/deletes/active.ts";
 import { BucketDeleteRequests } from "../../../core/deletes/bucket-home.ts";
-import { FilteredSource } from "../../../core/deletes/filtered-source.ts";
+import { type DeleteFilters, FilteredSource } from "../../../core/deletes/filtered-source.ts";
 import { grouped } from "../../../core/deletes/grouped.ts";
 import { MirroredDeleteRequests } from "../../../core/deletes/mirrored-home.ts";
 import type { GenerationOf } from "../../../core/frontend/generation.ts";
@@ -27,8 +29,11 @@ import { openNamed } from "../storage/named-store.ts";
 import type { OpenedStore } from "../storage/opened-store.ts";
 
 export interface Deletes {
-  /** As the compactor of another process says it. */
+  /** What queriers tell frontends. Absent where frontends ask the compactor of this very process. */
   readonly generation?: GenerationOf;
+  /** Absent when retention is off. */
+  readonly filters?: DeleteFilters & { readonly generation: GenerationOf };
+  readonly isActive?: ActiveDeletes["isActive"];
   /** For the compactor; undefined when retention is off. */
   readonly requests: DeleteRequests | undefined;
   readonly routes: readonly Route[];
@@ -50,10 +55,10 @@ export async function openDeletes(
 ): Promise<Deletes> {
   const { config } = settings.loaded;
   if (!config.bool("compactor.retention_enabled")) return NO_DELETES;
-  const { clock, search } = runtime;
+  const { clock } = runtime;
   const { limits } = settings;
   const requests = await openHome(settings, journal);
-  const active = new ActiveDeletes({ requests, limits, clock, journal, meter: metrics, search });
+  const active = activeDeletes(settings, requests, { journal, meter: metrics });
   metrics.onPrint((meter) => gauge(meter, active));
   void warnOfBolt(settings, journal);
   const routes = deleteRoutes({
@@ -68,9 +73,29 @@ export async function openDeletes(
   return {
     requests,
     routes,
+    filters: active,
+    isActive: active.isActive,
+    ...(!namesCompactor(config) && { generation: (tenants) => active.generation(tenants) }),
     through: (source) => new FilteredSource(source, active),
     close: () => requests.close(),
   };
+}
+
+export function namesCompactor(config: Config): boolean {
+  return (
+    config.text("common.compactor_grpc_address") !== "" ||
+    config.text("common.compactor_address") !== ""
+  );
+}
+
+export function activeDeletes(
+  { limits, ingester }: AppSettings,
+  requests: DeleteRequests,
+  { journal, meter }: { readonly journal: Journal; readonly meter: Meter },
+): ActiveDeletes {
+  const { clock, search } = runtime;
+  const retainMs = ingester.chunkRetainPeriodMs;
+  return new ActiveDeletes({ requests, limits, clock, journal, meter, search, retainMs });
 }
 
 async function openHome(settings: AppSettings, journal: Journal): Promise<DeleteRequests> {

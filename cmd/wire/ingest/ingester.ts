@@ -1,4 +1,5 @@
 /** The ingester as a part of the process: started, stopped with or without a flush, and stopped by hand. */
+
 import { hostname } from "node:os";
 import { noteOldGarbage } from "../../../adapters/bun/garbage.ts";
 import { DiskLogDisk } from "../../../adapters/disk/log-disk.ts";
@@ -20,6 +21,7 @@ import { recentlyIndexed } from "../../../core/store/index/recent-index.ts";
 import { UploadedChunks } from "../../../core/store/index/uploaded-chunks.ts";
 import type { Buckets } from "../../../core/store/objects/buckets.ts";
 import { type Rings, sharesRings } from "../cluster/rings.ts";
+import { startWithMissedDeletes } from "../compactor/missed-deletes.ts";
 import { packingBeside } from "../compactor/packing.ts";
 import type { AppSettings } from "../config.ts";
 import { runtime } from "../runtime.ts";
@@ -47,6 +49,7 @@ export interface IngesterParts {
   /** What is in memory, once the WAL is replayed. */
   readonly source: LogSource;
   readonly uploaded: UploadedChunks;
+  readonly patterns: PatternStore | undefined;
   readonly buckets: Buckets;
   readonly marker: ShutdownMarker | undefined;
   readonly journal: Journal;
@@ -87,7 +90,7 @@ export function openIngester(settings: AppSettings, told: IngesterTold): Ingeste
   const marker = openShutdownMarker(folder, meter);
   const skips = heldSkipFiles(loaded.config, { ingester, buckets });
   const source = new ReplayedSource(new IngesterSource(ingester, skips), life.replayed);
-  return { ingester, life, source, uploaded, buckets, marker, journal, place };
+  return { ingester, life, source, uploaded, patterns, buckets, marker, journal, place };
 }
 
 /** Nobody sends it anything from the first moment on, and it is asked until it has nothing that others lack. */
@@ -117,9 +120,9 @@ export function ingesterPart(
   return {
     name: "ingester",
     needs: ["wal", "store", ...needs],
-    start: async () => {
+    start: async (signal) => {
       const recalled = sharesRings(config) ? recall(settings, parts) : undefined;
-      await life.start();
+      await startWithMissedDeletes(settings, parts, signal);
       await Promise.race([recalled, runtime.clock.sleep(RECALL_MS)]);
       const { history } = rings();
       if (history?.hadPeers === false) {

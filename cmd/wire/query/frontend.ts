@@ -8,7 +8,8 @@ import type { LimitsOf } from "../../../core/model/limits.ts";
 import type { QueryService } from "../../../core/ports/query-service.ts";
 import { clusterAuth } from "../auth/cluster-auth.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import { compactorClient } from "../compactor/deletes-elsewhere.ts";
+import { cacheGeneration } from "../compactor/deletes-elsewhere.ts";
+import type { AppSettings } from "../config.ts";
 import { runtime } from "../runtime.ts";
 import { type CacheTold, openCache } from "../storage/caches.ts";
 import { type FrontendQueue, openFrontendQueue } from "./query-queue.ts";
@@ -21,7 +22,7 @@ export interface OpenedFrontend extends FrontendQueue {
 }
 
 export async function openFrontend(
-  config: Config,
+  settings: AppSettings,
   cluster: Cluster,
   parts: Omit<CacheTold, "signal"> & {
     readonly limits: LimitsOf;
@@ -29,18 +30,19 @@ export async function openFrontend(
   },
 ): Promise<OpenedFrontend> {
   const { clock } = runtime;
+  const { config } = settings.loaded;
   const ending = new AbortController();
   const told = { ...parts, signal: ending.signal };
   const queue = await openFrontendQueue(config, cluster, told);
   const triesMax = Math.max(1, config.number("query_range.max_retries"));
   const { querier } = told;
-  const compactor = await compactorClient(config, told);
+  const generation = await cacheGeneration(settings, told);
   const tailUrl = config.text("frontend.tail_proxy_url");
   const service = new Frontend({
     ...{ api: new QuerierApi({ queriers: queue.queriers, triesMax }), limits: told.limits, clock },
     ...cachesOf(config, told),
     isSharding: config.bool("query_range.parallelise_shardable_queries"),
-    ...(compactor && { generation: (tenants) => compactor.generation(tenants) }),
+    ...(generation && { generation }),
     ...(tailUrl !== "" && { tail: tailThrough(tailUrl, (await clusterAuth(config)).headers) }),
     ...(querier && { tail: querier.tail.bind(querier), lines: querier.lines.bind(querier) }),
   });

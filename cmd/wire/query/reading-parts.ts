@@ -73,7 +73,7 @@ export function readingParts(
       // A process that has lines in its memory, or knows no others, answers by itself.
       if (isA("querier") && (isA("ingester") || !sharesRings(config))) return undefined;
       const own = isA("querier") ? querier.it : undefined;
-      return await openFrontend(config, cluster.it, { limits, querier: own, ...told });
+      return await openFrontend(settings, cluster.it, { limits, querier: own, ...told });
     },
     close: (it) => it?.close(),
     // Nobody is answered before there is a querier to ask.
@@ -86,10 +86,15 @@ export function readingParts(
   });
   const rules = opened({
     name: "rules",
-    needs: [evaluatesHere(config) ? "querier" : "ring"],
+    needs: ["deletes", evaluatesHere(config) ? "querier" : "ring"],
     open: () => {
       const asks = evaluatesHere(config) ? querier.it : undefined;
-      return openRuler(settings, { ...told, querier: asks, rings: cluster.it.rings });
+      return openRuler(settings, {
+        ...told,
+        querier: asks,
+        deletes: deletes.it.filters,
+        rings: cluster.it.rings,
+      });
     },
   });
   const ruler: Part = {

@@ -13,7 +13,7 @@ import { ruleApi } from "../../../core/ruler/api.ts";
 import type { AskQuery } from "../../../core/ruler/evaluation/queries.ts";
 import { rulesAnswer, statusOfAll } from "../../../core/ruler/peers.ts";
 import { remoteQueries } from "../../../core/ruler/remote-queries.ts";
-import { Ruler } from "../../../core/ruler/ruler.ts";
+import { Ruler, type RulerParts } from "../../../core/ruler/ruler.ts";
 import { rulerSettings, type TenantRuling, tenantRulings } from "../../../core/ruler/settings.ts";
 import { BucketRules } from "../../../core/ruler/store/bucket.ts";
 import { FolderRules } from "../../../core/ruler/store/folder.ts";
@@ -28,6 +28,7 @@ import { rulerNetwork } from "./ruler-network.ts";
 export interface RulerWorld {
   /** Undefined where a frontend is asked. */
   readonly querier: QueryService | undefined;
+  readonly deletes?: RulerParts["deletes"];
   readonly rings: Rings;
   readonly journal: Journal;
   readonly meter: Meter;
@@ -65,6 +66,7 @@ export async function makeRuler(
   const prefix = loaded.isSet("ruler.wal.dir") ? "" : config.text("common.path_prefix");
   const ruler = new Ruler({
     ...{ ...rulerNetwork(), store, tenantOf, sharding, journal },
+    deletes: world.deletes,
     settings: rulerSettings(config),
     meter: releaseOf(config) === "3" ? world.meter : withOlderNames(world.meter),
     ask: await queriesOf(config, tenantOf, world),

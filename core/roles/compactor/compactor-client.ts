@@ -18,6 +18,8 @@ interface Said {
   readonly generation: string;
   readonly filter: DeleteFilter | undefined;
   readonly problems: readonly string[];
+  /** The last call failed. */
+  readonly isStale?: boolean;
 }
 
 const NOTHING_HEARD: Said = {
@@ -27,7 +29,7 @@ const NOTHING_HEARD: Said = {
 
 /** A delete request hides its lines after so long at the latest. */
 const GOOD_MS = 15_000;
-/** So long a query waits for news where something is known. */
+/** So long a query waits for a compactor that did not answer the last call. */
 const PATIENCE_MS = 250;
 const TENANTS_MAX = 10_000;
 
@@ -63,11 +65,14 @@ export class CompactorClient implements DeleteFilters {
     const { clock, journal } = this.#parts;
     const last = this.#known.get(tenant);
     if (last !== undefined && last.untilMs > clock.ticksMs()) return last.said;
-    const news = this.#ask(tenant).catch((err) => {
+    const news = this.#ask(tenant).catch(async (err): Promise<Said> => {
       journal.log("warn", "compactor did not answer", { tenant, err });
-      return last?.said ?? NOTHING_HEARD;
+      return { ...((await last?.said) ?? NOTHING_HEARD), isStale: true };
     });
-    const said = last ? Promise.race([news, clock.sleep(PATIENCE_MS).then(() => last.said)]) : news;
+    const said =
+      last?.said.then((old) =>
+        old.isStale ? Promise.race([news, clock.sleep(PATIENCE_MS).then(() => old)]) : news,
+      ) ?? news;
     const known = { said, untilMs: clock.ticksMs() + GOOD_MS };
     void news.then(() => (known.said = news));
     this.#known.delete(tenant);

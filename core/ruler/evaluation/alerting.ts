@@ -25,11 +25,11 @@ import {
   type LineQuery,
   lineQueries,
   linesWanted,
+  PAGE_ANNOTATION,
   sampleLines,
   withLacking,
 } from "./sample-lines.ts";
 
-const PAGE_ANNOTATION = "lokits_url";
 /** Alerts of a rule whose lines are fetched in one evaluation; those that have none yet go first. */
 const LINE_QUERIES_MAX = 50;
 /** Moments at which a time without evaluations is looked at. */

@@ -25,6 +25,8 @@ export interface Alert {
   told?: AlertState | undefined;
   /** The newest lines that it counted, as text. */
   lines?: string | undefined;
+  /** The generation of delete requests that its sample lines have passed. A change makes it be saved again. */
+  deleteGeneration?: string | undefined;
 }
 
 /** By the key of their labels. */

@@ -1,4 +1,5 @@
 /** A group with what its evaluations have found so far. It keeps no time: the schedule, or a test, says when. */
+
 import { labelsKey } from "../../labels/labels.ts";
 import { reasonOf } from "../reason.ts";
 import { type Expression, expressionOf, soundExpression } from "../rules/expression.ts";
@@ -7,6 +8,7 @@ import { Alerting } from "./alerting.ts";
 import type { Alert, Alerts } from "./alerts.ts";
 import type { EvaluationParts, Moment, Notice, Outcome } from "./moment.ts";
 import type { Sample } from "./queries.ts";
+import { dropSampleLines } from "./sample-lines.ts";
 import { alertSeries, pointsOf, recordedSeries } from "./series.ts";
 
 export interface Evaluated {
@@ -124,9 +126,13 @@ export class GroupState implements Evaluated {
     };
     const beganMs = clock.ticksMs();
     const before = this.#series();
+    const generation = this.#parts.deletes && (await this.#dropDeletedLines());
     const outcomes = await Promise.all(
       this.rules.map((state) => this.#rule(state, moment, signal)),
     );
+    for (const { alerts } of generation ? this.rules : []) {
+      for (const alert of alerts.values()) alert.deleteGeneration = generation;
+    }
     [this.evaluatedAtMs, this.tookMs, this.#left] = [timeMs, clock.ticksMs() - beganMs, []];
     // The series of a rule that fails neither go on nor end.
     const unknown = new Set(
@@ -146,6 +152,21 @@ export class GroupState implements Evaluated {
       notices: this.#abandon(timeMs),
       points: pointsOf([], this.#series(), timeMs - (this.group.queryOffsetMs || delayMs)),
     };
+  }
+
+  /**
+   * Drops sample lines that were fetched before the latest change of delete requests; alerts that still match
+   * fetch new ones. Returns the generation, or nothing if it is unknown: then the next evaluation does it.
+   */
+  async #dropDeletedLines(): Promise<string | undefined> {
+    const generation = await this.#parts.deletes?.generation([this.group.tenant]).catch(() => "");
+    if (!generation) return undefined;
+    for (const { rule, alerts } of [...this.rules, { rule: undefined, alerts: this.#abandoned }]) {
+      for (const alert of alerts.values()) {
+        if (alert.deleteGeneration !== generation) dropSampleLines(alert, rule);
+      }
+    }
+    return generation;
   }
 
   #abandon(timeMs: number): Notice[] {

@@ -1,5 +1,7 @@
 /** One evaluation of a group: what its rules are given, and what comes of it. */
+
 import type { Labels } from "../../model/labels.ts";
+import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Journal } from "../../ports/journal.ts";
 import type { StoredGroup } from "../rules/group.ts";
@@ -19,6 +21,8 @@ export interface EvaluationSettings extends LinkSettings {
 export interface EvaluationParts {
   readonly ask: AskQuery;
   readonly measure: Measure;
+  /** The generation changes with the delete requests of the tenants, and is "" without any. */
+  readonly deletes?: { generation(tenants: readonly Tenant[]): Promise<string> } | undefined;
   readonly settings: EvaluationSettings;
   readonly clock: Clock;
   readonly journal: Journal;

@@ -1,4 +1,5 @@
 /** The lines behind an alert: the log query within its expression, narrowed to the labels of its series. */
+
 import type { LogRange, MetricExpr } from "../../logql/syntax/ast.ts";
 import type { LabelFilter, Stage } from "../../logql/syntax/ast-stages.ts";
 import { printExpr } from "../../logql/syntax/print.ts";
@@ -7,8 +8,10 @@ import type { QueryResult } from "../../model/result.ts";
 import { nsOf } from "../../model/time.ts";
 import type { RangeRequest } from "../../ports/query-service.ts";
 import type { Rule } from "../rules/group.ts";
+import type { Alert } from "./alerts.ts";
 
 export const LINES_ANNOTATION = "lokits_sample_lines";
+export const PAGE_ANNOTATION = "lokits_url";
 
 const LINES_USUAL = 5;
 const LINES_MAX = 50;
@@ -34,11 +37,32 @@ export function linesWanted({ annotations }: Rule, usual: number): LinesWanted {
         : /^\d+$/.test(own)
           ? Number(own)
           : 0;
-  const isUsed = annotations.some(([, text]) => text.includes("{{") && /\.Lines\b/.test(text));
+  const isUsed = annotations.some(([, text]) => usesLines(text));
   return {
     count: Math.min(LINES_MAX, asked > 0 ? asked : isUsed ? some : 0),
     areAnnotation: asked > 0 || own === "0" || own === "false",
   };
+}
+
+function usesLines(template: string): boolean {
+  return template.includes("{{") && /\.Lines\b/.test(template);
+}
+
+/**
+ * Replaces every annotation that may quote lines. Templates can transform the lines, so they cannot be cut out.
+ * Annotations that the rule does not have (any more) are of unknown origin, except the link to the page.
+ */
+export function dropSampleLines(alert: Alert, rule: Rule | undefined): void {
+  const templates = new Map(rule?.annotations);
+  alert.lines = undefined;
+  alert.annotations = alert.annotations.map(([name, text]) => {
+    const template = templates.get(name);
+    const mayQuote =
+      template === undefined
+        ? name !== PAGE_ANNOTATION
+        : name === LINES_ANNOTATION || usesLines(template);
+    return [name, mayQuote ? "(removed after a delete request)" : text];
+  });
 }
 
 export type LineQuery = Pick<RangeRequest, "query" | "start" | "end">;

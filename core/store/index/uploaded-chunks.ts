@@ -81,7 +81,10 @@ export class UploadedChunks implements ChunkSink {
     const [fromMs, throughMs] = [msOf(from), msOf(through)];
     const tested = new Map<Labels, boolean>();
     const names: string[] = [];
-    for (const { chunks } of this.#uploads) {
+    const seenMs = this.#parts.clock.nowMs() - SEEN_MS;
+    for (const { chunks, doneMs = seenMs } of this.#uploads) {
+      // The compactor may have replaced these chunks; naming them would bring deleted lines back.
+      if (doneMs < seenMs) continue;
       for (const { tenant: owner, fingerprint, ref, labels } of chunks) {
         if (owner !== tenant || ref.fromMs > throughMs || ref.throughMs < fromMs) continue;
         let isWanted = tested.get(labels);

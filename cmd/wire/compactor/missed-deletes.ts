@@ -1,0 +1,84 @@
+/** After a WAL replay, files again the delete requests that were processed without this ingester. */
+import { readdir, stat } from "node:fs/promises";
+import { join } from "node:path";
+import { undefinedOn } from "../../../adapters/disk/files.ts";
+import { type ReplayedRange, repeatedRequests } from "../../../core/deletes/missed.ts";
+import { unindexedChunks } from "../../../core/ingester/unindexed-chunks.ts";
+import type { DeleteRequest } from "../../../core/model/delete-request.ts";
+import { BadRequest } from "../../../core/model/errors.ts";
+import type { Journal } from "../../../core/ports/journal.ts";
+import { sharesRings } from "../cluster/rings.ts";
+import type { AppSettings } from "../config.ts";
+import type { Ingester } from "../../../core/ingester/ingester.ts";
+import type { IngesterLife } from "../../../core/ingester/lifecycle.ts";
+import { runtime } from "../runtime.ts";
+import { bucketRequests } from "./deletes.ts";
+
+const RETRY_MS = 10_000;
+/** The start does not wait longer than this for the store. */
+const START_WAIT_MS = 3000;
+
+/** Replays the WAL and starts the ingester. */
+export async function startWithMissedDeletes(
+  settings: AppSettings,
+  { life, ingester, journal }: { life: IngesterLife; ingester: Ingester; journal: Journal },
+  signal: AbortSignal,
+): Promise<void> {
+  if (!settings.loaded.config.bool("compactor.retention_enabled")) return await life.start();
+  const writtenMs = await lastWriteMs(settings.walDir);
+  await life.start();
+  const replayed = Array.from(unindexedChunks(ingester), ({ tenant, stream, minTime, maxTime }) => {
+    return { tenant, labels: stream.labels, minTime, maxTime };
+  });
+  if (replayed.length === 0) return;
+  const repeat = async () => {
+    while (!signal.aborted) {
+      try {
+        return await repeatMissed(settings, replayed, writtenMs, journal);
+      } catch (err) {
+        journal.log("warn", "replayed lines are not yet checked against delete requests", { err });
+        await runtime.clock.sleep(RETRY_MS, signal);
+      }
+    }
+  };
+  await Promise.race([repeat(), runtime.clock.sleep(START_WAIT_MS, signal)]);
+}
+
+async function repeatMissed(
+  settings: AppSettings,
+  replayed: readonly ReplayedRange[],
+  writtenMs: number,
+  journal: Journal,
+): Promise<void> {
+  const { config } = settings.loaded;
+  const dueMs = runtime.clock.nowMs() - config.ms("compactor.delete_request_cancel_period");
+  const isMissed = ({ tenant, status, receipt, createdMs }: DeleteRequest) => {
+    if (status === "processed") return (receipt?.processedMs ?? 0) > writtenMs;
+    // The compactor of another process may be in the middle of it.
+    const isRemoved = settings.limits.of(tenant).deletionMode === "filter-and-delete";
+    return sharesRings(config) && isRemoved && createdMs < dueMs;
+  };
+  const requests = await bucketRequests(settings, journal);
+  const missed = (await requests.list()).filter(isMissed);
+  for (const request of repeatedRequests(missed, replayed, writtenMs)) {
+    await requests.add([request]).catch((error) => {
+      // Added by an earlier attempt.
+      if (!(error instanceof BadRequest)) throw error;
+    });
+    journal.log("info", "delete request repeated for lines replayed from the WAL", {
+      user: request.tenant,
+      id: request.id,
+    });
+  }
+}
+
+/** The newest modification time of a segment with content. */
+async function lastWriteMs(walDir: string): Promise<number> {
+  let latestMs = 0;
+  for (const name of (await undefinedOn(["ENOENT"], readdir(walDir, { recursive: true }))) ?? []) {
+    if (!/\d{8}$/.test(name)) continue;
+    const { size, mtimeMs } = await stat(join(walDir, name));
+    if (size > 0) latestMs = Math.max(latestMs, Math.floor(mtimeMs));
+  }
+  return latestMs;
+}
