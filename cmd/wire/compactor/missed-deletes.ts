@@ -3,14 +3,14 @@ import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { undefinedOn } from "../../../adapters/disk/files.ts";
 import { type ReplayedRange, repeatedRequests } from "../../../core/deletes/missed.ts";
+import type { Ingester } from "../../../core/ingester/ingester.ts";
+import type { IngesterLife } from "../../../core/ingester/lifecycle.ts";
 import { unindexedChunks } from "../../../core/ingester/unindexed-chunks.ts";
 import type { DeleteRequest } from "../../../core/model/delete-request.ts";
 import { BadRequest } from "../../../core/model/errors.ts";
 import type { Journal } from "../../../core/ports/journal.ts";
 import { sharesRings } from "../cluster/rings.ts";
 import type { AppSettings } from "../config.ts";
-import type { Ingester } from "../../../core/ingester/ingester.ts";
-import type { IngesterLife } from "../../../core/ingester/lifecycle.ts";
 import { runtime } from "../runtime.ts";
 import { bucketRequests } from "./deletes.ts";
 
