@@ -1,0 +1,24 @@
+/** Query text as a tree in which each node knows its simpler replacements, so that a failing query can be shrunk. */
+export type Tree = string | { readonly parts: readonly Tree[]; readonly simpler: readonly Tree[] };
+
+export function sequence(...parts: Tree[]): Tree {
+  return { parts, simpler: [] };
+}
+
+export function optional(...parts: Tree[]): Tree {
+  return { parts, simpler: [""] };
+}
+
+export function print(tree: Tree): string {
+  return typeof tree === "string" ? tree : tree.parts.map(print).join("");
+}
+
+/** Every tree that is one replacement simpler, the largest steps first. */
+export function* simplifications(tree: Tree): Generator<Tree> {
+  if (typeof tree === "string") return;
+  yield* tree.simpler;
+  for (const [index, part] of tree.parts.entries()) {
+    for (const simpler of simplifications(part))
+      yield { parts: tree.parts.with(index, simpler), simpler: tree.simpler };
+  }
+}
