@@ -50,24 +50,19 @@ export class Drain {
   /** Takes a line in, whose tokens have been read. */
   add(read: Tokens, text: Uint8Array, line: LineBounds): Added {
     const leaf = this.#leafOf(read);
-    let best: Cluster | undefined;
-    let similarity = -1;
-    for (const cluster of leaf.clusters) {
-      const own = cluster.similarity(read);
-      if (own <= similarity || !cluster.isSameShape(read, text, line)) continue;
-      best = cluster;
-      similarity = own;
-      if (own === 1) break;
-    }
-    const isFull = leaf.clusters.length >= LEAF_MAX;
-    if (best !== undefined && (similarity >= SIMILAR_MIN || isFull)) {
-      best.join(read, text);
-      return { cluster: best, isNew: false };
-    }
+    const known = joinBest(leaf, read, text, line);
+    if (known !== undefined) return { cluster: known, isNew: false };
     const cluster = new Cluster(read, text, line, new Counts(this.#options.bucketsMax));
     leaf.clusters.push(cluster);
     this.#count++;
     return { cluster, isNew: true };
+  }
+
+  /** Like `add`, but never grows the tree: undefined when the line fits no existing cluster. */
+  join(read: Tokens, text: Uint8Array, line: LineBounds): Cluster | undefined {
+    const words = this.#root.children.get(read.shape)?.children;
+    const leaf = words?.get(firstWordOf(read)) ?? words?.get(ANY);
+    return leaf && joinBest(leaf, read, text, line);
   }
 
   *clusters(): Generator<Cluster> {
@@ -88,6 +83,26 @@ export class Drain {
 export interface Added {
   readonly cluster: Cluster;
   readonly isNew: boolean;
+}
+
+function joinBest(
+  leaf: Node,
+  read: Tokens,
+  text: Uint8Array,
+  line: LineBounds,
+): Cluster | undefined {
+  let best: Cluster | undefined;
+  let similarity = -1;
+  for (const cluster of leaf.clusters) {
+    const own = cluster.similarity(read);
+    if (own <= similarity || !cluster.isSameShape(read, text, line)) continue;
+    best = cluster;
+    similarity = own;
+    if (own === 1) break;
+  }
+  if (similarity < SIMILAR_MIN && leaf.clusters.length < LEAF_MAX) return undefined;
+  best?.join(read, text);
+  return best;
 }
 
 /** The hash of the first token that says what kind of line it is. */

@@ -1,0 +1,50 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { PatternComparison, type Side } from "./comparison.ts";
+
+function add(comparison: PatternComparison, side: Side, count: number, text: string): void {
+  for (let index = 0; index < count; index++)
+    comparison.add(side, { line: text.replace("#", `${index}`), level: "info", timeMs: index });
+}
+
+test("patterns are new, more frequent or gone, relative to the size of the baseline", () => {
+  const comparison = new PatternComparison();
+  add(comparison, "baseline", 100, "served in #ms");
+  add(comparison, "baseline", 4, "retry # of upload");
+  add(comparison, "baseline", 5, "lease # renewed");
+  add(comparison, "current", 120, "served in #ms");
+  add(comparison, "current", 40, "retry # of upload");
+  add(comparison, "current", 2, "disk # is full");
+  const changes = (scale: number) =>
+    comparison.changes(scale).map(({ change, pattern }) => `${change}: ${pattern}`);
+  assert.deepEqual(changes(1), [
+    "new: disk <_> is full",
+    "more: retry <_> of upload",
+    "gone: lease <_> renewed",
+  ]);
+  assert.deepEqual(changes(0.1), [
+    "new: disk <_> is full",
+    "more: served in <_>",
+    "more: retry <_> of upload",
+  ]);
+  const { firstMs, lastMs, example } = comparison.patterns()[0]!;
+  assert.deepEqual([firstMs, lastMs, example], [0, 119, "served in 0ms"]);
+});
+
+test("past the limit known patterns still count, and other levels and sides have room", () => {
+  const comparison = new PatternComparison({ patternsMax: 1 });
+  add(comparison, "baseline", 1, "served in #ms");
+  add(comparison, "baseline", 3, "lease # renewed");
+  add(comparison, "baseline", 2, "served in #ms");
+  add(comparison, "current", 1, "disk # is full");
+  comparison.add("current", { line: "boom", level: "error" });
+  assert.deepEqual(comparison.ungrouped, { current: 0, baseline: 3 });
+  assert.deepEqual(
+    comparison.patterns().map(({ count, baselineCount }) => [count, baselineCount]),
+    [
+      [1, 0],
+      [1, 0],
+      [0, 3],
+    ],
+  );
+});
