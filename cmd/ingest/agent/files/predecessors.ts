@@ -4,9 +4,11 @@
  *   by rename          the file that had the name, wherever it is in the folder, and those that had it after that one
  *   by copy-truncate   the copy, known by its bytes, and the copies that were made after it
  */
+
 import { readdirSync, realpathSync, type Stats } from "node:fs";
-import { basename, dirname, extname, join } from "node:path";
+import { basename, dirname, extname, join, resolve } from "node:path";
 import { identityOf, isFileOf, statOf } from "../../../../adapters/disk/file-mark.ts";
+import { FileRound } from "../../../../adapters/disk/matching-files.ts";
 import { Moved, TailedFile } from "../../../../adapters/disk/tailed-file.ts";
 import type { LeftFiles, Place } from "./left-files.ts";
 import { HEAD_BYTES, isPackedName } from "./text-kind.ts";
@@ -21,14 +23,22 @@ export class Predecessors {
   readonly #log: TailedFile;
   readonly #left: LeftFiles;
   readonly #isHeld: (identity: string) => boolean;
+  readonly #excludes: readonly string[];
+  #excluded: ReadonlySet<string> | undefined;
   readonly #folder: string;
   readonly #name: string;
   /** Those that are called as rotated logs are, the oldest first. */
   readonly #siblings: readonly Found[];
   readonly #taken = new Map<string, TailedFile>();
 
-  /** `isHeld` tells the files that are read already. */
-  constructor(log: TailedFile, left: LeftFiles, isHeld: (identity: string) => boolean) {
+  /** `isHeld` tells the files that are read already; `excludes` are the exclusion globs of the log's targets. */
+  constructor(
+    log: TailedFile,
+    left: LeftFiles,
+    isHeld: (identity: string) => boolean,
+    excludes: readonly string[],
+  ) {
+    this.#excludes = excludes.filter((glob) => glob !== "");
     const path = orElse(() => realpathSync(log.path), log.path);
     this.#log = log;
     this.#left = left;
@@ -65,7 +75,11 @@ export class Predecessors {
     if (bornMs === 0) return;
     // The clock of files is coarse, so that both ends may be among them.
     for (const found of this.#siblings)
-      if (found.file.bornMs >= bornMs && found.file.bornMs <= this.#log.bornMs)
+      if (
+        found.file.bornMs >= bornMs &&
+        found.file.bornMs <= this.#log.bornMs &&
+        this.#mayAdopt(found)
+      )
         this.#take(found, 0);
   }
 
@@ -80,10 +94,26 @@ export class Predecessors {
     log.copiedMs = place.copiedMs;
     for (const found of newer) {
       const { file } = found;
-      if (found !== own && (file.bornMs <= sinceMs || isCopyOf(file, log))) continue;
+      if (
+        found !== own &&
+        (file.bornMs <= sinceMs || isCopyOf(file, log) || !this.#mayAdopt(found))
+      )
+        continue;
       this.#take(found, found === own ? Math.min(place.offset, file.size) : 0);
       log.copiedMs = file.bornMs;
     }
+  }
+
+  /** For a file that only its name ties to the log. Exclusion goes by identity, because links give a file several paths. */
+  #mayAdopt({ file }: Found): boolean {
+    if (!hasRotationSuffix(this.#name, basename(file.path))) return false;
+    this.#excluded ??= new Set(
+      this.#excludes
+        .flatMap((glob) => new FileRound().matching(resolve(glob)))
+        .flatMap((path) => statOf(path) ?? [])
+        .map(identityOf),
+    );
+    return !this.#excluded.has(file.identity);
   }
 
   #take({ file, stat }: Found, offset: number): void {
@@ -126,6 +156,15 @@ function isRotationOf(log: string, name: string): boolean {
   const stem = log.slice(0, log.length - ending.length);
   const isLike = name.startsWith(stem) && name.endsWith(ending);
   return isLike && /^[.-]20\d\d-?\d\d-?\d\d/.test(name.slice(stem.length));
+}
+
+/** A counter, a Unix time, or a date with an optional time and counter. */
+const ROTATION_SUFFIX = /^(?:[.-]\d+|[.-]20\d\d[-_.]?\d\d[-_.]?\d\d(?:[T_.-]?\d)*)$/;
+
+/** Stricter than `isRotationOf`: `app.log-10.0.0.7` and `app-2024-05-14-audit.log` are other logs. */
+function hasRotationSuffix(log: string, name: string): boolean {
+  const ending = name.startsWith(log) ? 0 : extname(log).length;
+  return ROTATION_SUFFIX.test(name.slice(log.length - ending, name.length - ending));
 }
 
 /** Whether a file begins as a log does now: it is being copied, and not emptied yet. */

@@ -160,3 +160,22 @@ for (const manner of ["create", "create\ncompress\ndelaycompress", "copytruncate
       }),
   );
 }
+
+for (const rotation of ["rename", "copy-truncate"]) {
+  test(`rotation by ${rotation} adopts no excluded or unrelated file`, () =>
+    given(async ({ folder, log, run, came }) => {
+      const source = `static_configs: [{labels: {job: t, __path__: "${log}", __path_exclude__: "${folder}/*.{1,7}"}}]`;
+      writeFileSync(log, "one\n");
+      await run(() => came("one"), { source });
+      appendFileSync(log, "two\n");
+      // The old log is recognised by inode or content, so it is finished under its excluded name.
+      (rotation === "rename" ? renameSync : copyFileSync)(log, `${log}.1`);
+      await pause(20);
+      for (const name of ["app.log.7", "app.log-10.0.0.8", "app-2024-05-14-audit.log"])
+        writeFileSync(join(folder, name), `${name}\n`);
+      await pause(20);
+      writeFileSync(log, "three\n");
+      await run(() => came("one", "two", "three"), { source });
+      await came("one", "two", "three");
+    }));
+}

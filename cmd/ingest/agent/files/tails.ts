@@ -102,7 +102,12 @@ export class Tails {
   }
 
   #adopt(tail: FileTail, find: (found: Predecessors) => void): void {
-    const found = new Predecessors(tail.file, this.#left, (identity) => this.#held.has(identity));
+    const found = new Predecessors(
+      tail.file,
+      this.#left,
+      (identity) => this.#held.has(identity),
+      tail.targets.map(({ exclude }) => exclude),
+    );
     const { copiedMs } = tail.file;
     try {
       find(found);
