@@ -57,9 +57,9 @@ export class Client {
   }
 
   /** The answer's body. Throws with the server's own words when it refuses. */
-  async get(path: string, params: URLSearchParams): Promise<unknown> {
+  async get(path: string, params: URLSearchParams, init: RequestInit = {}): Promise<unknown> {
     const target = withParams(path, params);
-    const response = await this.send(target, {});
+    const response = await this.send(target, init);
     try {
       return await responseJson(response);
     } catch (error) {

@@ -6,7 +6,12 @@ import { unexpectedResponse } from "./response.ts";
 
 interface WireStream {
   readonly stream: Record<string, string>;
-  readonly values: readonly (readonly [string, string])[];
+  readonly values: readonly (readonly [string, string, WireCategories?])[];
+}
+
+interface WireCategories {
+  readonly structuredMetadata?: Record<string, string>;
+  readonly parsed?: Record<string, string>;
 }
 
 interface WireSeries {
@@ -30,7 +35,14 @@ export function parseQueryResult(body: unknown): QueryResult {
         kind: "streams",
         streams: (result as WireStream[]).map(({ stream, values }) => ({
           labels: labelsAsSent(stream),
-          entries: values.map(([time, line]) => ({ time: BigInt(time), line })),
+          entries: values.map(([time, line, categories]) => ({
+            time: BigInt(time),
+            line,
+            ...(categories && {
+              metadata: labelsAsSent(categories.structuredMetadata ?? {}),
+              parsed: labelsAsSent(categories.parsed ?? {}),
+            }),
+          })),
         })),
       };
     case "matrix":

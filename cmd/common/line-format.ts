@@ -113,10 +113,12 @@ export class LineFormat {
     if (mode === "lines") return grepLine(found, this.#options);
     if (mode === "github") return annotation(found);
     if (mode === "raw") return line.endsWith("\n") ? line.slice(0, -1) : line;
+    const metadata = noLabels ? [] : this.#shown(found.metadata ?? [], NOTHING);
     const entry = {
       ...(noLabels ? {} : { labels: Object.fromEntries(this.#shown(labels, NOTHING)) }),
       line: line.toWellFormed(),
       ...(number === undefined ? {} : { number }),
+      ...(metadata.length === 0 ? {} : { structuredMetadata: Object.fromEntries(metadata) }),
       timestamp: printNanos(time),
       ...(group === undefined ? {} : { group, match: match === true }),
     };

@@ -10,6 +10,8 @@ export interface OutputEntry {
   readonly time: bigint;
   readonly labels: Labels;
   readonly line: string;
+  /** Those of `labels` that are structured metadata, where the source tells. */
+  readonly metadata?: Labels;
   /** Lines of one number follow each other in their stream; only with lines of context. */
   readonly group?: number;
   /** False for a line of context. */

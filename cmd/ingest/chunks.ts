@@ -105,6 +105,8 @@ export class ChunkWriter {
   #openFor(stream: StreamId, time: bigint): Open {
     const known = this.#open.get(stream);
     if (known !== undefined) return known;
+    const repeated = stream.labels.find(([name], index) => name === stream.labels[index - 1]?.[0]);
+    if (repeated !== undefined) throw new Error(`a stream has the label ${repeated[0]} twice`);
     const { schema, codecs } = this.#parts;
     const { chunkBlockSize: blockSize, chunkTargetSize: targetSize } = DEFAULT_INGESTER;
     const period = periodAt(schema, msOf(time));

@@ -1,6 +1,8 @@
 /** `lokits ingest`: files or standard input to a server, or straight into a bucket. */
+
 import { type ArgsDef, defineCommand } from "citty";
 import { labelsOf } from "../../core/labels/labels.ts";
+import type { LogReader } from "../../core/logfile/log-reader.ts";
 import type { Labels } from "../../core/model/labels.ts";
 import {
   CLIENT_ARGS,
@@ -16,8 +18,9 @@ import { labelOf, openFiles } from "../query/plain-files.ts";
 import { MULTILINE_ARG, TIME_FORMAT_ARG } from "../query/query-flags.ts";
 import { isForAgent } from "./agent/chosen.ts";
 import { type Batch, LineReader, type TimeField } from "./lines.ts";
-import { piecesOf } from "./pieces.ts";
-import { ServerSink, type Sink, StoreSink } from "./sinks.ts";
+import { deliverWhileWaiting, piecesOf } from "./pieces.ts";
+import { ServerSink } from "./server-sink.ts";
+import { type Sink, StoreSink } from "./sinks.ts";
 import { timeFormat } from "./timestamps.ts";
 
 const args: ArgsDef = {
@@ -52,7 +55,7 @@ const args: ArgsDef = {
   "timestamp-format": {
     type: "string",
     description:
-      "How that time is written: RFC3339, RFC3339Nano, RFC1123, Unix, UnixMs, UnixUs, UnixNs, …, or a layout such as '2006-01-02 15:04:05.000' (UTC when it names no zone)",
+      "How that time is written: RFC3339, RFC3339Nano, RFC1123, Unix, UnixMs, UnixUs, UnixNs, …, or a layout such as '2006-01-02 15:04:05.000' (without a zone: UTC, or an explicit --timezone)",
     valueHint: "FORMAT",
   },
   "time-format": TIME_FORMAT_ARG,
@@ -67,8 +70,8 @@ export const command = defineCommand({
     description: `Send lines to a server, or write them into a bucket at their own times
 
 A line has the time that it begins with, or that of its time field; one without a time comes right after the line
-before. With --store lines may be of any age and in any order: they are sorted in
-bounded memory, and what is far out of order waits in a file below $TMPDIR.
+before. Lines may be in any order: they are sorted in bounded memory, with a
+temporary file below $TMPDIR. With --store they may be of any age.
 
 With promtail's configuration it follows logs and sends them until it is stopped; lokits ingest -help has those flags.
 
@@ -92,7 +95,7 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
     repeatable: ["label", ...CLIENT_REPEATABLE],
     environment: CLIENT_ENVIRONMENT,
   });
-  const own = labelsOf(flags.list("label").map(labelOf));
+  const own = labelsOf(new Map(flags.list("label").map(labelOf)));
   const fromJson = flags.on("from-json");
   const isInput = flags.positionals.length === 0;
   if (own.length === 0 && isInput && !fromJson)
@@ -120,6 +123,8 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
   const untimed = { lines: 0, ahead: 0, first: "" };
   const proof = new TimeProof(sink, flags);
   let lines = 0;
+  /** An open pipe would keep the process alive after a failure. */
+  let log: LogReader | undefined;
   // Ctrl-C ends the reading: what came before is stored.
   const reading = new AbortController();
   const { signal } = reading;
@@ -128,9 +133,18 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
     for (const text of texts) {
       if (signal.aborted) break;
       const labels = isInput ? own : withFile(own, text.name);
-      const reader = new LineReader({ labels, fromJson, ...timeOf(flags, text) });
-      const log = await text.open();
-      for await (const piece of piecesOf(log, { isMultiline, signal })) {
+      const reader = new LineReader({
+        labels: fromJson ? own : labels,
+        defaultLabels: labels,
+        fromJson,
+        ...timeOf(flags, text),
+      });
+      log = await text.open();
+      const pieces = piecesOf(log, { isMultiline, signal });
+      const isPipe = log.file.size === undefined;
+      for await (const piece of isPipe
+        ? deliverWhileWaiting(pieces, () => sink.flush?.())
+        : pieces) {
         const batch: Batch = reader.read(piece);
         await proof.send(batch, { lines: piece.lines.length, reader });
         lines += piece.lines.length;
@@ -138,6 +152,7 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
       }
       text.done(log);
       log.close();
+      log = undefined;
       if (untimed.lines === 0) untimed.first = reader.firstUntimed;
       untimed.lines += reader.untimed;
       untimed.ahead += reader.untimedAhead;
@@ -146,6 +161,7 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
     await sink.close();
   } catch (error) {
     progress.done();
+    log?.close();
     console.error(`ingest failed after ${lines} lines were read; ${await sink.abandon()}`);
     throw error;
   } finally {
@@ -225,7 +241,11 @@ function timeOf(
   if (field === undefined && !flags.on("from-json")) {
     throw new UsageError("--timestamp-format needs the --timestamp-field that it is about");
   }
-  return { modifiedMs, time: { field, read: timeFormat(format, modifiedMs) } };
+  const zone = flags.given("timezone") ? zoneOf(flags) : undefined;
+  return {
+    modifiedMs,
+    time: { field, read: timeFormat(format ?? flags.text("time-format"), modifiedMs, zone) },
+  };
 }
 
 /** Streams of files say which file, unless the user's labels do. */

@@ -22,6 +22,8 @@ export interface TimedLines {
 
 export interface LineReaderOptions {
   readonly labels: Labels;
+  /** For JSON lines that bring no stream labels. */
+  readonly defaultLabels?: Labels;
   /** Lines are JSON objects that bring labels and time themselves. */
   readonly fromJson: boolean;
   /** When the text was last changed: the time of lines that show none. */
@@ -38,6 +40,8 @@ export interface TimeField {
 
 interface JsonLine {
   readonly labels?: Record<string, string>;
+  /** Names those of `labels` that are not part of the stream. */
+  readonly structuredMetadata?: Record<string, string>;
   readonly line?: string;
   readonly timestamp?: string | number;
   readonly ts?: string | number;
@@ -85,6 +89,7 @@ export class LineReader {
   #timeOf(line: string, time: bigint, isOwn: boolean): bigint {
     const { time: wanted } = this.#options;
     if (wanted?.field === undefined) {
+      this.hasTimed ||= isOwn;
       if (isOwn) return this.#repeats.apart(time, line);
       // A title stands ahead of the first time; whoever goes on from a line stays right behind it.
       const before = this.#isFirst ? time - AHEAD_NS : this.#last;
@@ -107,7 +112,7 @@ export class LineReader {
   #jsonLine(text: string): { labels: Labels; entry: Entry } {
     let json: JsonLine;
     try {
-      json = JSON.parse(text) as JsonLine;
+      json = (JSON.parse(text) ?? {}) as JsonLine;
     } catch (error) {
       throw new Error(`this is no JSON object: ${text.slice(0, 80)}`, { cause: error });
     }
@@ -122,9 +127,25 @@ export class LineReader {
       time === undefined ? parseTime("timestamp", String(stamp), NEAR) : time.read(String(stamp));
     if (found !== undefined) this.hasTimed = true;
     this.#last = found ?? this.#untimed(text, this.#last);
-    const labels = labelsOf([...Object.entries(json.labels ?? {}), ...this.#options.labels]);
-    return { labels, entry: { time: this.#last, line: json.line, metadata: [] } };
+    const { labels: overrides, defaultLabels = overrides } = this.#options;
+    const stream = labelMap(json.labels, text);
+    const metadata = labelMap(json.structuredMetadata, text);
+    for (const name of metadata.keys()) stream.delete(name);
+    for (const [name, value] of stream.size === 0 ? defaultLabels : overrides)
+      stream.set(name, value);
+    const labels = labelsOf(stream);
+    if (labels.length === 0)
+      throw new Error(`a line has no labels, add a --label: ${text.slice(0, 80)}`);
+    return { labels, entry: { time: this.#last, line: json.line, metadata: labelsOf(metadata) } };
   }
+}
+
+function labelMap(object: unknown, line: string): Map<string, string> {
+  const pairs = Object.entries(object ?? {});
+  const isObject = typeof (object ?? {}) === "object" && !Array.isArray(object);
+  if (!isObject || pairs.some(([, value]) => typeof value !== "string"))
+    throw new Error(`labels and metadata must be objects of strings: ${line.slice(0, 80)}`);
+  return new Map(pairs as [string, string][]);
 }
 
 /** What query prints names its zone. */

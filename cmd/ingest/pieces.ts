@@ -32,3 +32,29 @@ export async function* piecesOf(
     yield { lines, times, own, bytes: text.length };
   }
 }
+
+/** Time spent waiting for a pipe, in total, after which the lines read so far are delivered. */
+const LIVE_WAIT_MS = 1000;
+
+/** Calls `deliver` whenever the input has kept us waiting: `tail -f` is sent as it comes, `cat` is sorted whole. */
+export async function* deliverWhileWaiting(
+  pieces: AsyncIterator<Piece>,
+  deliver: () => Promise<void> | undefined,
+): AsyncGenerator<Piece> {
+  let waitedMs = 0;
+  for (;;) {
+    const next = pieces.next();
+    const beganMs = performance.now();
+    const timeout = Promise.withResolvers<undefined>();
+    const timer = setTimeout(timeout.resolve, Math.max(0, LIVE_WAIT_MS - waitedMs));
+    const early = await Promise.race([next, timeout.promise]).finally(() => clearTimeout(timer));
+    waitedMs += performance.now() - beganMs;
+    if (early === undefined) {
+      await deliver();
+      waitedMs = 0;
+    }
+    const { value, done } = await next;
+    if (done === true) return;
+    yield value;
+  }
+}

@@ -1,12 +1,15 @@
 /** Blocks of entries cut into parts, and made from entries. */
-import { utf8 } from "../../core/bytes/text.ts";
+
+import { fromUtf8, utf8 } from "../../core/bytes/text.ts";
 import { ByteWriter } from "../../core/bytes/writer.ts";
 import { copyRows } from "../../core/chunk/sort.ts";
 import type { Block, Entry } from "../../core/model/block.ts";
+import type { Label } from "../../core/model/labels.ts";
+import { MetadataBuilder } from "../../core/model/metadata-builder.ts";
 
 /** Entries as columns. */
 export function rowsOf(entries: readonly Entry[]): Block {
-  const text = new ByteWriter(1 << 16);
+  const text = new ByteWriter(entries.reduce((size, { line }) => size + line.length, 1));
   const times = new BigInt64Array(entries.length);
   const [starts, ends] = [new Uint32Array(entries.length), new Uint32Array(entries.length)];
   entries.forEach(({ time, line }, row) => {
@@ -15,7 +18,28 @@ export function rowsOf(entries: readonly Entry[]): Block {
     text.raw(utf8(line));
     ends[row] = text.size;
   });
-  return { rows: entries.length, times, text: text.take(), starts, ends };
+  const block = { rows: entries.length, times, text: text.take(), starts, ends };
+  if (entries.every(({ metadata }) => metadata.length === 0)) return block;
+  const column = new MetadataBuilder();
+  for (const { metadata } of entries) {
+    for (const [name, value] of metadata) column.add(name, value);
+    column.endRow();
+  }
+  return { ...block, metadata: column.build() };
+}
+
+export function entryAt({ times, text, starts, ends, metadata }: Block, row: number): Entry {
+  const labels: Label[] = [];
+  if (metadata !== undefined) {
+    const { symbols, firsts, pairs } = metadata;
+    for (let pair = firsts[row]!; pair < firsts[row + 1]!; pair++)
+      labels.push([symbols[pairs[2 * pair]!]!, symbols[pairs[2 * pair + 1]!]!]);
+  }
+  return {
+    time: times[row]!,
+    line: fromUtf8(text, starts[row]!, ends[row]!),
+    metadata: labels,
+  };
 }
 
 /** The rows of [first, end), in bytes of their own: what is left of the block can go. */

@@ -1,10 +1,11 @@
 /** Where `ingest` puts entries: a server's push API, or chunks of a bucket written here and now. */
 
-import type { Block } from "../../core/model/block.ts";
+import { labelsKey, labelsOf } from "../../core/labels/labels.ts";
+import type { Block, Entry } from "../../core/model/block.ts";
 import type { Labels } from "../../core/model/labels.ts";
+import { chunkFormatOf, periodAt } from "../../core/model/schema.ts";
 import { literalTenant, SINGLE_TENANT } from "../../core/model/tenant.ts";
-import { Client } from "../client/client.ts";
-import type { Flags } from "../common/flags.ts";
+import { msOf } from "../../core/model/time.ts";
 import { runtime } from "../wire/runtime.ts";
 import { writableBuckets } from "../wire/storage/bucket.ts";
 import { stderrJournal } from "../wire/telemetry/journal.ts";
@@ -15,37 +16,38 @@ import { LineSorter } from "./sort.ts";
 export interface Sink {
   /** Resolves when the entries are acknowledged, or held by whoever `close` makes write them. */
   send(batch: Batch): Promise<void>;
+  /** Delivers what is held, where lines are expected to show up while the input is still open. */
+  flush?(): Promise<void>;
   close(): Promise<void>;
   /** After a failure saves what can be saved, and says what became of the lines that were taken. */
   abandon(): Promise<string>;
 }
 
-export class ServerSink implements Sink {
-  readonly #client: Client;
+/** For a destination without structured metadata: keeps it as stream labels, and warns once. */
+export class MetadataFallback {
+  isUsed = false;
 
-  constructor(flags: Flags) {
-    this.#client = new Client(flags);
-  }
-
-  async send({ streams }: Batch): Promise<void> {
-    const body = {
-      streams: streams.map(({ labels, entries }) => ({
-        stream: Object.fromEntries(labels),
-        values: entries.map(({ time, line }) => [String(time), line]),
-      })),
-    };
-    const headers = { "Content-Type": "application/json" };
-    await this.#client.send("/loki/api/v1/push", {
-      method: "POST",
-      headers,
-      body: JSON.stringify(body),
-    });
-  }
-
-  async close(): Promise<void> {}
-
-  async abandon(): Promise<string> {
-    return "what the server took before is stored";
+  apply({ streams }: Batch, isNeeded: (entry: Entry) => boolean = () => true): Batch {
+    const moves = (entry: Entry) => entry.metadata.length > 0 && isNeeded(entry);
+    if (!streams.some(({ entries }) => entries.some(moves))) return { streams };
+    if (!this.isUsed)
+      console.error(
+        "warning: the destination does not store structured metadata, so it becomes stream labels",
+      );
+    this.isUsed = true;
+    const regrouped = new Map<string, { labels: Labels; entries: Entry[] }>();
+    for (const stream of streams) {
+      for (const entry of stream.entries) {
+        const isMoved = moves(entry);
+        const labels = isMoved
+          ? labelsOf(new Map([...entry.metadata, ...stream.labels]))
+          : stream.labels;
+        const key = labelsKey(labels);
+        if (!regrouped.has(key)) regrouped.set(key, { labels, entries: [] });
+        regrouped.get(key)!.entries.push(isMoved ? { ...entry, metadata: [] } : entry);
+      }
+    }
+    return { streams: [...regrouped.values()] };
   }
 }
 
@@ -54,6 +56,7 @@ export class StoreSink implements Sink {
   readonly #chunks: ChunkWriter;
   readonly #parts: ChunkWriterParts;
   readonly #store: string;
+  readonly #fallback = new MetadataFallback();
 
   static async open(place: {
     store: string;
@@ -85,7 +88,9 @@ export class StoreSink implements Sink {
   }
 
   send(batch: Batch): Promise<void> {
-    return this.#sorter.send(batch);
+    const lacksMetadata = ({ time }: Entry) =>
+      chunkFormatOf(periodAt(this.#parts.schema, msOf(time))) < 4;
+    return this.#sorter.send(this.#fallback.apply(batch, lacksMetadata));
   }
 
   close(): Promise<void> {

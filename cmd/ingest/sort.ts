@@ -30,15 +30,25 @@ interface Held {
   written: bigint | undefined;
 }
 
+export type SortedWriter = Pick<ChunkWriter, "write" | "flush" | "close">;
+
+export interface SorterOptions {
+  readonly heldBytes?: number;
+  /** Nothing is written before `close`, and then each stream strictly in order: a server rejects late lines. */
+  readonly isStrict?: boolean;
+}
+
 export class LineSorter {
-  readonly #chunks: ChunkWriter;
+  readonly #chunks: SortedWriter;
+  readonly #isStrict: boolean;
   readonly #heldBytesMax: number;
   readonly #streams = new Map<string, Held>();
   #runs: RunFile | undefined;
   #heldBytes = 0;
   #lateBytes = 0;
 
-  constructor(chunks: ChunkWriter, options: { heldBytes?: number } = {}) {
+  constructor(chunks: SortedWriter, options: SorterOptions = {}) {
+    this.#isStrict = options.isStrict ?? false;
     this.#chunks = chunks;
     this.#heldBytesMax = options.heldBytes ?? HELD_BYTES;
   }
@@ -82,7 +92,11 @@ export class LineSorter {
       if (held.blocks.length === 0) continue;
       const { block } = mergeBlocks(held.blocks.map(sortedByTime));
       held.blocks = [];
-      const first = held.written === undefined ? 0 : firstRow(block, held.written);
+      const first = this.#isStrict
+        ? block.rows
+        : held.written === undefined
+          ? 0
+          : firstRow(block, held.written);
       if (first > 0) {
         const late = sliceRows(block, 0, first);
         held.late.push(late);
@@ -138,6 +152,7 @@ function firstRow({ times, rows }: Block, time: bigint): number {
   return firstRowAt(lanesOf(times), rows, time);
 }
 
-function bytesOf({ text, rows }: Block): number {
-  return text.length + ROW_BYTES * rows;
+function bytesOf({ text, rows, metadata }: Block): number {
+  const symbols = metadata?.symbols.reduce((size, { length }) => size + length + ROW_BYTES, 0) ?? 0;
+  return text.length + ROW_BYTES * rows + symbols + (metadata?.pairs.byteLength ?? 0);
 }

@@ -19,9 +19,9 @@ import { UsageError } from "../common/flags.ts";
 export type ReadTime = (text: string) => bigint | undefined;
 
 /** Without a format: RFC 3339, or a number whose digits tell the unit. */
-export function timeFormat(name: string | undefined, nearMs: number): ReadTime {
+export function timeFormat(name: string | undefined, nearMs: number, zone = UTC): ReadTime {
   if (name === undefined) return guessTime;
-  const read = timeReader(name, { zone: UTC, nearMs });
+  const read = timeReader(name, { zone, nearMs });
   if (read === undefined) {
     throw new UsageError(
       `--timestamp-format is "${name}", want a layout such as 2006-01-02 15:04:05 or one of ${FORMAT_NAMES.join(", ")}`,

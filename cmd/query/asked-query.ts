@@ -148,6 +148,7 @@ export function userQueryOf(flags: Flags, { text, instant, isText }: Asked): Use
     limit: limit === 0 || limit === undefined ? Number.POSITIVE_INFINITY : limit,
     direction: isForward || (isText && !isBackward) ? "forward" : "backward",
     isLast: isText && !isForward && !isBackward,
+    categorize: flags.text("output") === "jsonl",
     around: aroundOf(flags),
     explain: flags.on("analyze") ? "analyze" : flags.on("explain") ? "plan" : undefined,
   };

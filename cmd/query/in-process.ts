@@ -108,6 +108,10 @@ async function* entriesOf(
   batches: AsyncIterable<readonly LineEntry[]>,
 ): AsyncGenerator<readonly OutputEntry[]> {
   for await (const batch of batches) {
-    yield batch.map((entry) => ({ ...entry, labels: entry.labels.labels }));
+    yield batch.map((entry) => ({
+      ...entry,
+      labels: entry.labels.labels,
+      metadata: entry.labels.metadata,
+    }));
   }
 }

@@ -11,6 +11,7 @@ const PATH = "/loki/api/v1/query_range";
 /** An object of the stream: a line, or what there is to say at its end. */
 interface Wire {
   readonly labels?: Record<string, string>;
+  readonly structuredMetadata?: Record<string, string>;
   readonly line?: string;
   readonly timestamp?: string;
   readonly group?: number;
@@ -24,9 +25,10 @@ export async function openStream(
   client: Client,
   params: URLSearchParams,
   quiet: boolean,
+  init: RequestInit,
 ): Promise<Response | undefined> {
   const path = withParams(PATH, new URLSearchParams([...params, ["stream", "true"]]));
-  const response = await client.send(path, {});
+  const response = await client.send(path, init);
   const isLines = response.headers.get("content-type")?.startsWith("application/x-ndjson") === true;
   if (isLines) {
     if (!quiet) logToStderr(client.base + path);
@@ -57,7 +59,7 @@ export async function* streamedLines(
 }
 
 function entryOf(
-  { labels = {}, line = "", timestamp = "", group, match }: Wire,
+  { labels = {}, structuredMetadata = {}, line = "", timestamp = "", group, match }: Wire,
   sets: Map<string, Labels>,
 ): OutputEntry {
   const key = JSON.stringify(labels);
@@ -70,7 +72,7 @@ function entryOf(
   const time = parseRfc3339(timestamp);
   if (time === undefined) throw new Error(`the server gave a line of the time "${timestamp}"`);
   const around = group === undefined ? {} : { group, match: match === true };
-  return { time, labels: set, line, ...around };
+  return { time, labels: set, line, metadata: labelsAsSent(structuredMetadata), ...around };
 }
 
 /** Whole lines of a text that comes in pieces. */

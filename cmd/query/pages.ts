@@ -1,5 +1,5 @@
 /** Fetches lines of a server page by page, as logcli does with `--batch` (spec logcli §4). */
-import { compareLabels, printLabels } from "../../core/labels/labels.ts";
+import { byName, compareLabels, printLabels } from "../../core/labels/labels.ts";
 import { Shown } from "../../core/model/shown.ts";
 import type { Client } from "../client/client.ts";
 import { parseQueryResult } from "../client/query-result.ts";
@@ -83,7 +83,11 @@ export async function page(
 ): Promise<unknown> {
   const params = linesParams(userQuery);
   params.set("limit", String(size));
-  return await get(client, "/loki/api/v1/query_range", params, quiet);
+  return await get(client, "/loki/api/v1/query_range", params, quiet, linesRequest(userQuery));
+}
+
+export function linesRequest({ categorize }: UserQuery): RequestInit {
+  return categorize ? { headers: { "X-Loki-Response-Encoding-Flags": "categorize-labels" } } : {};
 }
 
 /** logcli's words, slip included; what to do besides is ours. */
@@ -99,7 +103,13 @@ export function entriesOf(body: unknown, forward: boolean): OutputEntry[] {
   if (result.kind !== "streams")
     throw new Error(`the server answered with a ${result.kind} where lines were asked for`);
   const entries = result.streams.flatMap(({ labels, entries: list }) =>
-    list.map((entry) => ({ labels, ...entry })),
+    list.map(({ parsed = [], ...entry }) => {
+      const others = [...(entry.metadata ?? []), ...parsed];
+      return {
+        ...entry,
+        labels: others.length === 0 ? labels : [...new Map([...labels, ...others])].sort(byName),
+      };
+    }),
   );
   const sign = forward ? 1 : -1;
   return entries.sort((a, b) =>
@@ -143,7 +153,8 @@ export async function get(
   path: string,
   params: URLSearchParams,
   quiet: boolean,
+  init: RequestInit = {},
 ): Promise<unknown> {
   if (!quiet) logToStderr(client.url(path, params));
-  return await client.get(path, params);
+  return await client.get(path, params, init);
 }

@@ -66,7 +66,15 @@ export async function searchFiles(
     return exitCodeOf(flags, { found, isWhole: isWhole(files), isFailed: files.unread > 0 });
   }
   const several = files.texts.length > 1;
-  const printer = new Printer(outputOf({ ...options, mode }), { ...options, mode, several });
+  // A script must learn the file of each line, also when all matches are in one of several.
+  const isPiped = process.stdout.isTTY !== true && !Number.isFinite(userQuery.limit);
+  const commonLabels = options.commonLabels || (several && isPiped);
+  const printer = new Printer(outputOf({ ...options, mode }), {
+    ...options,
+    mode,
+    several,
+    commonLabels,
+  });
   const found = await printer.print(response);
   const wantsReason = !quiet && !flags.on("fail-on-match") && userQuery.explain === undefined;
   if (found === 0 && wantsReason) await tellReason(userQuery, files, zone);

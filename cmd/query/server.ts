@@ -13,6 +13,7 @@ import {
   entriesOf,
   get,
   linesParams,
+  linesRequest,
   page,
   pages,
   ServerDiagnostics,
@@ -89,7 +90,7 @@ async function streamOf(
   params.set("limit", Number.isFinite(limit) ? String(limit) : "0");
   for (const [name, count] of Object.entries(around ?? {})) params.set(name, String(count));
   try {
-    const stream = await openStream(client, params, quiet);
+    const stream = await openStream(client, params, quiet, linesRequest(userQuery));
     if (stream === undefined && isNeeded) {
       throw new Error("the server cannot do this: it has no streams of lines, as lokits has");
     }

@@ -24,6 +24,8 @@ export interface UserQuery {
   readonly direction: "forward" | "backward";
   /** Of files: the last of a limited number of lines are wanted, in the direction all the same. */
   readonly isLast?: boolean;
+  /** A server is asked to tell structured metadata from stream labels. */
+  readonly categorize?: boolean;
   /** Neighbours wanted of each line. */
   readonly around: Around | undefined;
   /** Show how the query is run, not its result. */

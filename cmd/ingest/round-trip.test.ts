@@ -1,0 +1,87 @@
+/** An export imports unchanged, between buckets and servers, and a server gets unsorted files whole. */
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { manyCommands } from "../testing/many-commands.ts";
+import { inFolder, startServer } from "../testing/process.ts";
+import { entryAt } from "./rows.ts";
+import { LineSorter, type SortedWriter } from "./sort.ts";
+
+const ROWS = [10, 15, 11, 16].map((hour) => ({
+  labels: { app: "a", detected_level: "info", filename: "app.log", trace_id: `t${hour}` },
+  line: `request ${hour}`,
+  structuredMetadata: { detected_level: "info", trace_id: `t${hour}` },
+  timestamp: `2024-05-14T${hour}:00:00Z`,
+}));
+const jsonl = (rows: readonly object[]) => rows.map((row) => `${JSON.stringify(row)}\n`).join("");
+
+test("labels stay labels and metadata stays metadata, in any order of lines", () =>
+  inFolder(async (cwd) => {
+    const dump = join(cwd, "dump.jsonl");
+    writeFileSync(dump, jsonl(ROWS));
+    const server = await startServer([], { cwd });
+    try {
+      const range = ["--from", "2024-05-13", "--to", "2024-05-16", "-q"];
+      const query = [
+        "query",
+        '{app="a"}',
+        "--forward",
+        "-o",
+        "jsonl",
+        "--exclude-label",
+        "service_name",
+        ...range,
+      ];
+      const commands = [
+        ["ingest", "--from-json", dump],
+        ["ingest", "--from-json", dump, "--label", "app=b"],
+        query,
+        [...query, "--limit", "0"],
+        ["series", '{app="b"}', ...range],
+      ];
+      const places = [
+        ["--store", join(cwd, "bucket")],
+        ["--addr", server.url],
+      ];
+      const results = await manyCommands(
+        places.flatMap((place) => commands.map((args) => ({ args: [...args, ...place] }))),
+      );
+      for (const { code, stderr } of results) assert.equal(code, 0, stderr);
+      const sorted = jsonl(ROWS.toSorted((a, b) => a.line.localeCompare(b.line)));
+      while (results.length > 0) {
+        const [, , paged, streamed, series] = results.splice(0, commands.length);
+        assert.equal(paged!.stdout, sorted);
+        assert.equal(streamed!.stdout, sorted);
+        assert.match(series!.stdout, /^\{app="b", filename="app.log"(, service_name="b")?\}\n$/);
+      }
+    } finally {
+      await server.stop("SIGKILL");
+    }
+  }));
+
+test("a strict sort that spills to disk gives every line in order, with its metadata", async () => {
+  const entry = (time: number) => ({
+    time: BigInt(time),
+    line: `line ${time}`,
+    metadata: time % 3 === 0 ? [] : [["n", `${time}`] as const],
+  });
+  const written: unknown[] = [];
+  const writer: SortedWriter = {
+    write: async (_, block) => {
+      for (let row = 0; row < block.rows; row++) written.push(entryAt(block, row));
+    },
+    flush: async () => {},
+    close: async () => {},
+  };
+  const sorter = new LineSorter(writer, { isStrict: true, heldBytes: 2000 });
+  for (let index = 0; index < 500; index++)
+    await sorter.send({
+      streams: [{ labels: [["a", "b"]], entries: [entry((index * 137) % 500)] }],
+    });
+  await sorter.close();
+  assert.deepEqual(
+    written,
+    Array.from({ length: 500 }, (_, time) => entry(time)),
+  );
+});

@@ -1,0 +1,30 @@
+import type { MetadataColumn } from "./block.ts";
+
+/** Builds the structured metadata of a block, row by row. */
+export class MetadataBuilder {
+  readonly #symbols = new Map<string, number>();
+  readonly #firsts = [0];
+  readonly #pairs: number[] = [];
+
+  add(name: string, value: string): void {
+    this.#pairs.push(this.#symbol(name), this.#symbol(value));
+  }
+
+  endRow(): void {
+    this.#firsts.push(this.#pairs.length / 2);
+  }
+
+  build(): MetadataColumn {
+    return {
+      symbols: [...this.#symbols.keys()],
+      firsts: new Uint32Array(this.#firsts),
+      pairs: new Uint32Array(this.#pairs),
+    };
+  }
+
+  #symbol(text: string): number {
+    let index = this.#symbols.get(text);
+    if (index === undefined) this.#symbols.set(text, (index = this.#symbols.size));
+    return index;
+  }
+}
