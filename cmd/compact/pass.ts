@@ -13,6 +13,7 @@ import { print } from "../common/output.ts";
 import { parseDuration } from "../common/times.ts";
 import {
   compactorSettings,
+  DEFAULT_JOINING,
   leaseHolder,
   packingAfter,
   sitesOf,
@@ -27,7 +28,7 @@ import { skippingOf } from "../wire/storage/skip-files.ts";
 import { storeOfConfig } from "../wire/storage/store-config.ts";
 import { stderrJournal } from "../wire/telemetry/journal.ts";
 import { REPORT_ARGS, untilInterrupted } from "./bucket-tools.ts";
-import { jsonReport, textReport } from "./report.ts";
+import { jsonReport, tableFailures, textReport } from "./report.ts";
 
 const args: ArgsDef = {
   store: { type: "string", description: "Bucket to compact", valueHint: "file:///path" },
@@ -45,6 +46,12 @@ const args: ArgsDef = {
     type: "boolean",
     description:
       "Read chunks of merged tables that have no skip file, to make one; --no-skip-files for none",
+  },
+  "join-after": {
+    type: "string",
+    description:
+      "Join the small chunks of each stream in days that ended so long ago; as configured, or not at all",
+    valueHint: "6h",
   },
   "pack-after": {
     type: "string",
@@ -93,19 +100,21 @@ async function compact(rawArgs: readonly string[], signal: AbortSignal): Promise
   const quiet = flags.on("quiet");
   // What makes no sense is refused before anything is done.
   const streams = flags.count("streams") ?? 0;
-  const after = flags.text("pack-after");
-  const packAfterMs =
-    after === undefined ? undefined : Number(parseDuration("pack-after", after) / 1_000_000n);
+  const joinAfterMs = durationMs(flags, "join-after");
+  const packAfterMs = durationMs(flags, "pack-after");
   // A terminal sees how far it is; everything else gets the lines that operators know.
   const isShown = !quiet && process.stderr.isTTY === true;
   const journal = stderrJournal(quiet ? "error" : isShown ? "warn" : "info");
+  const base = await passOptions(flags, journal);
+  const { joining = DEFAULT_JOINING } = base;
   const options: LeasedOptions = {
-    ...(await passOptions(flags, journal)),
+    ...base,
+    joining: { ...joining, afterMs: joinAfterMs ?? joining.afterMs },
     dryRun: flags.on("dry-run"),
     provesAll: true,
     makesSkipFiles: !flags.given("skip-files") || flags.on("skip-files"),
     signal,
-    ...(isShown && { onTable: drawTable }),
+    ...(isShown && { onTable: drawTable, onJoined: drawJoined }),
     ...(packAfterMs !== undefined && { packing: packingAfter(packAfterMs) }),
   };
   const report = options.dryRun ? await runPass(options) : await leased(options, runPass);
@@ -114,9 +123,8 @@ async function compact(rawArgs: readonly string[], signal: AbortSignal): Promise
   const told = flags.text("output") === "jsonl" ? jsonReport : textReport;
   const { sizeBytes } = options.retention;
   await print([told(report, { dryRun: flags.on("dry-run"), streams, sizeBytes })]);
-  const { compaction, retention } = report;
-  if (compaction.failures.length + (retention?.failures.length ?? 0) > 0) return 1;
-  return (retention?.shrinkages.length ?? 0) > 0 ? UNCONFIRMED : 0;
+  if (tableFailures(report).length > 0) return 1;
+  return (report.retention?.shrinkages.length ?? 0) > 0 ? UNCONFIRMED : 0;
 }
 
 /** With how long a lease that cannot be read is somebody's, where a configuration says it. */
@@ -195,6 +203,15 @@ async function configured(
       deletes: { requests, settings: deletes, barrier: commandBarrier(settings, journal) },
     }),
   };
+}
+
+function durationMs(flags: Flags, name: string): number | undefined {
+  const text = flags.text(name);
+  return text === undefined ? undefined : Number(parseDuration(name, text) / 1_000_000n);
+}
+
+function drawJoined(table: string, chunks: number): void {
+  process.stderr.write(`\r\x1b[Kjoined ${chunks} chunks of ${table}`);
 }
 
 function drawTable(done: number, total: number, what: string): void {

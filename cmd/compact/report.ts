@@ -1,4 +1,5 @@
 /** What `lokits compact` did, or would do, as text or as one JSON object. */
+import type { JoinReport } from "../../core/compactor/join.ts";
 import type { PackReport } from "../../core/compactor/pack.ts";
 import type { PassReport } from "../../core/compactor/pass.ts";
 import { bytesText } from "./bucket-tools.ts";
@@ -11,10 +12,14 @@ export interface ReportOptions {
   readonly sizeBytes: number;
 }
 
+export function tableFailures({ compaction, retention, joined }: PassReport) {
+  return [compaction, retention, joined].flatMap((step) => step?.failures ?? []);
+}
+
 export function jsonReport(report: PassReport, { dryRun, streams }: ReportOptions): string {
   const { compaction, retention, sweep, skipFiles, packed } = report;
-  const { failures, ...compacted } = compaction;
-  const all = [...failures, ...(retention?.failures ?? [])];
+  const { failures: _, ...compacted } = compaction;
+  const all = tableFailures(report);
   return JSON.stringify({
     dryRun,
     ...compacted,
@@ -44,6 +49,7 @@ export function jsonReport(report: PassReport, { dryRun, streams }: ReportOption
     }),
     ...(sweep && { sweep }),
     ...(skipFiles.missing > 0 && { skipFiles }),
+    ...(report.joined && { joined: { ...report.joined, failures: undefined } }),
     ...(packed && { packed }),
   });
 }
@@ -58,6 +64,7 @@ export function textReport(report: PassReport, options: ReportOptions): string {
   if (retention !== undefined) lines.push(...retentionLines(retention, options));
   if (sweep !== undefined && sweep.markFiles > 0)
     lines.push(`sweep: ${sweep.chunksDeleted} marked chunks deleted`);
+  if (report.joined?.chunksBefore) lines.push(joinLine(report.joined, options));
   if (packed !== undefined && packed.chunks > 0) lines.push(packLine(packed, options));
   if (skipFiles.missing > 0) {
     const weight = `~${bytesText(1024 * skipFiles.missingKb)} uncompressed`;
@@ -68,9 +75,17 @@ export function textReport(report: PassReport, options: ReportOptions): string {
     );
   }
   // A damaged file ends compaction and retention of its table alike, and is one failure to its owner.
-  const failures = [...compaction.failures, ...(retention?.failures ?? [])];
+  const failures = tableFailures(report);
   lines.push(...new Set(failures.map(({ table, error }) => `failed: ${table}: ${textOf(error)}`)));
   return lines.join("\n");
+}
+
+function joinLine(
+  { chunksBefore, chunksAfter, duplicates }: JoinReport,
+  { dryRun }: ReportOptions,
+): string {
+  if (dryRun) return `joining: ${chunksBefore} chunks would be read`;
+  return `joining: ${chunksBefore} chunks became ${chunksAfter}, ${duplicates} duplicate lines dropped`;
 }
 
 function packLine(report: PackReport, { dryRun }: ReportOptions): string {

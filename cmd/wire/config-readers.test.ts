@@ -59,7 +59,7 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     server: "admin_routes files_reload_period trusted_proxies",
   },
   "cmd/wire/compactor/compactor.ts": {
-    compactor: "apply_retention_interval compaction_interval pack_after",
+    compactor: "apply_retention_interval compaction_interval join_after pack_after",
   },
   "cmd/wire/config.ts": {
     "": "shutdown_delay",

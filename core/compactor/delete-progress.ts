@@ -55,6 +55,18 @@ export async function readBatch({ store, journal }: ReadParts): Promise<Batch | 
   }
 }
 
+/** Tests whether a tenant has requests in an interrupted run. Its receipts count by chunk name, so names must not change. */
+export async function hasUnfinishedDeletes(parts: ReadParts): Promise<(tenant: string) => boolean> {
+  try {
+    const batch = await readBatch(parts);
+    const requests = batch === undefined || batch.isDone ? [] : [...batch.requests];
+    return (tenant) => requests.some((id) => id.startsWith(`${tenant}/`));
+  } catch (error) {
+    if (error instanceof UnknownVersion) return () => true;
+    throw error;
+  }
+}
+
 export async function readProgress(
   { store, journal }: ReadParts,
   key: string,

@@ -3,11 +3,10 @@
  * times stay as they are.
  *
  * The order on the store is that of expire.ts: marks of old and new chunks, the new chunks, the new index file, the old one away. A kill
- * anywhere leaves an index whose chunks are all there, and marks for what no index names. Which files are done is
- * written down last; without that the work is done once more and finds nothing to gain.
+ * anywhere leaves an index whose chunks are all there, and marks for what no index names.
  */
+
 import { crc32c } from "../bytes/crc32c.ts";
-import { decodeOwn, encodeOwn } from "../bytes/own-json.ts";
 import { encodeObject } from "../chunk/object.ts";
 import { recompressChunk } from "../chunk/recompress.ts";
 import { inFlight } from "../concurrency/in-flight.ts";
@@ -16,19 +15,15 @@ import type { SeriesRefs } from "../index/reader.ts";
 import type { Table } from "../index/table.ts";
 import { IndexWriter } from "../index/writer.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
-import { Corrupt, Unavailable } from "../model/errors.ts";
-import { indexVersionOf, type Schema } from "../model/schema.ts";
+import { Corrupt } from "../model/errors.ts";
+import { indexVersionOf } from "../model/schema.ts";
 import type { Tenant } from "../model/tenant.ts";
-import type { Random } from "../ports/clock.ts";
 import type { Codecs } from "../ports/codecs.ts";
-import type { ObjectStore } from "../ports/object-store.ts";
-import type { ChunkStore } from "../store/chunks/chunks.ts";
 import type { StoredChunk } from "../store/sink.ts";
-import { fetchIndex, type IndexParts, packWhole, removeIndex, uploadIndex } from "./index-set.ts";
-import { listTable } from "./list-table.ts";
+import { type ColdOptions, visitColdIndexes } from "./cold-indexes.ts";
+import { fetchIndex, packWhole, removeIndex, uploadIndex } from "./index-set.ts";
 import { Marker } from "./marks.ts";
 import { PACKED } from "./places.ts";
-import { tablesOf } from "./run.ts";
 
 export interface PackSettings {
   /** Tables that ended so long ago are packed; 0 for none. */
@@ -37,17 +32,8 @@ export interface PackSettings {
   readonly codecs: Codecs;
 }
 
-export interface PackOptions extends IndexParts {
-  readonly schema: Schema;
-  /** Where chunks lie, and what the compactor keeps for itself. */
-  readonly objects: ObjectStore;
-  readonly chunks: ChunkStore;
-  readonly random: Random;
+export interface PackOptions extends ColdOptions {
   readonly packing: PackSettings;
-  /** Counts what would be read. */
-  readonly dryRun?: boolean;
-  /** Moment of the clock's ticks from which on no further index is begun. */
-  readonly untilMs?: number;
 }
 
 export interface PackReport {
@@ -69,7 +55,11 @@ const PUTS = 8;
 
 export async function packCold(options: PackOptions): Promise<PackReport> {
   const run = new PackRun(options);
-  await run.all();
+  const { afterMs } = options.packing;
+  await visitColdIndexes(
+    { verb: "pack", records: PACKED, afterMs, visit: run.tenant.bind(run) },
+    options,
+  );
   return run.report;
 }
 
@@ -86,43 +76,8 @@ class PackRun {
     this.#marker = new Marker({ ...options, store: options.objects });
   }
 
-  async all(): Promise<void> {
-    const { clock, packing, journal, signal, untilMs = Number.POSITIVE_INFINITY } = this.#options;
-    const tables = await tablesOf(this.#options);
-    await this.#forgetGone(tables);
-    for (const table of tables) {
-      if (table.throughMs >= clock.nowMs() - packing.afterMs) continue;
-      if (clock.ticksMs() >= untilMs) return;
-      try {
-        await this.#table(table, untilMs);
-      } catch (error) {
-        if (signal?.aborted || !(error instanceof Corrupt || error instanceof Unavailable))
-          throw error;
-        const err = error.message;
-        journal.log("error", "failed to pack table", { "table-name": table.name, err });
-      }
-    }
-  }
-
-  async #table(table: Table, untilMs: number): Promise<void> {
-    const { store, prefix, journal, clock, objects, dryRun } = this.#options;
-    const { common, own } = await listTable(store, prefix, table.name, journal);
-    // What is not merged yet waits for that.
-    if (common.length > 0) return;
-    const key = recordKey(prefix, table.name);
-    const done = await readRecord(objects, key);
-    for (const [tenant, files] of own) {
-      if (files.length !== 1 || done.get(tenant) === files[0] || clock.ticksMs() >= untilMs)
-        continue;
-      const packed = await this.#tenant(table, tenant, files[0]!);
-      if (dryRun) continue;
-      done.set(tenant, packed);
-      await objects.put(key, encodeOwn({ files: Object.fromEntries(done) }));
-    }
-  }
-
   /** Gives the index file that is there afterwards. */
-  async #tenant(table: Table, tenant: Tenant, file: string): Promise<string> {
+  async tenant(table: Table, tenant: Tenant, file: string): Promise<string> {
     const { signal, schema, codecs } = this.#options;
     const before = this.report.packed;
     const reader = await fetchIndex(file, this.#options);
@@ -188,29 +143,5 @@ class PackRun {
     if (names.length === 0) return;
     await this.#marker.mark(names);
     await pooled(waiting, PUTS, (chunk) => this.#options.chunks.put(chunk));
-  }
-
-  /** Records of tables that are gone. */
-  async #forgetGone(tables: readonly Table[]): Promise<void> {
-    const { objects, prefix, dryRun } = this.#options;
-    const known = new Set(tables.map(({ name }) => recordKey(prefix, name)));
-    for await (const { key } of objects.list(recordKey(prefix, "")))
-      if (!known.has(key) && !dryRun) await objects.delete(key);
-  }
-}
-
-function recordKey(prefix: string, table: string): string {
-  return `${PACKED}${prefix.replaceAll("/", "-")}${table}`;
-}
-
-/** The index files that are done, by tenant. One that cannot be read costs the work once more. */
-async function readRecord(objects: ObjectStore, key: string): Promise<Map<string, string>> {
-  const bytes = await objects.get(key);
-  if (bytes === undefined) return new Map();
-  try {
-    return new Map(Object.entries(decodeOwn(bytes)["files"] as Record<string, string>));
-  } catch (error) {
-    if (!(error instanceof Corrupt)) throw error;
-    return new Map();
   }
 }

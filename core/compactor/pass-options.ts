@@ -1,4 +1,5 @@
 /** What one run of the compactor is given. */
+
 import type { LimitsOf } from "../model/limits.ts";
 import type { Schema } from "../model/schema.ts";
 import type { ByteSearch } from "../ports/byte-search.ts";
@@ -10,6 +11,7 @@ import type { Meter } from "../ports/meter.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
 import type { ChunkStore } from "../store/chunks/chunks.ts";
 import type { DeleteSettings, FlushBarrier } from "./delete-run.ts";
+import type { JoinOptions, JoinSettings } from "./join.ts";
 import type { PackSettings } from "./pack.ts";
 import type { RetentionOptions, RetentionSettings } from "./retention-options.ts";
 import type { OnTable, TableChoice } from "./run.ts";
@@ -36,6 +38,8 @@ export interface PassOptions {
   readonly choice: TableChoice;
   readonly retention: RetentionSettings;
   readonly sweeping: { readonly delayMs: number; readonly workers: number };
+  readonly joining?: JoinSettings;
+  readonly onJoined?: NonNullable<JoinOptions["onJoined"]>;
   readonly packing?: PackSettings;
   /** False leaves chunks of merged tables without skip files where they have none. */
   readonly makesSkipFiles?: boolean;

@@ -9,9 +9,11 @@ import { Corrupt } from "../model/errors.ts";
 import type { Schema } from "../model/schema.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
+import { hasUnfinishedDeletes } from "./delete-progress.ts";
 import { DeleteRun, type FinishedRequest } from "./delete-run.ts";
 import { isFull } from "./full-store.ts";
 import type { IndexParts } from "./index-set.ts";
+import { type JoinReport, joinCold } from "./join.ts";
 import { Losses } from "./losses.ts";
 import { deleteOrphanSkipFiles } from "./orphan-skip-files.ts";
 import { type PackReport, packCold } from "./pack.ts";
@@ -29,6 +31,8 @@ export interface PassReport {
   readonly retention: PassRetention | undefined;
   readonly sweep: SweepReport | undefined;
   readonly skipFiles: MadeSkipFiles;
+  /** Undefined when small chunks are not joined. */
+  readonly joined: JoinReport | undefined;
   /** Undefined when cold chunks stay as they are. */
   readonly packed: PackReport | undefined;
 }
@@ -47,17 +51,19 @@ export async function runPass(given: PassOptions): Promise<PassReport> {
   if (options.dryRun) {
     const compaction = await runCompaction(options);
     const retention = await runRetention(options);
+    const joined = await runJoining(options);
     const packed = await runPacking(options);
     const made = await skipFiles.make(options);
-    return { compaction, retention, packed, sweep: undefined, skipFiles: made };
+    return { compaction, retention, joined, packed, sweep: undefined, skipFiles: made };
   }
   const [compaction, retention] = await sweptWhenFull(options, async () => {
     return [await runCompaction(options), await runRetention(options)] as const;
   });
+  const joined = await runJoining(options);
   const packed = await runPacking(options);
   const sweep = await runSweep(options);
   await runSkipFileCleanup(options);
-  return { compaction, retention, packed, sweep, skipFiles: await skipFiles.make(options) };
+  return { compaction, retention, joined, packed, sweep, skipFiles: await skipFiles.make(options) };
 }
 
 /** Work; when the store is too full for it what is marked goes all the same, so that the next try has room. */
@@ -110,6 +116,20 @@ export async function runRetention(options: PassOptions): Promise<PassRetention 
   const report = { ...sum, ...tally, finished };
   tellOfRetention(report, { ...options, tookMs: options.clock.ticksMs() - startMs });
   tellOfFinished(finished, options);
+  return report;
+}
+
+/** Joins the small chunks of every site. No index is begun after `untilMs`, in the clock's ticks. */
+export async function runJoining(
+  options: PassOptions,
+  untilMs = Infinity,
+): Promise<JoinReport | undefined> {
+  const { joining, sites, journal } = options;
+  if (joining === undefined || joining.afterMs === 0) return undefined;
+  const isBusy = await hasUnfinishedDeletes({ store: sites.at(-1)!.objects, journal });
+  const report: JoinReport = { chunksBefore: 0, chunksAfter: 0, duplicates: 0, failures: [] };
+  for (const site of sites)
+    await joinCold({ ...options, ...site, joining, untilMs, isBusy }, report);
   return report;
 }
 

@@ -9,6 +9,7 @@ import { type HeldBy, Lease } from "./lease.ts";
 import type { LeaseParts } from "./lease-terms.ts";
 import {
   runCompaction,
+  runJoining,
   runPacking,
   runRetention,
   runSkipFileCleanup,
@@ -131,6 +132,11 @@ export class Compactor {
     const { chunksDeleted } = await runSweep(options);
     if (chunksDeleted > 0) journal.log("info", "deleted marked chunks", { count: chunksDeleted });
     if (this.#passes++ % CLEANUP_PASSES === 0) await runSkipFileCleanup(options);
+    const joined = await runJoining(options, untilMs);
+    if (joined !== undefined && joined.chunksBefore > 0) {
+      const { chunksBefore: before, chunksAfter: after, duplicates } = joined;
+      journal.log("info", "joined small chunks", { before, after, duplicates });
+    }
     const { made } = await this.#skipFiles.make(options, untilMs);
     if (made > 0) journal.log("info", "made skip files of chunks without one", { count: made });
     const packed = await runPacking(options, untilMs);

@@ -42,15 +42,16 @@ export interface SweepReport {
 
 /** Marks that are held against the index at once. */
 const MARKS_AT_ONCE = 200_000;
+const MARK_READS_AT_ONCE = 4;
 /** A chunk longer than that is looked for in every table. */
 const DAYS_MAX = 400;
 
 export async function sweep(options: SweepOptions): Promise<SweepReport> {
   const { objects, meter } = options;
   const listed = await listDue(options);
-  let { left } = listed;
+  let left = listed.young.length;
   const report = { markFiles: 0, chunksDeleted: 0, chunksNamed: 0 };
-  for await (const { keys, gone, named, damaged } of batchesOf(listed.due, options)) {
+  for await (const { keys, gone, named, damaged } of batchesOf(listed, options)) {
     left += damaged;
     await pooled(gone, options.workers, (name) => deleteChunk(name, options));
     for (const key of keys) await objects.delete(key);
@@ -64,26 +65,26 @@ export async function sweep(options: SweepOptions): Promise<SweepReport> {
 
 /** The chunks that a sweep would delete. */
 export async function* dueChunks(options: SweepOptions): AsyncGenerator<ChunkName> {
-  const { due } = await listDue(options);
-  for await (const { gone } of batchesOf(due, options)) yield* gone;
+  for await (const { gone } of batchesOf(await listDue(options), options)) yield* gone;
 }
 
-/** Objects with marks that are old enough, and how many are not. */
-async function listDue({
-  objects,
-  clock,
-  delayMs,
-}: SweepOptions): Promise<{ due: string[]; left: number }> {
+/** Keys of the objects with marks that are old enough, and of the others. */
+interface MarkKeys {
+  readonly due: string[];
+  readonly young: readonly string[];
+}
+
+async function listDue({ objects, clock, delayMs }: SweepOptions): Promise<MarkKeys> {
   const dueMs = clock.nowMs() - delayMs;
   const due: string[] = [];
-  let left = 0;
+  const young: string[] = [];
   for await (const { key } of objects.list(MARKS)) {
     const stampMs = stampOf(MARKS, key);
     if (stampMs === undefined) continue;
     if (stampMs <= dueMs) due.push(key);
-    else left++;
+    else young.push(key);
   }
-  return { due, left };
+  return { due, young };
 }
 
 interface DueBatch {
@@ -95,14 +96,39 @@ interface DueBatch {
   readonly damaged: number;
 }
 
-async function* batchesOf(due: string[], options: SweepOptions): AsyncGenerator<DueBatch> {
+async function* batchesOf(
+  { due, young }: MarkKeys,
+  options: SweepOptions,
+): AsyncGenerator<DueBatch> {
   while (due.length > 0) {
     options.signal?.throwIfAborted();
     const { keys, chunks, damaged } = await nextBatch(due, options);
     const named = await namedAmong(chunks, options);
+    if (named.size < chunks.size) await dropMarkedAgain(chunks, young, options.objects);
     const gone = [...chunks].filter(([text]) => !named.has(text)).map(([, name]) => name);
     yield { keys, gone, named: named.size, damaged };
   }
+}
+
+/**
+ * The delay counts from a chunk's latest mark. An earlier one may be from when it was written, or from an
+ * interrupted run, and readers may still have the index that named it until a moment ago.
+ */
+async function dropMarkedAgain(
+  chunks: Map<string, ChunkName>,
+  young: readonly string[],
+  objects: ObjectStore,
+): Promise<void> {
+  await pooled(young, MARK_READS_AT_ONCE, async (key) => {
+    const bytes = await objects.get(key);
+    try {
+      for (const name of bytes === undefined ? [] : decodeMarks(bytes))
+        chunks.delete(nameText(name));
+    } catch (error) {
+      // It is reported when it is due.
+      if (!(error instanceof Corrupt)) throw error;
+    }
+  });
 }
 
 /** Whether there is anything to sweep: one listing tells, since marks are named in the order of time. */

@@ -2,10 +2,12 @@
 
 import { hostname } from "node:os";
 import type { FlushBarrier } from "../../../core/compactor/delete-run.ts";
+import type { JoinSettings } from "../../../core/compactor/join.ts";
 import type { PackSettings } from "../../../core/compactor/pack.ts";
 import type { Site } from "../../../core/compactor/pass-options.ts";
 import { Compactor } from "../../../core/compactor/service.ts";
 import type { Config } from "../../../core/config/config.ts";
+import { DEFAULT_INGESTER } from "../../../core/ingester/settings.ts";
 import type { DeleteRequests } from "../../../core/ports/delete-requests.ts";
 import type { Journal } from "../../../core/ports/journal.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
@@ -19,12 +21,24 @@ import type { AppSettings } from "../config.ts";
 import { runtime } from "../runtime.ts";
 import { packingElsewhere } from "./packing.ts";
 
+export const DEFAULT_JOINING: JoinSettings = {
+  afterMs: 0,
+  blockSize: DEFAULT_INGESTER.chunkBlockSize,
+  targetSize: DEFAULT_INGESTER.chunkTargetSize,
+};
+
 /** With cold chunks packed on other threads. */
 export function compactorSettings(config: Config): CompactorSettings & {
+  readonly joining: JoinSettings;
   readonly packing: PackSettings;
 } {
   const packing = packingAfter(config.ms("compactor.pack_after"));
-  return { ...settingsOf(config), packing };
+  const joining = {
+    afterMs: config.ms("compactor.join_after"),
+    blockSize: config.number("ingester.chunk_block_size"),
+    targetSize: config.number("ingester.chunk_target_size") || DEFAULT_JOINING.targetSize,
+  };
+  return { ...settingsOf(config), joining, packing };
 }
 
 export function packingAfter(afterMs: number): PackSettings {

@@ -1,5 +1,7 @@
 /** A bucket in memory with lines in it, a clock that tests move, and what a test wants to know of both. */
+
 import { crc32c } from "../../bytes/crc32c.ts";
+import { portableSearch } from "../../bytes/search.ts";
 import { ByteWriter } from "../../bytes/writer.ts";
 import { encodeChunk } from "../../chunk/builder.ts";
 import { readBlock, readTable } from "../../chunk/decode.ts";
@@ -12,6 +14,7 @@ import { labelsOf, labelValue, printLabels } from "../../labels/labels.ts";
 import { blockOf } from "../../logql/stages/testing/blocks.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import type { DeleteRequest } from "../../model/delete-request.ts";
+import type { Labels } from "../../model/labels.ts";
 import type { Limits } from "../../model/limits.ts";
 import { DAY_MS, type Schema } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
@@ -20,6 +23,7 @@ import { type Codecs, ENCODINGS } from "../../ports/codecs.ts";
 import { SILENT } from "../../ports/journal.ts";
 import { UNMETERED } from "../../ports/meter.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
+import { Querier } from "../../query/service.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
@@ -58,6 +62,7 @@ const CODECS: Codecs = {
 export interface Line {
   readonly timeMs: number;
   readonly line: string;
+  readonly metadata?: Labels;
 }
 
 export class World {
@@ -89,7 +94,7 @@ export class World {
     const bucket = this.#bucket(`up-${this.#uploads++}`);
     for (const { tenant, labels, lines } of chunks) {
       const set = labelsOf(labels);
-      const block = blockOf(lines.map(({ timeMs, line }) => ({ time: nsOf(timeMs), line })));
+      const block = blockOf(lines.map(({ timeMs, ...rest }) => ({ time: nsOf(timeMs), ...rest })));
       const chunk = await encodeChunk([block], {
         format: 4,
         encoding: ENCODINGS.none,
@@ -180,6 +185,17 @@ export class World {
       }
     }
     return [...lines].sort();
+  }
+
+  /** A querier with its own view of the index, as a running server has it. */
+  querier(): Querier {
+    const limits = { of: () => DEFAULT_LIMITS };
+    return new Querier({
+      sources: [this.#bucket("querier").source],
+      limits,
+      clock: this.clock,
+      search: portableSearch,
+    });
   }
 
   /** The chunks that index files name, each once. */

@@ -43,6 +43,15 @@ export const COMPACTOR: readonly Row[] = [
     },
   ],
   [
+    "join_after",
+    "duration",
+    "0s",
+    "compactor.join-after",
+    {
+      ours: "in days that ended so long ago, the small chunks of each stream are joined and replicas' duplicates are dropped; 0 for never",
+    },
+  ],
+  [
     "pack_after",
     "duration",
     "0s",
