@@ -1,7 +1,11 @@
 /** `lokits demo` from outside: what it prints can be typed, and finds what went wrong. */
+
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { readdir } from "node:fs/promises";
 import { test } from "node:test";
-import { inFolder, lokits } from "../testing/process.ts";
+import { inFolder, lokits, program } from "../testing/process.ts";
 import { wordsOf } from "../testing/shell-words.ts";
 
 test("demo fills a folder, and each query that it prints finds something there", async () => {
@@ -29,5 +33,30 @@ test("demo leaves a folder alone that has files in it", async () => {
     const again = await lokits(["demo", "a b"], { cwd });
     assert.equal(again.code, 1);
     assert.match(again.stderr, /a b has files in it already: remove it, or name another folder/);
+  });
+});
+
+test("demo --serve serves the shop from a temporary directory, whatever the environment says", async () => {
+  await inFolder(async (cwd) => {
+    const [command, ...first] = program();
+    const env = { ...process.env, TMPDIR: cwd, LOKITS_CONFIG_FILE: "production.yaml" };
+    const child = spawn(command!, [...first, "demo", "--serve"], { cwd, env });
+    const closed = once(child, "close");
+    try {
+      const [url] = /http:\S+/.exec(
+        String(await Promise.race([once(child.stdout, "data"), closed])),
+      )!;
+      const answer = await fetch(
+        `${url}loki/api/v1/top_values?field=service_name&query={__all__=~".*"}|detected_level="error"`,
+      );
+      assert.match(await answer.text(), /"value":"payments","lines":102/);
+    } finally {
+      child.kill();
+    }
+    assert.equal((await closed)[0], 0);
+    assert.deepEqual(
+      (await readdir(cwd)).filter((name) => name.startsWith("lokits")),
+      [],
+    );
   });
 });

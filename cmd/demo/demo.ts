@@ -2,7 +2,7 @@
 import { readdir } from "node:fs/promises";
 import { type ArgsDef, defineCommand } from "citty";
 import { msOf } from "../../core/model/time.ts";
-import { parseFlags } from "../common/flags.ts";
+import { parseFlags, UsageError } from "../common/flags.ts";
 import { writeStdout } from "../common/output.ts";
 import { StoreSink } from "../ingest/sinks.ts";
 import { runtime } from "../wire/runtime.ts";
@@ -16,6 +16,12 @@ const args: ArgsDef = {
     description: `Where to put it, ${FOLDER} here when not named`,
     required: false,
   },
+  serve: { type: "boolean", description: "Show the demo in the web UI of a temporary server" },
+  listen: {
+    type: "string",
+    valueHint: "[HOST:]PORT",
+    description: "Address for --serve; a free local port by default",
+  },
 };
 
 export const command = defineCommand({
@@ -26,6 +32,7 @@ export const command = defineCommand({
 The folder is a bucket as Loki writes them; no server is needed. Remove it when you are done.
 
 Examples:
+  lokits demo --serve
   lokits demo
   lokits demo /tmp/shop`,
   },
@@ -34,7 +41,14 @@ Examples:
 });
 
 async function demo(rawArgs: readonly string[]): Promise<number> {
-  const { positionals } = parseFlags(rawArgs, { args });
+  const flags = parseFlags(rawArgs, { args });
+  const { positionals } = flags;
+  if (flags.on("serve")) {
+    if (positionals.length > 0)
+      throw new UsageError("--serve takes no folder; lokits serve --store FOLDER serves one");
+    return await (await import("./demo-server.ts")).serveDemo(flags.text("listen") || "0");
+  }
+  if (flags.text("listen")) throw new UsageError("--listen needs --serve");
   const folder = positionals[0] ?? FOLDER;
   if (!(await isFree(folder))) {
     throw new Error(`${folder} has files in it already: remove it, or name another folder`);
@@ -45,7 +59,7 @@ async function demo(rawArgs: readonly string[]): Promise<number> {
   await sink.close();
   const lines = streams.reduce((sum, { entries }) => sum + entries.length, 0);
   await writeStdout(
-    `${lines} lines of the last hour of a shop are in ${folder}. What went wrong there?\n\n${queriesOn(folder)}`,
+    `${lines} lines of the last hour of a shop are in ${folder}. What went wrong there?\n\n${queriesOn(folder)}\n# To see it in the web UI: lokits demo --serve\n`,
   );
   return 0;
 }

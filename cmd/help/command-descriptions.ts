@@ -1,6 +1,6 @@
 /** Describes commands and their options as plain data, for help, completions and the manual page. */
 import type { ArgsDef, CommandDef } from "citty";
-import { PROCESS_FLAGS, TEXT_FLAGS } from "../../core/config/flags.ts";
+import { PROCESS_FLAGS, TEXT_FLAGS, VALUE_HINTS } from "../../core/config/flags.ts";
 
 export interface CommandDescription {
   /** Of a tool of a command both words: `compact verify`. */
@@ -66,7 +66,7 @@ const SERVE_OPTIONS = Object.entries(PROCESS_FLAGS)
   .filter(([name]) => name !== "h" && name !== "help")
   .map(([name, description]) => {
     const type = TEXT_FLAGS.has(name) ? "string" : "boolean";
-    const valueHint = name === "config.file" ? "FILE" : "URL";
+    const valueHint = VALUE_HINTS[name] ?? "";
     return describeOption([name, { type, description, valueHint }]);
   });
 

@@ -1,4 +1,5 @@
 /** `lokits serve`: the daemon. Its flags are Loki's own, so they are read by the configuration, not by citty. */
+import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { defineCommand } from "citty";
 import { ConfigError } from "../../core/config/config-error.ts";
@@ -7,29 +8,32 @@ import { print } from "../common/output.ts";
 import { onStop } from "../common/stop-signals.ts";
 import { type App, startApp } from "../wire/app.ts";
 import { startGateway } from "../wire/cluster/gateway.ts";
-import { loadSettings, type VerifiedSettings } from "../wire/config.ts";
+import { type AppSettings, loadSettings, type VerifiedSettings } from "../wire/config.ts";
 import { startProblems } from "../wire/start-files.ts";
 import { stderrJournal } from "../wire/telemetry/journal.ts";
 
 export const command = defineCommand({
   meta: {
     name: "serve",
-    description: `Take, keep and query logs
+    description: `Run the server: ingestion, queries and the web UI
 
-Without a configuration it listens on 127.0.0.1:3100 and keeps everything under ./lokits-data.
-Loki's configuration files and flags work as they are:
+A configuration file without schema_config extends the default server. Loki's files and flags work
+unchanged; -help lists the flag of every setting.
 
 Examples:
-  lokits serve
+  lokits serve --data-dir /srv/logs --listen 0.0.0.0:3100 --retention 30d
+  lokits serve --store 's3://logs?region=eu-west-1'
   lokits serve -config.file=/etc/loki/config.yaml -config.expand-env
-  lokits serve -config.file=/etc/loki/config.yaml -verify-config
-  lokits serve -server.http-listen-port=3200 -print-config-stderr
-  lokits serve -config.file=/etc/loki/config.yaml -health`,
+  lokits serve -config.file=/etc/loki/config.yaml -verify-config`,
   },
   run: ({ rawArgs }) => serve(rawArgs),
 });
 
-async function serve(rawArgs: readonly string[]): Promise<number> {
+/** Runs until asked to stop. `onStart` takes the place of the banner. */
+export async function serve(
+  rawArgs: readonly string[],
+  onStart?: (url: string) => Promise<void>,
+): Promise<number> {
   // Whoever read our log may have gone, and a stop in order matters more than its last lines.
   process.stderr.on("error", () => {});
   const settings = await loadSettings(rawArgs).catch(refused);
@@ -46,7 +50,13 @@ async function serve(rawArgs: readonly string[]): Promise<number> {
   if (typeof app === "number") return app;
   // Before anybody is told that it has started: a supervisor may ask it to stop right then.
   const asked = untilAskedToStop(app);
-  if (settings.zeroConfig && !isGateway) welcome(app.url, settings.dataDir);
+  if (onStart !== undefined) {
+    await onStart(app.url).catch(async (error) => {
+      await app.stop();
+      throw error;
+    });
+  } else if (settings.zeroConfig && !isGateway && settings.logFormat !== "json")
+    welcome(app.url, settings);
   app.journal.log("info", "lokits started", {
     url: app.url,
     startup_ms: Math.round(performance.now() - started),
@@ -111,14 +121,21 @@ async function checked(settings: VerifiedSettings): Promise<number> {
 }
 
 /** What a newcomer needs to see something. */
-function welcome(url: string, dataDir: string): void {
-  console.error(`lokits listens on ${url} and keeps its data in ${dataDir}
-
+function welcome(url: string, { dataDir, storage, loaded }: AppSettings): void {
+  const { folder, remote, name } = storage.stores[0]!;
+  const store =
+    folder === resolve(dataDir, "chunks")
+      ? ""
+      : `\nChunks and index are in ${folder ?? remote ?? name}`;
+  const page = loaded.config.bool("page.enabled") ? `\n  Web UI:\n    ${url}/` : "";
+  const address = url === "http://127.0.0.1:3100" ? "" : ` --addr ${url}`;
+  console.error(`lokits listens on ${url} and keeps its data in ${dataDir}${store}
+${page}
   Send a line:
     curl -H 'Content-Type: application/json' ${url}/loki/api/v1/push -d \\
       "{\\"streams\\":[{\\"stream\\":{\\"app\\":\\"hello\\"},\\"values\\":[[\\"$(date +%s%N)\\",\\"it works\\"]]}]}"
   Find it:
-    npx lokits query '{app="hello"}'
+    npx lokits query '{app="hello"}'${address}
 `);
 }
 

@@ -18,7 +18,7 @@ import { BUILD, versionPage } from "../common/version.ts";
 import { openPortWarnings } from "./auth/open-ports.ts";
 import { sharesRings } from "./cluster/rings.ts";
 import { isNewFolder } from "./data-folder.ts";
-import { locateData } from "./data-location.ts";
+import { abandonedChunks, locateData } from "./data-location.ts";
 import { memoryLimit } from "./memory.ts";
 import { checkRuler } from "./ruler/ruler-check.ts";
 import { runtime } from "./runtime.ts";
@@ -32,7 +32,7 @@ export interface CheckedSettings {
   readonly loaded: LoadedConfig;
   readonly warnings: readonly string[];
   readonly target: readonly string[];
-  /** True when no configuration file was named. */
+  /** True when the built-in configuration applies: there is no file, or it has no schema. */
   readonly zeroConfig: boolean;
   /** True when such a start begins the folder of its data, or began it with the newer defaults. */
   readonly isNewFolder: boolean;
@@ -90,6 +90,7 @@ export async function loadSettings(
     ...checked.warnings,
     ...(await checkRuler(loaded.config)),
     ...(loaded.health === undefined ? await openPortWarnings(loaded.config) : []),
+    ...(await abandonedChunks(loaded)),
   ];
   const settings = { ...checked, warnings, isNewFolder: isNew };
   if (loaded.print) process.stderr.write(`${heading()}${loaded.text("all")}`);
@@ -143,7 +144,7 @@ export function checkedSettings(loaded: LoadedConfig): CheckedSettings {
       ),
     ],
     target: loaded.target.split(",").map((name) => name.trim()),
-    zeroConfig: loaded.file === undefined,
+    zeroConfig: loaded.isDefaultServer,
     isNewFolder: false,
     dataDir: config.text("common.path_prefix"),
     walDir: config.text("ingester.wal.dir"),

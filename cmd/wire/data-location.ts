@@ -5,8 +5,9 @@
  * Such an installation goes on using them there until its operator moves them.
  */
 import { readdir, realpath } from "node:fs/promises";
+import { resolve } from "node:path";
 import { undefinedOn } from "../../adapters/disk/files.ts";
-import type { DataLocation } from "../../core/config/load.ts";
+import type { DataLocation, LoadedConfig } from "../../core/config/load.ts";
 import { DEFAULT_DATA_DIR } from "../../core/config/zero.ts";
 
 export async function locateData(
@@ -29,6 +30,21 @@ export async function locateData(
     };
   }
   return { path, warning: `${oldPath} is not read: this server keeps its ${name} in ${path}` };
+}
+
+/** A warning if the default server was given another store while its data directory has chunks. */
+export async function abandonedChunks({
+  config,
+  isDefaultServer,
+}: LoadedConfig): Promise<string[]> {
+  const path = `${config.text("common.path_prefix")}/chunks`;
+  const isInUse =
+    config.items("schema_config.configs")[0]?.["object_store"] === "filesystem" &&
+    resolve(config.text("storage_config.filesystem.directory")) === resolve(path);
+  if (!isDefaultServer || isInUse || !(await entries(path)).includes("index")) return [];
+  return [
+    `the logs in ${path} are not read, because another store is configured: lokits compact migrate copies them`,
+  ];
 }
 
 function isServerDirectory(names: readonly string[]): boolean {

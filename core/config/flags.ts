@@ -10,6 +10,10 @@ import type { Layer, Value } from "./value.ts";
 
 /** Flags of the process itself and what each is for. */
 export const PROCESS_FLAGS = {
+  "data-dir": "directory for all data (default ./lokits-data)",
+  listen: "HTTP address, such as 0.0.0.0:3100 (default 127.0.0.1:3100)",
+  store: "bucket or directory for chunks and index, such as s3://bucket?region=eu-west-1",
+  retention: "delete logs older than this, such as 30d, and enable delete requests",
   "config.file": "configuration file, or several by commas of which the first that exists is taken",
   "config.expand-env": "put environment variables into the text of the configuration file",
   "print-config-stderr": "print the configuration on stderr before starting",
@@ -26,8 +30,16 @@ export const PROCESS_FLAGS = {
 
 export type ProcessFlag = keyof typeof PROCESS_FLAGS;
 
-/** Those that are no yes or no. */
-export const TEXT_FLAGS: ReadonlySet<string> = new Set<ProcessFlag>(["config.file", "health.url"]);
+/** The flags that take a value, and what the help calls it. */
+export const VALUE_HINTS: Readonly<Record<string, string>> = {
+  "data-dir": "DIR",
+  listen: "[HOST:]PORT",
+  store: "BUCKET",
+  retention: "DURATION",
+  "config.file": "FILE",
+  "health.url": "URL",
+};
+export const TEXT_FLAGS: ReadonlySet<string> = new Set(Object.keys(VALUE_HINTS));
 
 /** The flags of a program: keys of its configuration, and what else may stand on its line. */
 export interface KnownFlags<Name extends string> {

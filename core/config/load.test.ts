@@ -247,7 +247,7 @@ given(
   48n * HOUR,
 );
 
-refused("no schema", "target: all", [
+refused("an empty schema", "schema_config: {}", [
   "invalid schema config: must specify at least one schema configuration",
 ]);
 refused("tokens without a place", `${SCHEMA}common: {persist_tokens: true}`, [

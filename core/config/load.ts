@@ -2,10 +2,12 @@
  * Loads a configuration: defaults, then what follows from other values, then the file, then variables of
  * the environment, then the flags, the later over the earlier. Every mistake of a kind is reported, not only the first.
  */
+
 import { blame } from "./blame.ts";
 import { DRILLDOWN_LAYER } from "./compatibility.ts";
 import { Config } from "./config.ts";
 import { ConfigError } from "./config-error.ts";
+import { configuredStore, type DefaultStore } from "./default-store.ts";
 import { dynamicLayer } from "./dynamic.ts";
 import { readEnvironment } from "./environment.ts";
 import { type Environment, expandEnvironment } from "./expand.ts";
@@ -15,6 +17,7 @@ import { lateLayer, noteWarnings } from "./late.ts";
 import { fileError, reportError } from "./load-error.ts";
 import { idleObjectStore } from "./object-store.ts";
 import { type PrintMode, printConfig } from "./print.ts";
+import { withShortcuts } from "./shortcuts.ts";
 import { silentRetention } from "./silent-retention.ts";
 import { unexpandedWarnings } from "./unexpanded.ts";
 import { unusedWarnings } from "./unused.ts";
@@ -52,6 +55,8 @@ export interface LoadedConfig {
   readonly config: Config;
   /** The file that was read; undefined for the configuration that is built in. */
   readonly file: string | undefined;
+  /** True without a file, and for a file without `schema_config`: the built-in configuration applies below it. */
+  readonly isDefaultServer: boolean;
   readonly warnings: readonly string[];
   readonly target: string;
   readonly verify: boolean;
@@ -78,15 +83,27 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
   const { name, text } = (await readFirst(asked["config.file"], options.readFile)) ?? {};
   const verify = isOn(asked["verify-config"]);
   const expand = isOn(asked["config.expand-env"]);
-  const file =
-    text === undefined
-      ? await builtIn([flags, environment.layer], options)
-      : await readText(text, { expand, env: options.env });
+  const file = text === undefined ? NO_FILE : await readText(text, { expand, env: options.env });
+  const given = [
+    withShortcuts(flags, process),
+    withShortcuts(environment.layer, environment.process),
+  ];
+  const isDefaultServer = !file.layer.has(PERIODS) && !/^schema_config\s*:/m.test(text ?? "");
+  if (!isDefaultServer && asked.store !== undefined) {
+    const message = `--store cannot be combined with ${name}: its schema_config chooses the store`;
+    throw new ConfigError("flag", message, [{ text: message }]);
+  }
+  const chosen = [...given, file.layer];
+  // Storage flags alone have never moved the default server, and doing so would hide its data.
+  const mayMove =
+    isDefaultServer && file.problems.length === 0 && (text ?? asked.store) !== undefined;
+  const store = mayMove ? configuredStore(new Config(chosen)) : undefined;
+  const defaults = isDefaultServer ? await builtIn(chosen, store, options) : NO_FILE;
 
   const unexpanded =
     name === undefined || text === undefined || expand ? [] : unexpandedWarnings(name, text);
 
-  const check = (layer: Layer) => settle([flags, environment.layer, layer], options);
+  const check = (layer: Layer) => settle([...given, layer, defaults.layer], options);
   const { config, set, layers, warnings, problems } = check(file.layer);
   // Follow-ups of keys that were not understood are told only to who wants to see everything.
   if (file.problems.length > 0 && (!verify || file.broken)) throw fileError(name, file, expand);
@@ -103,10 +120,12 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
   return {
     config,
     file: name,
+    isDefaultServer,
     warnings: [
       ...environment.warnings,
       ...unexpanded,
-      ...file.warnings.map((warning) => (name === undefined ? warning : `${name}: ${warning}`)),
+      ...file.warnings.map((warning) => `${name}: ${warning}`),
+      ...defaults.warnings,
       ...restWarnings(name, file),
       ...(name === undefined ? await unreadWarnings(options.readFile) : []),
       ...noteWarnings(set),
@@ -170,19 +189,38 @@ interface ReadFile extends FileLayer {
   readonly warnings: readonly string[];
 }
 
-async function builtIn(set: readonly Layer[], { isNew, locate }: LoadOptions): Promise<ReadFile> {
+const NO_FILE: ReadFile = {
+  layer: new Map(),
+  problems: [],
+  broken: false,
+  places: new Map(),
+  warnings: [],
+};
+const PERIODS = "schema_config.configs";
+
+async function builtIn(
+  set: readonly Layer[],
+  store: DefaultStore | undefined,
+  { isNew, locate }: LoadOptions,
+): Promise<ReadFile> {
   const folder = new Config([...set, ZERO_LAYER]).text("common.path_prefix");
   const layer = new Map([...((await isNew?.(folder)) ? DRILLDOWN_LAYER : []), ...ZERO_LAYER]);
   const dataDir = (folder || DEFAULT_DATA_DIR).replace(/\/$/, "");
   const warnings: string[] = [];
   for (const name of ["chunks", "rules"] as const) {
     const key = `common.storage.filesystem.${name}_directory`;
-    if (set.some((given) => given.has(key))) continue;
-    const location = await locate?.(dataDir, name);
+    if (store?.isCommon) layer.delete(key);
+    if (store?.isCommon || set.some((given) => given.has(key))) continue;
+    const location = store === undefined ? await locate?.(dataDir, name) : undefined;
     layer.set(key, location?.path ?? `${dataDir}/${name}`);
     if (location?.warning !== undefined) warnings.push(location.warning);
   }
-  return { layer, problems: [], broken: false, places: new Map(), warnings };
+  if (store !== undefined)
+    layer.set(
+      PERIODS,
+      new Config([layer]).items(PERIODS).map((period) => ({ ...period, object_store: store.name })),
+    );
+  return { ...NO_FILE, layer, warnings };
 }
 
 /** The first file of `-config.file` that exists; undefined when the flag is not given. */

@@ -56,7 +56,7 @@ test("a start without -verify-config keeps to Loki's text, which stops after the
 });
 
 test("a value's problem knows the key that makes it, or that none does", async () => {
-  const { problems } = await refused([], "server:\n  log_format: xml\n");
+  const { problems } = await refused([], "server:\n  log_format: xml\nschema_config: {}\n");
   assert.deepEqual(problems, [
     { text: "invalid schema config: must specify at least one schema configuration" },
     { text: 'unrecognized log format "xml"', line: 2, column: 3 },

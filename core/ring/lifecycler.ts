@@ -90,7 +90,11 @@ export class Lifecycler implements RingPlace {
     if (this.#state === "PENDING") {
       await clock.sleep(settings.joinAfterMs, signal);
       if (signal.aborted) return;
-      journal.log("info", "auto-joining cluster after timeout", { ring: key });
+      journal.log(
+        settings.joinAfterMs > 0 ? "info" : "debug",
+        "auto-joining cluster after timeout",
+        { ring: key },
+      );
       await this.#takeTokens(settings.observePeriodMs > 0 ? "JOINING" : "ACTIVE");
     }
     while (this.#state === "JOINING") {

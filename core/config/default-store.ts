@@ -1,0 +1,40 @@
+/** Which object store the default server uses: without `schema_config`, the one that is configured. */
+
+import type { Config } from "./config.ts";
+import { ConfigError } from "./config-error.ts";
+import { KEYS } from "./keys.ts";
+
+const BLOCKS = {
+  s3: "aws",
+  gcs: "gcs",
+  azure: "azure",
+  bos: "bos",
+  cos: "cos",
+  alibabacloud: "alibabacloud",
+  swift: "swift",
+};
+
+export interface DefaultStore {
+  /** As in `object_store` of a schema. */
+  readonly name: string;
+  /** Configured in `common.storage`, so it also holds the rules. */
+  readonly isCommon: boolean;
+}
+
+/** Undefined for the local disk. Throws ConfigError where only a schema can tell. */
+export function configuredStore(config: Config): DefaultStore | undefined {
+  const isGiven = (path: string) =>
+    KEYS.has(path) ? !config.isDefault(path) : !config.isDefaultBelow(path);
+  const stores = Object.entries(BLOCKS).flatMap(([name, block]) => {
+    const isCommon = isGiven(`common.storage.${name}`);
+    return isCommon || isGiven(`storage_config.${block}`) ? [{ name, isCommon }] : [];
+  });
+  const isAmbiguous =
+    stores.length + Number(isGiven("storage_config.filesystem")) > 1 ||
+    isGiven("storage_config.named_stores") ||
+    config.bool("storage_config.use_thanos_objstore");
+  if (!isAmbiguous) return stores[0];
+  const text =
+    "invalid schema config: must specify at least one schema configuration to use several stores, named_stores or use_thanos_objstore";
+  throw new ConfigError("values", text, [{ text }]);
+}

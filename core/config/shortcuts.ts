@@ -1,0 +1,124 @@
+/** The four settings that most servers need, as one flag each. Each stands for keys of the configuration. */
+import { quote } from "../golang/quote.ts";
+import { ConfigError } from "./config-error.ts";
+import { isScalar, KEYS } from "./keys.ts";
+import { SCALARS } from "./scalars.ts";
+import type { Layer, Value } from "./value.ts";
+
+/** Values by key, written as on a command line. */
+type Settings = Record<string, string>;
+
+const SHORTCUTS = {
+  "data-dir": (path: string): Settings => ({ "common.path_prefix": path }),
+  listen: listenSettings,
+  store: storeSettings,
+  retention: (period: string): Settings => ({
+    "limits_config.retention_period": period,
+    "compactor.retention_enabled": "true",
+  }),
+};
+
+/** Adds the keys of the given shortcuts to a layer. Throws ConfigError if the layer gives one of them another value. */
+export function withShortcuts(
+  layer: Layer,
+  given: Readonly<Partial<Record<string, string>>>,
+): Layer {
+  const result = new Map<string, Value>(layer);
+  for (const [name, expand] of Object.entries(SHORTCUTS)) {
+    const text = given[name];
+    if (text === undefined) continue;
+    try {
+      if (text === "") throw new Error("it is empty");
+      for (const [path, setting] of Object.entries(expand(text))) {
+        const { type } = KEYS.get(path)!;
+        const value = isScalar(type) ? SCALARS[type].flag(setting) : setting;
+        if (layer.has(path) && layer.get(path) !== value) throw new Error(`it contradicts ${path}`);
+        result.set(path, value);
+      }
+    } catch (error) {
+      // Without the value: a bucket address may contain credentials.
+      const message = `invalid value for --${name}: ${(error as Error).message}`;
+      throw new ConfigError("flag", message, [{ text: message }]);
+    }
+  }
+  return result;
+}
+
+/** A port alone keeps the configured interface; `:3100` is all interfaces. */
+function listenSettings(address: string): Settings {
+  const [, host, port] = /^(?:(\[[^\]]+\]|[\w.-]*):)?(\d{1,5})$/.exec(address) ?? [];
+  if (port === undefined || Number(port) > 65_535)
+    throw new Error("want PORT or HOST:PORT, such as 0.0.0.0:3100");
+  return {
+    "server.http_listen_port": String(Number(port)),
+    ...(host !== undefined && { "server.http_listen_address": host.replace(/^\[|\]$/g, "") }),
+  };
+}
+
+interface BucketScheme {
+  /** Below `storage_config`. */
+  readonly block: string;
+  readonly bucketKey: string;
+  /** Keys of the block by parameter of the address. */
+  readonly parameters: Readonly<Settings>;
+}
+
+const GCS: BucketScheme = {
+  block: "gcs",
+  bucketKey: "bucket_name",
+  parameters: { endpoint: "endpoint" },
+};
+const SCHEMES: ReadonlyMap<string, BucketScheme> = new Map(
+  Object.entries({
+    s3: {
+      block: "aws",
+      bucketKey: "bucketnames",
+      parameters: {
+        region: "region",
+        endpoint: "endpoint",
+        s3forcepathstyle: "s3forcepathstyle",
+        insecure: "insecure",
+        sse: "sse.type",
+        storage_class: "storage_class",
+      },
+    },
+    gs: GCS,
+    gcs: GCS,
+    azure: { block: "azure", bucketKey: "container_name", parameters: { account: "account_name" } },
+  }),
+);
+
+/** The addresses that `--store` takes in other commands. */
+function storeSettings(address: string): Settings {
+  if (!address.includes("://") || address.startsWith("file://")) {
+    const path = address.startsWith("file://") ? decodeURIComponent(address.slice(7)) : address;
+    return {
+      "common.storage.filesystem.chunks_directory": path,
+      "storage_config.filesystem.directory": path,
+    };
+  }
+  const [, name = "", bucket = "", path = "", query = ""] =
+    /^(\w+):\/\/([\w.-]+)(\/[^?@]*)?(?:\?(.*))?$/.exec(address) ?? [];
+  const scheme = SCHEMES.get(name.toLowerCase());
+  if (scheme === undefined)
+    throw new Error(
+      "want a directory, s3://BUCKET, gs://BUCKET or azure://CONTAINER, without credentials",
+    );
+  const block = `storage_config.${scheme.block}`;
+  const settings: Settings = { [`${block}.${scheme.bucketKey}`]: bucket };
+  const prefix = path.split("/").filter(Boolean).join("/");
+  if (prefix !== "") settings["storage_config.object_prefix"] = `${prefix}/`;
+  const parameters = new URLSearchParams(query);
+  // S3-compatible services seldom have a host name for each bucket.
+  if (scheme.block === "aws" && parameters.has("endpoint"))
+    settings[`${block}.s3forcepathstyle`] = "true";
+  for (const [parameter, value] of parameters) {
+    if (!Object.hasOwn(scheme.parameters, parameter))
+      throw new Error(
+        `unknown parameter ${quote(parameter)}, want ${Object.keys(scheme.parameters).join(", ")}`,
+      );
+    const key = `${block}.${scheme.parameters[parameter]}`;
+    settings[key] = value === "" && KEYS.get(key)?.type === "bool" ? "true" : value;
+  }
+  return settings;
+}
