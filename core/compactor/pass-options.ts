@@ -15,6 +15,8 @@ import type { JoinOptions, JoinSettings } from "./join.ts";
 import type { PackSettings } from "./pack.ts";
 import type { RetentionOptions, RetentionSettings } from "./retention-options.ts";
 import type { OnTable, TableChoice } from "./run.ts";
+import { type SegmentCatalog } from "../store/segments/catalog.ts";
+import { type SegmentWriter } from "../store/segments/writer.ts";
 
 /** One of the stores of a schema. Two may share their objects and keep their tables in different folders. */
 export interface Site {
@@ -23,6 +25,9 @@ export interface Site {
   readonly prefix: string;
   readonly objects: ObjectStore;
   readonly chunks: ChunkStore;
+  readonly segments?: SegmentCatalog;
+  /** Without it index segments are removed when they must be, and none are built. */
+  readonly segmentWriter?: SegmentWriter | undefined;
 }
 
 export interface PassOptions {
@@ -41,8 +46,8 @@ export interface PassOptions {
   readonly joining?: JoinSettings;
   readonly onJoined?: NonNullable<JoinOptions["onJoined"]>;
   readonly packing?: PackSettings;
-  /** False leaves chunks of merged tables without skip files where they have none. */
-  readonly makesSkipFiles?: boolean;
+  /** With false, index segments are only removed. */
+  readonly buildsSegments?: boolean;
   readonly deletes?: {
     readonly requests: DeleteRequests;
     readonly settings: DeleteSettings;
