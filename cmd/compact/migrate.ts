@@ -133,7 +133,6 @@ async function migrate(rawArgs: readonly string[], signal: AbortSignal): Promise
     target: {
       objects: target.objects,
       chunks: target.withSchema(schema).chunks,
-segmentWriter: target.segmentWriter,
       indexPrefix: target.indexPrefix,
       schema,
     },

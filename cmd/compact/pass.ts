@@ -24,11 +24,11 @@ import { checkedSettings } from "../wire/config.ts";
 import { COMMAND_LIMITS } from "../wire/query/command-limits.ts";
 import { runtime } from "../wire/runtime.ts";
 import { bucketsOf, writableBuckets } from "../wire/storage/bucket.ts";
+import { skippingOf } from "../wire/storage/skip-files.ts";
 import { storeOfConfig } from "../wire/storage/store-config.ts";
 import { stderrJournal } from "../wire/telemetry/journal.ts";
 import { REPORT_ARGS, untilInterrupted } from "./bucket-tools.ts";
 import { jsonReport, tableFailures, textReport } from "./report.ts";
-import { commandSegments } from "../wire/storage/segments.ts";
 
 const args: ArgsDef = {
   store: { type: "string", description: "Bucket to compact", valueHint: "file:///path" },
@@ -45,7 +45,7 @@ const args: ArgsDef = {
   "skip-files": {
     type: "boolean",
     description:
-      "Read chunks to build and merge index segments; --no-skip-files for none",
+      "Read chunks of merged tables that have no skip file, to make one; --no-skip-files for none",
   },
   "join-after": {
     type: "string",
@@ -112,7 +112,7 @@ async function compact(rawArgs: readonly string[], signal: AbortSignal): Promise
     joining: { ...joining, afterMs: joinAfterMs ?? joining.afterMs },
     dryRun: flags.on("dry-run"),
     provesAll: true,
-    buildsSegments: !flags.given("skip-files") || flags.on("skip-files"),
+    makesSkipFiles: !flags.given("skip-files") || flags.on("skip-files"),
     signal,
     ...(isShown && { onTable: drawTable, onJoined: drawJoined }),
     ...(packAfterMs !== undefined && { packing: packingAfter(packAfterMs) }),
@@ -183,8 +183,8 @@ async function configured(
   await settings.limits.reload();
   const storage = await storeOfConfig(file, store);
   const { limits, schema } = settings;
-  const segments = commandSegments(loaded.config.bool("storage_config.skip_files"));
-  const buckets = bucketsOf(storage, { limits, journal, uploader: leaseHolder(), segments });
+  const skipping = skippingOf(loaded.config);
+  const buckets = bucketsOf(storage, { limits, journal, uploader: leaseHolder(), ...skipping });
   const { deletes, retention, ...rest } = compactorSettings(loaded.config);
   const requests = retention.enabled
     ? await bucketRequests({ ...settings, verifyOnly: false, storage }, journal)

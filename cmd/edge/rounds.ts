@@ -50,12 +50,13 @@ export class Rounds {
   #pass(bucket: Bucket): PassOptions {
     const { config, requests, limits: tenantLimits, journal, meter } = this.#parts;
     const { deletes: settings, ...rest } = compactorSettings(config);
-    const { objects, indexObjects: store, indexPrefix: prefix, chunks, segments } = bucket;
+    const { objects, indexObjects: store, indexPrefix: prefix, chunks } = bucket;
     return {
       ...rest,
       ...{ codecs, clock, random, journal, meter, tenantLimits, search: bunSearch },
-      sites: [{ store, prefix, objects, chunks, segments }],
+      sites: [{ store, prefix, objects, chunks }],
       schema: bucket.schema!,
+      makesSkipFiles: false,
       ...(rest.retention.enabled && { deletes: { requests, settings } }),
     };
   }

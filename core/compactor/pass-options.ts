@@ -15,8 +15,6 @@ import type { JoinOptions, JoinSettings } from "./join.ts";
 import type { PackSettings } from "./pack.ts";
 import type { RetentionOptions, RetentionSettings } from "./retention-options.ts";
 import type { OnTable, TableChoice } from "./run.ts";
-import { type SegmentCatalog } from "../store/segments/catalog.ts";
-import { type SegmentWriter } from "../store/segments/writer.ts";
 
 /** One of the stores of a schema. Two may share their objects and keep their tables in different folders. */
 export interface Site {
@@ -25,9 +23,6 @@ export interface Site {
   readonly prefix: string;
   readonly objects: ObjectStore;
   readonly chunks: ChunkStore;
-  readonly segments?: SegmentCatalog;
-  /** Without it index segments are removed when they must be, and none are built. */
-  readonly segmentWriter?: SegmentWriter | undefined;
 }
 
 export interface PassOptions {
@@ -46,8 +41,8 @@ export interface PassOptions {
   readonly joining?: JoinSettings;
   readonly onJoined?: NonNullable<JoinOptions["onJoined"]>;
   readonly packing?: PackSettings;
-  /** With false, index segments are only removed. */
-  readonly buildsSegments?: boolean;
+  /** False leaves chunks of merged tables without skip files where they have none. */
+  readonly makesSkipFiles?: boolean;
   readonly deletes?: {
     readonly requests: DeleteRequests;
     readonly settings: DeleteSettings;

@@ -21,16 +21,16 @@ import type { PassOptions, Site } from "./pass-options.ts";
 import { proveUnknown } from "./prove.ts";
 import { applyRetention, type RetentionReport } from "./retention.ts";
 import { type CompactAllReport, compactAll, sumReports, tablesOf } from "./run.ts";
+import { type MadeSkipFiles, MissingSkipFiles } from "./skip-files.ts";
 import { type SweepOptions, type SweepReport, sweep } from "./sweep.ts";
 import { tellOfFinished, tellOfRetention } from "./tell.ts";
-import { purgeSegments, SegmentMaintenance, type SegmentReport } from "./segments.ts";
 
 export interface PassReport {
   readonly compaction: CompactAllReport;
   /** Undefined when there is nothing to keep to: no retention, no size, no deletes. */
   readonly retention: PassRetention | undefined;
   readonly sweep: SweepReport | undefined;
-  readonly segments: SegmentReport;
+  readonly skipFiles: MadeSkipFiles;
   /** Undefined when small chunks are not joined. */
   readonly joined: JoinReport | undefined;
   /** Undefined when cold chunks stay as they are. */
@@ -46,16 +46,15 @@ export interface PassRetention extends RetentionReport {
 }
 
 export async function runPass(given: PassOptions): Promise<PassReport> {
-  const maintenance = new SegmentMaintenance();
-  const options = { ...given, onMerged: maintenance.onMerged };
-  const updateSegments = () => maintenance.run(options, { graceMs: 0, merges: true, catchUpDays: 0 });
+  const skipFiles = new MissingSkipFiles();
+  const options = given.makesSkipFiles === false ? given : { ...given, onMerged: skipFiles.add };
   if (options.dryRun) {
     const compaction = await runCompaction(options);
     const retention = await runRetention(options);
     const joined = await runJoining(options);
     const packed = await runPacking(options);
-    const segments = await updateSegments();
-    return { compaction, retention, joined, packed, sweep: undefined, segments };
+    const made = await skipFiles.make(options);
+    return { compaction, retention, joined, packed, sweep: undefined, skipFiles: made };
   }
   const [compaction, retention] = await sweptWhenFull(options, async () => {
     return [await runCompaction(options), await runRetention(options)] as const;
@@ -64,7 +63,7 @@ export async function runPass(given: PassOptions): Promise<PassReport> {
   const packed = await runPacking(options);
   const sweep = await runSweep(options);
   await runSkipFileCleanup(options);
-  return { compaction, retention, joined, packed, sweep, segments: await updateSegments() };
+  return { compaction, retention, joined, packed, sweep, skipFiles: await skipFiles.make(options) };
 }
 
 /** Work; when the store is too full for it what is marked goes all the same, so that the next try has room. */
@@ -113,13 +112,8 @@ export async function runRetention(options: PassOptions): Promise<PassRetention 
     reports.push(await applyRetention(own));
   }
   const sum = reports.reduce(sumRetentions);
-  const failures = [...sum.failures];
-  // Segments hold words and values of lines, so a request is not processed before they are rewritten.
-  if (deletes !== undefined && failures.length === 0 && !options.dryRun) {
-    failures.push(...(await purgeSegments(options, deletes.tenants)).failures);
-  }
-  const finished = deletes === undefined || failures.length > 0 ? [] : await deletes.finish();
-  const report = { ...sum, ...tally, failures, finished };
+  const finished = deletes === undefined || sum.failures.length > 0 ? [] : await deletes.finish();
+  const report = { ...sum, ...tally, finished };
   tellOfRetention(report, { ...options, tookMs: options.clock.ticksMs() - startMs });
   tellOfFinished(finished, options);
   return report;

@@ -11,12 +11,10 @@ import { type Codecs, ENCODINGS } from "../ports/codecs.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
 import type { ChunkStore } from "../store/chunks/chunks.ts";
 import { readIndex, seriesOf } from "./index-walk.ts";
-import { type SegmentWriter } from "../store/segments/writer.ts";
 
 export interface MigrateTarget {
   readonly objects: ObjectStore;
   readonly chunks: ChunkStore;
-  readonly segmentWriter?: SegmentWriter | undefined;
   readonly indexPrefix: string;
   readonly schema: Schema;
 }

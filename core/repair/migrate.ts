@@ -164,7 +164,6 @@ class Migration {
       return false;
     }
     this.#add({ linesNamed: await writeIndex(name, written, this.#options) });
-await this.#options.target.segmentWriter?.flush();
     this.#done.add(`${table}/${tenant}`);
     const { onTable, onState } = this.#options;
     await onState?.({ done: [...this.#done], counts: this.#counts });
@@ -201,9 +200,7 @@ await this.#options.target.segmentWriter?.flush();
         await found("damaged", `${damage.length} blocks are left out: ${damage[0]}`);
       if (object === undefined || ref === undefined) return;
       const { labels, fingerprint } = chunk;
-const stored = { tenant: literalTenant(tenant), labels, fingerprint, ref, object };
-await target.chunks.put(stored);
-await target.segmentWriter?.add(stored);
+      await target.chunks.put({ tenant: literalTenant(tenant), labels, fingerprint, ref, object });
       written.push({ labels, fingerprint, ref });
       this.#add({ chunks: 1, linesIn, linesOut });
     } catch (error) {

@@ -42,12 +42,12 @@ export function compactorSettings(config: Config): CompactorSettings & {
 }
 
 export function packingAfter(afterMs: number): PackSettings {
-  return { afterMs, codecs: packingElsewhere(runtime.codecs) };
+  return { afterMs, codecs: packingElsewhere(runtime.codecs, runtime.workers) };
 }
 
 export function sitesOf({ all }: Buckets): Site[] {
-  return all.map(({ indexObjects: store, indexPrefix: prefix, objects, chunks, segments, segmentWriter }) => {
-    return { store, prefix, objects, chunks, segments, segmentWriter };
+  return all.map(({ indexObjects: store, indexPrefix: prefix, objects, chunks }) => {
+    return { store, prefix, objects, chunks };
   });
 }
 

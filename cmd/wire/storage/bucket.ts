@@ -5,7 +5,7 @@ import type { LimitsOf } from "../../../core/model/limits.ts";
 import type { Schema } from "../../../core/model/schema.ts";
 import type { Journal } from "../../../core/ports/journal.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
-import { Bucket, type SegmentSettings } from "../../../core/store/bucket.ts";
+import { Bucket } from "../../../core/store/bucket.ts";
 import { discoverSchema } from "../../../core/store/index/discover.ts";
 import type { IndexKeeping } from "../../../core/store/index/index-files.ts";
 import type { UnreadPeriod } from "../../../core/store/index/unread-periods.ts";
@@ -18,7 +18,6 @@ import { assertBucketExists, assertCanBeWritten } from "./bucket-exists.ts";
 import { makeSkipFile } from "./skip-files.ts";
 import { openStore } from "./store.ts";
 import { type ConfiguredStore, type PeriodStore, storeOfConfig } from "./store-config.ts";
-import { commandSegments } from "./segments.ts";
 
 export interface BucketAddress {
   readonly store: string | undefined;
@@ -80,7 +79,6 @@ export interface BucketParts {
   readonly isQueried?: boolean;
   readonly skipCacheBytes?: number;
   readonly skipFilesLater?: boolean;
-  readonly segments?: SegmentSettings;
   readonly memory?: MemoryCache;
   readonly cacheBytes?: number;
   /** How each store's index files are kept, in the order of the stores. */
@@ -150,7 +148,6 @@ function makeBucket(
     ...(periods !== undefined && { periods }),
     ...(indexObjects !== undefined && { indexObjects }),
     makeSkipFile,
-segments: commandSegments(),
     ...parts,
     keeping,
   });

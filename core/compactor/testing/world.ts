@@ -27,7 +27,7 @@ import { Querier } from "../../query/service.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
-import { Bucket, type SegmentSettings } from "../../store/bucket.ts";
+import { Bucket } from "../../store/bucket.ts";
 import { openIndexFile } from "../../store/index/stored-index.ts";
 import { decodeMarks, nameText } from "../marks.ts";
 import type { PassOptions } from "../pass-options.ts";
@@ -90,8 +90,8 @@ export class World {
   /** Stores chunks of one stream each and an index file that names them, as an ingester does. */
   async store(
     chunks: readonly { tenant: string; labels: Record<string, string>; lines: readonly Line[] }[],
-bucket = this.bucket(`up-${this.#uploads++}`),
   ): Promise<void> {
+    const bucket = this.#bucket(`up-${this.#uploads++}`);
     for (const { tenant, labels, lines } of chunks) {
       const set = labelsOf(labels);
       const block = blockOf(lines.map(({ timeMs, ...rest }) => ({ time: nsOf(timeMs), ...rest })));
@@ -136,7 +136,7 @@ bucket = this.bucket(`up-${this.#uploads++}`),
     settings: Partial<RetentionSettings> = {},
     { store = this.objects, ...more }: Partial<PassOptions> & { store?: ObjectStore } = {},
   ): PassOptions {
-    const chunks = this.bucket("compactor").chunks.over(store);
+    const chunks = this.#bucket("compactor").chunks.over(store);
     return {
       sites: [{ store, prefix: "index/", objects: store, chunks }],
       schema: SCHEMA,
@@ -191,7 +191,7 @@ bucket = this.bucket(`up-${this.#uploads++}`),
   querier(): Querier {
     const limits = { of: () => DEFAULT_LIMITS };
     return new Querier({
-      sources: [this.bucket("querier").source],
+      sources: [this.#bucket("querier").source],
       limits,
       clock: this.clock,
       search: portableSearch,
@@ -231,7 +231,7 @@ bucket = this.bucket(`up-${this.#uploads++}`),
     return keys;
   }
 
-  bucket(uploader: string, segments: SegmentSettings = {}): Bucket {
+  #bucket(uploader: string): Bucket {
     return new Bucket({
       objects: this.objects,
       codecs: CODECS,
@@ -241,7 +241,7 @@ bucket = this.bucket(`up-${this.#uploads++}`),
       schema: SCHEMA,
       form: "plain",
       indexPrefix: "index/",
-uploader, segments,
+      uploader,
     });
   }
 }
