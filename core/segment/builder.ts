@@ -1,0 +1,176 @@
+/** Builds an index segment from stored chunks. FORMAT.md describes the result. */
+import { release } from "../bytes/release.ts";
+import { readBlock, readSymbols, readTable } from "../chunk/decode.ts";
+import type { Block } from "../model/block.ts";
+import { Corrupt } from "../model/errors.ts";
+import type { Labels } from "../model/labels.ts";
+import type { Codecs } from "../ports/codecs.ts";
+import {
+  type ChunkEntry,
+  type ChunkPlace,
+  ChunkTable,
+  type SegmentChunkRef,
+} from "./chunk-table.ts";
+import { clusterChunks } from "./cluster.ts";
+import { encodeFooter, type GroupEntry, MAX_GROUP_ROWS } from "./footer.ts";
+import { type DecodedChunk, GroupBuilder, type Pause } from "./group-builder.ts";
+import { IdIndexBuilder } from "./id-builder.ts";
+import { type Section, SectionWriter } from "./section-writer.ts";
+import { blockTimestamps } from "./timestamps.ts";
+
+/** A segment is full at any of these. They bound the builder's memory and the footer's size. */
+const FULL_ROWS = 4_000_000;
+const FULL_ID_ENTRIES = 4_000_000;
+const FULL_BYTES = 48 << 20;
+const FULL_CHUNKS = 1 << 16;
+/** A chunk is decoded as a whole. One that is larger, uncompressed, is not indexed. */
+const MAX_CHUNK_BYTES = 128 << 20;
+
+export interface SegmentInput {
+  readonly fingerprint: bigint;
+  readonly ref: SegmentChunkRef;
+  /** `ChunkObject.chunk`. */
+  readonly chunk: Uint8Array;
+}
+
+export interface BuiltSegment {
+  readonly bytes: Uint8Array;
+  readonly footerSize: number;
+  readonly rows: number;
+  /** Positions of the inputs that are not indexed: empty, overlapping, too large or damaged. */
+  readonly skipped: number[];
+}
+
+/** Takes chunks one at a time, best in the order of `clusterChunks`, and keeps none of their bytes. */
+export class SegmentBuilder {
+  readonly #codecs: Codecs;
+  readonly #pause: Pause;
+  readonly #sections = new SectionWriter();
+  readonly #ids = new IdIndexBuilder();
+  readonly #groups: GroupEntry<Section>[] = [];
+  readonly #chunks: ChunkEntry[] = [];
+  readonly #skipped: number[] = [];
+  #group: GroupBuilder | undefined;
+  #inputs = 0;
+  #rows = 0;
+
+  constructor(codecs: Codecs, pause: Pause = () => {}) {
+    this.#pause = pause;
+    this.#codecs = codecs;
+  }
+
+  get rows(): number {
+    return this.#rows;
+  }
+
+  /** True when the caller should finish this segment and start another. */
+  get isFull(): boolean {
+    return (
+      this.#rows >= FULL_ROWS ||
+      this.#ids.entries >= FULL_ID_ENTRIES ||
+      this.#sections.size >= FULL_BYTES ||
+      this.#chunks.length >= FULL_CHUNKS
+    );
+  }
+
+  /** False if the chunk is not indexed. The segment still lists it, unless it is damaged. */
+  async add({ fingerprint, ref, chunk }: SegmentInput): Promise<boolean> {
+    const position = this.#inputs++;
+    let decoded: DecodedChunk | undefined;
+    try {
+      decoded = await decodeChunk(chunk, this.#codecs);
+    } catch (error) {
+      if (!(error instanceof Corrupt)) throw error;
+      this.#skipped.push(position);
+      return false;
+    }
+    if (decoded === undefined) {
+      this.#chunks.push({ fingerprint, ref, place: undefined });
+      this.#skipped.push(position);
+      return false;
+    }
+    if (!this.#group?.hasRoomFor(decoded)) await this.#finishGroup();
+    this.#chunks.push({ fingerprint, ref, place: await this.#index(decoded) });
+    for (const { text } of decoded.blocks) if (text.buffer !== chunk.buffer) release(text);
+    return true;
+  }
+
+  async #index(chunk: DecodedChunk): Promise<ChunkPlace> {
+    this.#group ??= new GroupBuilder(this.#ids, this.#pause);
+    const filled = chunk.blocks.filter(({ rows }) => rows > 0);
+    const last = filled.at(-1)!;
+    const place = {
+      group: this.#groups.length,
+      ordinal: this.#group.chunks,
+      firstRow: this.#group.rows,
+      rows: chunk.timestamps.offsets.length,
+      firstBlock: this.#ids.blockRows.length,
+      blocks: chunk.blocks.length,
+      minTime: filled[0]!.times[0]!,
+      maxTime: last.times[last.rows - 1]!,
+    };
+    await this.#group.add(chunk);
+    this.#rows += place.rows;
+    return place;
+  }
+
+  async #finishGroup(): Promise<void> {
+    if (this.#group === undefined) return;
+    this.#groups.push(await this.#group.finish(this.#sections, this.#codecs));
+    this.#group = undefined;
+  }
+
+  async finish(): Promise<BuiltSegment> {
+    await this.#finishGroup();
+    const { pages, slotsPerPage } = await this.#ids.finish(this.#rows, this.#pause);
+    const [firstPage] = pages.map((page) => this.#sections.add("ids", page));
+    const offsets = this.#sections.layOut();
+    const ids = { firstPage: firstPage?.number ?? 0, pages: pages.length, slotsPerPage };
+    const footer = await encodeFooter(
+      {
+        directory: { groups: this.#groups, ids },
+        offsets,
+        blockRows: new Uint32Array(this.#ids.blockRows.view()),
+        coverage: new Uint8Array(this.#ids.coverage.view()),
+        chunks: ChunkTable.from(this.#chunks),
+      },
+      this.#codecs,
+    );
+    const bytes = this.#sections.write(footer);
+    return { bytes, footerSize: footer.length, rows: this.#rows, skipped: this.#skipped };
+  }
+}
+
+/** One segment of all inputs, clustered by their labels. */
+export async function buildSegment(
+  inputs: readonly (SegmentInput & { readonly labels: Labels })[],
+  codecs: Codecs,
+  pause?: Pause,
+): Promise<BuiltSegment> {
+  const builder = new SegmentBuilder(codecs, pause);
+  const ordered = clusterChunks(inputs.map((input, position) => ({ ...input, position })));
+  for (const input of ordered) await builder.add(input);
+  const built = await builder.finish();
+  return {
+    ...built,
+    skipped: built.skipped.map((at) => ordered[at]!.position).sort((a, b) => a - b),
+  };
+}
+
+/** Undefined for a chunk that cannot be indexed. Throws Corrupt. */
+async function decodeChunk(chunk: Uint8Array, codecs: Codecs): Promise<DecodedChunk | undefined> {
+  const table = readTable(chunk);
+  const symbols = await readSymbols(chunk, table, codecs);
+  const blocks: Block[] = [];
+  let bytes = symbols.reduce((sum, symbol) => sum + symbol.length, 0);
+  let rows = 0;
+  for (const meta of table.blocks) {
+    const block = await readBlock(chunk, table, meta, symbols, codecs);
+    blocks.push(block);
+    bytes += block.text.length;
+    rows += block.rows;
+    if (bytes > MAX_CHUNK_BYTES || rows > MAX_GROUP_ROWS) return undefined;
+  }
+  const timestamps = blockTimestamps(blocks);
+  return timestamps && { blocks, timestamps, bytes };
+}

@@ -1,0 +1,32 @@
+/** The hash functions of the segment format. Stored segments depend on them. */
+import { viewOf } from "../bytes/copy.ts";
+import { utf8 } from "../bytes/text.ts";
+
+export function mix(hash: number, word: number): number {
+  const product = Math.imul(hash ^ word, 0x9e3779b1);
+  return product ^ (product >>> 15);
+}
+
+/** The two lowest bits are zero, for `Interner` to keep a tag in. */
+export function hashBytes(text: DataView, start: number, end: number): number {
+  let hash = Math.imul(end - start, 0x85ebca77);
+  if (end - start < 4) {
+    for (let at = start; at < end; at++) hash = mix(hash, text.getUint8(at));
+  } else {
+    for (let at = start; at < end - 4; at += 4) hash = mix(hash, text.getInt32(at, true));
+    hash = mix(hash, text.getInt32(end - 4, true));
+  }
+  return Math.imul(hash, 0x85ebca77) & ~3;
+}
+
+export function hashString(text: string): number {
+  const bytes = utf8(text);
+  return hashBytes(viewOf(bytes), 0, bytes.length);
+}
+
+/** Hashes 4 to 8 bytes, ignoring bit 5 of each and thereby ASCII case. */
+export function hashGram(text: DataView, start: number, size: number): number {
+  const first = text.getInt32(start, true) | 0x20202020;
+  const last = text.getInt32(start + size - 4, true) | 0x20202020;
+  return mix(mix(mix(mix(size, first), 0), last), 0);
+}

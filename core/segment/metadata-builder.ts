@@ -1,0 +1,96 @@
+/** Collects the structured metadata of a row group. Every pair ends up in a column or the id index. */
+import type { Block } from "../model/block.ts";
+import { ColumnBuilder, NO_VALUE, VERBATIM } from "./column-builder.ts";
+import { hashString } from "./hash.ts";
+import type { IdIndexBuilder } from "./id-builder.ts";
+import { pairKey } from "./id-keys.ts";
+import { IntList } from "./int-list.ts";
+import { TextBuffer } from "./text-buffer.ts";
+
+const MAX_NAMES = 512;
+const MAX_NAME_LENGTH = 256;
+
+export class MetadataBuilder {
+  readonly columns = new Map<string, ColumnBuilder>();
+  /** False once a name got no column. */
+  isComplete = true;
+  readonly #ids: IdIndexBuilder;
+  readonly #buffer = new TextBuffer();
+  /** By row, the number of its block in the segment. */
+  readonly #blocks = new IntList();
+  #symbols: readonly string[] | undefined;
+  /** By name symbol. */
+  #symbolColumns: (ColumnBuilder | undefined)[] = [];
+  /** By value symbol: the name symbol it last came with, plus one, and its id in that column. */
+  #symbolValues = new Int32Array(0);
+
+  constructor(ids: IdIndexBuilder) {
+    this.#ids = ids;
+  }
+
+  addBlock({ rows, metadata }: Block, block: number): void {
+    const firstRow = this.#blocks.length;
+    for (let row = 0; row < rows; row++) this.#blocks.push(block);
+    if (metadata === undefined) return;
+    const { symbols, firsts, pairs } = metadata;
+    if (symbols !== this.#symbols) {
+      this.#symbols = symbols;
+      this.#symbolColumns = new Array(symbols.length + 1).fill(undefined);
+      this.#symbolValues = new Int32Array(2 * (symbols.length + 1));
+    }
+    for (let row = 0; row < rows; row++) {
+      for (let pair = firsts[row]!; pair < firsts[row + 1]!; pair++) {
+        const name = Math.min(pairs[2 * pair]!, symbols.length);
+        const value = Math.min(pairs[2 * pair + 1]!, symbols.length);
+        if (this.#addPair(symbols, firstRow + row, name, value)) continue;
+        this.#ids.add(
+          pairKey(hashString(symbols[name] ?? ""), hashString(symbols[value] ?? "")),
+          block,
+        );
+      }
+    }
+  }
+
+  /** Moves the values that `keptIds` leaves out of a column to the id index. */
+  hashDropped(name: string, keptIds: Int32Array): void {
+    const { rows, ids, values } = this.columns.get(name)!;
+    const nameHash = hashString(name);
+    for (let at = 0; at < keptIds.length; at++) {
+      const id = ids.values[at]!;
+      if (id === keptIds[at]) continue;
+      this.#ids.add(pairKey(nameHash, values.hashes[id]!), this.#blocks.values[rows.values[at]!]!);
+    }
+  }
+
+  /** False if no column holds the value. */
+  #addPair(symbols: readonly string[], row: number, name: number, value: number): boolean {
+    const column = (this.#symbolColumns[name] ??= this.#column(symbols[name] ?? ""));
+    if (column === undefined) return false;
+    const last = column.rows.length - 1;
+    if (last >= 0 && column.rows.values[last] === row) {
+      const earlier = column.ids.values[last]!;
+      if (earlier === NO_VALUE) return false;
+      const key = pairKey(hashString(symbols[name]!), column.values.hashes[earlier]!);
+      this.#ids.add(key, this.#blocks.values[row]!);
+      column.ids.values[last] = NO_VALUE;
+      return false;
+    }
+    const cache = this.#symbolValues;
+    if (cache[2 * value] !== name + 1) {
+      const size = this.#buffer.encode(symbols[value] ?? "");
+      cache[2 * value] = name + 1;
+      cache[2 * value + 1] = column.intern(this.#buffer.view, 0, size, VERBATIM);
+    }
+    column.add(row, cache[2 * value + 1]!);
+    return cache[2 * value + 1] !== NO_VALUE;
+  }
+
+  #column(name: string): ColumnBuilder | undefined {
+    const isAllowed =
+      name !== "" && name.length <= MAX_NAME_LENGTH && this.columns.size < MAX_NAMES;
+    if (isAllowed && !this.columns.has(name)) this.columns.set(name, new ColumnBuilder());
+    const column = this.columns.get(name);
+    if (column === undefined) this.isComplete = false;
+    return column;
+  }
+}
