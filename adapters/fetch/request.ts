@@ -1,6 +1,8 @@
 /** One request by `fetch` for a store over the network: its whole answer, or a RemoteFailure. Nothing is tried twice. */
+
 import { readBody } from "../../core/remote/body.ts";
 import { NO_ANSWER, RemoteFailure } from "../../core/remote/failure.ts";
+import type { Fetch } from "../../core/remote/transport.ts";
 import type { Attempt } from "../../core/remote/wire.ts";
 
 export interface Answer {
@@ -16,9 +18,10 @@ export async function request(
   url: URL,
   { signal, progress }: Pick<Attempt, "signal" | "progress">,
   init: RequestInit,
+  send: Fetch = fetch,
 ): Promise<Answer> {
   try {
-    const answer = await fetch(url, { redirect: "manual", ...init, signal });
+    const answer = await send(url.href, { redirect: "manual", ...init, signal });
     const { ok, status, headers } = answer;
     // A service that has trouble of its own shows no progress.
     const heard = status < 500 ? progress : () => {};
@@ -37,15 +40,12 @@ export async function request(
   }
 }
 
-async function* chunksOf(stream: ReadableStream<Uint8Array>): AsyncGenerator<Uint8Array> {
+/** Not a generator, which costs several more promises for each chunk. */
+function chunksOf(stream: ReadableStream<Uint8Array>): AsyncIterable<Uint8Array> {
   const reader = stream.getReader();
-  try {
-    for (;;) {
-      const { done, value } = await reader.read();
-      if (done) return;
-      yield value;
-    }
-  } finally {
-    await reader.cancel().catch(() => undefined);
-  }
+  const iterator: AsyncIterator<Uint8Array> = {
+    next: () => reader.read() as Promise<IteratorResult<Uint8Array>>,
+    return: async () => ({ done: true, value: await reader.cancel().catch(() => undefined) }),
+  };
+  return { [Symbol.asyncIterator]: () => iterator };
 }

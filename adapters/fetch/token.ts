@@ -1,9 +1,9 @@
-/**
- * Bearer tokens that last for a while: asked for when the first request needs one, renewed before they end, and once for
- * all who wait.
- */
+/** Bearer tokens, and requests to the services that issue them. */
+
 import type { Clock } from "../../core/ports/clock.ts";
-import { NO_ANSWER, RemoteFailure } from "../../core/remote/failure.ts";
+import { credentialFailure, RemoteFailure } from "../../core/remote/failure.ts";
+import { Renewed } from "../../core/remote/renewed.ts";
+import type { Fetch } from "../../core/remote/transport.ts";
 import { request } from "./request.ts";
 
 export interface TokenSource {
@@ -20,60 +20,66 @@ export interface NewToken {
   readonly lifeMs: number;
 }
 
-/** A token is renewed when this much of its time is left, so that no request has an old one. */
-const RENEW_BEFORE_MS = 5 * 60_000;
-
-export class RenewedToken implements TokenSource {
-  readonly #clock: Clock;
-  readonly #ask: () => Promise<NewToken>;
-  #held: { readonly token: string; readonly renewMs: number } | undefined;
-  #asking: Promise<NewToken> | undefined;
-
-  constructor(clock: Clock, ask: () => Promise<NewToken>) {
-    this.#clock = clock;
-    this.#ask = ask;
-  }
-
-  async token(signal: AbortSignal): Promise<string> {
-    const nowMs = this.#clock.nowMs();
-    if (this.#held === undefined || nowMs >= this.#held.renewMs) {
-      this.#asking ??= this.#ask().finally(() => {
-        this.#asking = undefined;
-      });
-      const { token, lifeMs } = await this.#asking;
-      signal.throwIfAborted();
-      // Of a short life the second half is for renewing.
-      this.#held = { token, renewMs: nowMs + Math.max(lifeMs - RENEW_BEFORE_MS, lifeMs / 2) };
-    }
-    return this.#held.token;
-  }
-
-  expired(token: string): void {
-    if (this.#held?.token === token) this.#held = undefined;
-  }
+export function renewedToken(clock: Clock, ask: () => Promise<NewToken>): TokenSource {
+  const renewed = new Renewed(clock, async () => {
+    const { token, lifeMs } = await ask().catch((error: Error) => {
+      // Such as a token file that is missing.
+      throw error instanceof RemoteFailure ? error : credentialFailure(error.message, false);
+    });
+    return { value: token, lifeMs };
+  });
+  return { token: () => renewed.get(), expired: (token) => renewed.expired(token) };
 }
 
-/** So long a service of tokens may take. */
-const PATIENCE_MS = 30_000;
+export const TOKEN_TIMEOUT_MS = 30_000;
 
-/** Asks a service of tokens, which answers in JSON. Its refusals are RemoteFailures without what was sent. */
-export async function askJson(url: string, init: RequestInit): Promise<Record<string, unknown>> {
-  const signal = AbortSignal.timeout(PATIENCE_MS);
-  const answer = await request(new URL(url), { signal, progress: () => {} }, init);
-  const text = new TextDecoder().decode(answer.bytes);
-  const json = parse(text);
-  if (answer.ok && json !== undefined) return json;
-  const { error, error_description: why } = json ?? {};
-  const code = typeof error === "string" ? error : `HTTP${answer.status}`;
-  const message = typeof why === "string" ? why : `${new URL(url).host} gave no token`;
-  throw new RemoteFailure(code, answer.ok ? NO_ANSWER : answer.status, message);
+/**
+ * Asks a token service. Throws a credential failure, which holds nothing of what was sent. `transient` has the statuses
+ * that are worth a retry with this service, besides 408, 429 and 5xx.
+ */
+export async function askText(
+  { fetch }: { readonly fetch?: Fetch },
+  address: string,
+  init: RequestInit,
+  transient: readonly number[] = [],
+): Promise<string> {
+  const url = new URL(address);
+  const attempt = { signal: AbortSignal.timeout(TOKEN_TIMEOUT_MS), progress: () => {} };
+  // The size of a compressed body would not be the announced one.
+  const headers = new Headers(init.headers);
+  headers.set("accept-encoding", "identity");
+  const { ok, status, bytes } = await request(url, attempt, { ...init, headers }, fetch).catch(
+    (error: Error) => {
+      throw credentialFailure(`${url.host} gave no token: ${error.message}`, true);
+    },
+  );
+  const text = new TextDecoder().decode(bytes);
+  if (ok) return text;
+  const { error, error_description: description } = parse(text) ?? {};
+  const reasons = [`status ${status}`, error, description].filter(
+    (part) => typeof part === "string",
+  );
+  const isTransient = status >= 500 || [408, 429, ...transient].includes(status);
+  throw credentialFailure(`${url.host} gave no token: ${reasons.join(": ")}`, isTransient);
+}
+
+export async function askJson(
+  world: { readonly fetch?: Fetch },
+  url: string,
+  init: RequestInit,
+  transient?: readonly number[],
+): Promise<Record<string, unknown>> {
+  const json = parse(await askText(world, url, init, transient));
+  if (json === undefined)
+    throw credentialFailure(`${new URL(url).host} answered with no JSON`, true);
+  return json;
 }
 
 /** The token of an answer after RFC 6749. */
 export function tokenOf(json: Record<string, unknown>): NewToken {
   const { access_token: token, expires_in: seconds } = json;
   if (typeof token !== "string") {
-    throw new RemoteFailure("NoToken", NO_ANSWER, "an answer without access_token");
+    throw credentialFailure("an answer without access_token", true);
   }
   return { token, lifeMs: 1000 * (Number(seconds) || 3600) };
 }

@@ -18,8 +18,9 @@ export function elements(xml: string, name: string): string[] {
 
 /** The text of the first element of this name. */
 export function textOf(xml: string, name: string): string | undefined {
-  const [inside] = elements(xml, name);
-  return inside === undefined ? undefined : unescapeXml(inside);
+  const start = xml.indexOf(`<${name}>`);
+  const end = start < 0 ? -1 : xml.indexOf(`</${name}>`, start);
+  return end < 0 ? undefined : unescapeXml(xml.slice(start + name.length + 2, end));
 }
 
 const NAMED: Readonly<Record<string, string>> = {

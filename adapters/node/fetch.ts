@@ -2,12 +2,14 @@
  * `fetch` over `node:http`, for Node and Deno. Their own takes neither certificates nor a proxy in a way that both know,
  * always unpacks, and hides the code by which a caller knows a broken connection.
  */
+
 import http, { type IncomingMessage } from "node:http";
 import https from "node:https";
 import { pipeline, Readable } from "node:stream";
 import { createGunzip } from "node:zlib";
+import type { Transport } from "../../core/remote/transport.ts";
 import { headersOf } from "./messages.ts";
-import { connectionOptions, type Transport } from "./transport.ts";
+import { connectionOptions } from "./transport.ts";
 
 export interface FetchOptions extends RequestInit, Transport {
   /** False leaves a body as it was sent. */

@@ -1,18 +1,7 @@
 /** Certificates and proxies of connections, said as Bun's `fetch` takes them and turned into what `node:http` takes. */
-import type { RequestOptions } from "node:https";
 
-export interface Transport {
-  readonly tls?: {
-    readonly ca?: string;
-    readonly cert?: string;
-    readonly key?: string;
-    readonly serverName?: string;
-    readonly rejectUnauthorized?: boolean;
-  };
-  readonly proxy?: string;
-  /** The path of a socket that is asked in the place of the address's host. */
-  readonly unix?: string;
-}
+import type { RequestOptions } from "node:https";
+import type { Transport } from "../../core/remote/transport.ts";
 
 export async function connectionOptions(
   url: URL,

@@ -1,4 +1,5 @@
 /** Both ends of WebSockets on Node and Deno, by `ws`: Node has no server of them, and its client takes no certificates. */
+
 import type { IncomingMessage } from "node:http";
 import { WebSocketServer, WebSocket as Ws } from "ws";
 import {
@@ -8,7 +9,8 @@ import {
   type ServedSocket,
   WAITING_BYTES_MAX,
 } from "../../core/ports/http-server.ts";
-import { connectionOptions, type Transport } from "./transport.ts";
+import type { Transport } from "../../core/remote/transport.ts";
+import { connectionOptions } from "./transport.ts";
 
 export interface SocketOptions extends Transport {
   readonly headers: Readonly<Record<string, string>>;

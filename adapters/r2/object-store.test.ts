@@ -1,9 +1,30 @@
 /** On workerd's own R2, as a worker sees it. Its simulator speaks with Node alone, which scripts/ok.ts runs this on. */
+import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { objectStoreContract } from "../../core/ports/object-store.contract.ts";
 import { startWorkerd, withoutWorkerd } from "../../scripts/services/miniflare.ts";
 import type { R2Bucket } from "./binding.ts";
 import { R2ObjectStore } from "./object-store.ts";
+
+const clock = { sleep: async () => {} };
+
+test("R2: an internal error is retried, a refusal is not", async () => {
+  const errors = [
+    "internal error (10001)",
+    "unavailable (10043)",
+    undefined,
+    "denied (10003)",
+    "unused",
+  ];
+  const get = async () => {
+    const text = errors.shift();
+    if (text !== undefined) throw new Error(text);
+    return null;
+  };
+  const store = new R2ObjectStore({ get } as unknown as R2Bucket, clock);
+  assert.equal(await store.get("a"), undefined);
+  await assert.rejects(store.get("a"), /denied/);
+});
 
 const isBun = process.versions["bun"] !== undefined;
 const reason = isBun ? "it runs on Node" : withoutWorkerd;
@@ -19,7 +40,7 @@ async function contract(): Promise<void> {
   after(() => workerd.dispose());
   let next = 0;
   objectStoreContract("R2", async () => {
-    return new R2ObjectStore(withPlainConditions(await workerd.getR2Bucket(`B${next++}`)));
+    return new R2ObjectStore(withPlainConditions(await workerd.getR2Bucket(`B${next++}`)), clock);
   });
 }
 

@@ -1,5 +1,7 @@
 /** A bucket of Cloudflare's R2 that is bound to a worker: no keys, no signatures, no way over the network. */
+
 import { Unavailable } from "../../core/model/errors.ts";
+import type { Clock } from "../../core/ports/clock.ts";
 import type {
   CallOptions,
   Folders,
@@ -11,10 +13,17 @@ import type {
 } from "../../core/ports/object-store.ts";
 import type { R2Bucket, R2Object, R2Page } from "./binding.ts";
 
+/** R2's codes for an internal error, an unavailable service and too many requests, and a lost connection. */
+const TRANSIENT = /\((10001|10043|10058)\)|connection lost/i;
+const TRIES_MAX = 5;
+const FIRST_DELAY_MS = 100;
+
 export class R2ObjectStore implements ObjectStore {
   readonly #bucket: R2Bucket;
+  readonly #clock: Pick<Clock, "sleep">;
 
-  constructor(bucket: R2Bucket) {
+  constructor(bucket: R2Bucket, clock: Pick<Clock, "sleep">) {
+    this.#clock = clock;
     this.#bucket = bucket;
   }
 
@@ -73,9 +82,21 @@ export class R2ObjectStore implements ObjectStore {
     }
   }
 
+  async #retrying<T>(call: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+    for (let tries = 1; ; tries++) {
+      try {
+        return await call();
+      } catch (error) {
+        if (tries === TRIES_MAX || !TRANSIENT.test(String(error))) throw error;
+        await this.#clock.sleep(FIRST_DELAY_MS * 2 ** (tries - 1), signal);
+        signal?.throwIfAborted();
+      }
+    }
+  }
+
   async #call<T>(signal: AbortSignal | undefined, call: () => Promise<T>): Promise<T> {
     signal?.throwIfAborted();
-    const answer = call().catch((error: unknown) => {
+    const answer = this.#retrying(call, signal).catch((error: unknown) => {
       const why = error instanceof Error ? error.message : String(error);
       throw new Unavailable(`R2 does not answer: ${why}`, { cause: error });
     });

@@ -7,13 +7,15 @@ import {
   DeleteObjectCommand,
   GetObjectCommand,
   HeadObjectCommand,
+  ListObjectsCommand,
   ListObjectsV2Command,
+  type ListObjectsV2Output,
   PutObjectCommand,
   type S3Client,
   UploadPartCommand,
 } from "@aws-sdk/client-s3";
 import { readBody } from "../../core/remote/body.ts";
-import { ABSENT, RemoteFailure } from "../../core/remote/failure.ts";
+import { ABSENT, NO_ANSWER, RemoteFailure } from "../../core/remote/failure.ts";
 import type { Encryption, S3Settings } from "../../core/remote/s3-settings.ts";
 import type {
   Attempt,
@@ -96,16 +98,27 @@ export class ClientWire implements Wire {
   }
 
   async list(bucket: string, query: ListQuery, attempt: Attempt): Promise<ListPage> {
-    const command = new ListObjectsV2Command({
+    const { prefix, delimiter, startAfter, marker } = query;
+    const input = {
       Bucket: bucket,
-      ...(query.prefix !== "" && { Prefix: query.prefix }),
-      Delimiter: query.delimiter,
-      StartAfter: query.startAfter,
-      ContinuationToken: query.token,
-    });
-    const answer = await caught(() => this.#client.send(command, signalOf(attempt)));
+      Delimiter: delimiter,
+      ...(prefix !== "" && { Prefix: prefix }),
+    };
+    const v2 = { ...input, StartAfter: startAfter, ContinuationToken: query.token };
+    const answer = await caught<ListObjectsV2Output>(() =>
+      marker === undefined
+        ? this.#client.send(new ListObjectsV2Command(v2), signalOf(attempt))
+        : this.#client.send(
+            new ListObjectsCommand({ ...input, Marker: marker }),
+            signalOf(attempt),
+          ),
+    );
+    // The SDK reads any page with status 200 as an empty listing.
+    if ((answer.IsTruncated ?? answer.Name ?? answer.Contents) === undefined)
+      throw new RemoteFailure("IncompleteBody", NO_ANSWER, "the response is no ListBucketResult");
     const token = answer.IsTruncated ? answer.NextContinuationToken : undefined;
     return {
+      truncated: answer.IsTruncated === true,
       objects: (answer.Contents ?? []).map(({ Key = "", Size = 0, LastModified: time }) => ({
         key: Key,
         size: Size,

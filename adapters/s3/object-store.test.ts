@@ -1,7 +1,12 @@
 /** The contract of object stores through Amazon's client, against servers that we did not write. */
+
+import { staticCredentials } from "../../core/remote/s3-credentials.ts";
 import { mannerTests } from "../../scripts/services/manner-tests.ts";
-import { s3StoreTests } from "../../scripts/services/s3-store-tests.ts";
+import { type MakeStore, s3StoreTests } from "../../scripts/services/s3-store-tests.ts";
 import { makeS3Store } from "./object-store.ts";
 
-await s3StoreTests("s3", makeS3Store);
-await mannerTests("s3", makeS3Store);
+const make: MakeStore = (settings, world) =>
+  makeS3Store(settings, { ...world, credentials: staticCredentials(settings.keys!) });
+
+await s3StoreTests("s3", make);
+await mannerTests("s3", make);

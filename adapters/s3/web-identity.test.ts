@@ -1,33 +1,57 @@
-import { after } from "node:test";
+import assert from "node:assert/strict";
+import { after, test } from "node:test";
+import { isolateAwsEnvironment } from "../../scripts/services/aws-environment.ts";
+import { openConfigured } from "../../scripts/services/configured-store.ts";
+import { MockS3 } from "../../scripts/services/mock-s3.ts";
 import { world } from "../../scripts/services/remote-store-tests.ts";
+import { startTokenServer, stsResponse } from "../../scripts/services/token-server.ts";
 import { webIdentityTests } from "../../scripts/services/web-identity-tests.ts";
+import { nativeDigests as digests } from "../bun/digests.ts";
+import { makeFetchS3Store } from "../fetch/s3/object-store.ts";
+import { chainCredentials } from "./credentials.ts";
 import { makeS3Store } from "./object-store.ts";
 
-const NAMES = [
-  "AWS_ACCESS_KEY_ID",
-  "AWS_ROLE_ARN",
-  "AWS_WEB_IDENTITY_TOKEN_FILE",
-  "AWS_ENDPOINT_URL_STS",
-  "AWS_REGION",
-];
-const before = NAMES.map((name) => [name, process.env[name]] as const);
-after(() => {
-  for (const [name, value] of before) {
-    if (value === undefined) delete process.env[name];
-    else process.env[name] = value;
-  }
-});
+after(isolateAwsEnvironment());
 
-/** Amazon's client finds its way by the environment of the process, as on EKS. */
-webIdentityTests(
-  "s3",
-  (settings, { roleArn, tokenFile, stsEndpoint }) => {
-    delete process.env["AWS_ACCESS_KEY_ID"];
+/** The SDK finds its way by the environment of the process, as on EKS. */
+for (const [name, make] of [
+  ["s3", makeS3Store],
+  ["fetch-s3", makeFetchS3Store],
+] as const) {
+  webIdentityTests(name, (settings, { roleArn, tokenFile, stsEndpoint, clock }) => {
     process.env["AWS_ROLE_ARN"] = roleArn;
     process.env["AWS_WEB_IDENTITY_TOKEN_FILE"] = tokenFile;
     process.env["AWS_ENDPOINT_URL_STS"] = stsEndpoint;
-    process.env["AWS_REGION"] = "us-east-1";
-    return makeS3Store(settings, world);
-  },
-  { renews: true },
-);
+    const credentials = chainCredentials({ region: "us-east-1" }, {}, clock);
+    return make(settings, { ...world, digests, credentials });
+  });
+}
+
+test("sts_endpoint is asked, again after InvalidIdentityToken, and not again after a refusal", async () => {
+  const codes = ["AccessDenied", "InvalidIdentityToken"];
+  await using sts = await startTokenServer(({ fields }) => {
+    const code = codes.shift();
+    const xml = `<ErrorResponse><Error><Code>${code}</Code></Error></ErrorResponse>`;
+    return code === undefined
+      ? stsResponse(fields["Action"]!, "ROLE")
+      : new Response(xml, { status: 400 });
+  });
+  process.env["AWS_ROLE_ARN"] = "arn:aws:iam::123456789012:role/r";
+  process.env["AWS_WEB_IDENTITY_TOKEN_FILE"] = import.meta.filename;
+  const service = await new MockS3("mock").listen();
+  try {
+    await service.makeBucket("logs");
+    const s3 = {
+      endpoint: service.endpoint,
+      bucket_name: "logs",
+      region: "us-east-1",
+      sts_endpoint: sts.url,
+    };
+    const store = await openConfigured("s3", { use_thanos_objstore: true, object_store: { s3 } });
+    await assert.rejects(store.get("a"), /NoCredentials: AccessDenied/);
+    assert.equal(await store.get("a"), undefined);
+    assert.match(service.asked[0]!.headers.authorization!, /Credential=ROLE/);
+  } finally {
+    await service.close();
+  }
+});

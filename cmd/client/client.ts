@@ -1,6 +1,6 @@
 /** The HTTP client of all commands that talk to a Loki server: retries, backoff, errors in logcli's words. */
 
-import type { Transport } from "../../adapters/node/transport.ts";
+import type { Transport } from "../../core/remote/transport.ts";
 import { type Flags, UsageError } from "../common/flags.ts";
 import { fetchBy } from "../common/network.ts";
 import { logToStderr } from "../common/stderr-log.ts";

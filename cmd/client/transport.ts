@@ -1,7 +1,7 @@
 /** TLS certificates and the proxy of the client's connections. */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
-import type { Transport } from "../../adapters/node/transport.ts";
+import type { Transport } from "../../core/remote/transport.ts";
 import { type Flags, UsageError } from "../common/flags.ts";
 import { proxyOf } from "../common/proxy.ts";
 import { readOptionFile } from "./option-file.ts";

@@ -10,9 +10,11 @@ import { BadRequest } from "../../core/model/errors.ts";
 import type { Journal } from "../../core/ports/journal.ts";
 import type { ObjectStore } from "../../core/ports/object-store.ts";
 import { readAzureSettings } from "../../core/remote/azure-settings.ts";
+import { portableDigests as digests } from "../../core/remote/digests.ts";
 import { credentialsOf, readGcsSettings } from "../../core/remote/gcs-settings.ts";
+import { staticCredentials } from "../../core/remote/s3-credentials.ts";
 import { readS3Settings } from "../../core/remote/s3-settings.ts";
-import { PrefixedStore } from "../../core/store/objects/prefixed.ts";
+import { bucketView } from "../../core/store/objects/delimited.ts";
 import { bucketAddress } from "../wire/storage/bucket-address.ts";
 import { readS3Address } from "../wire/storage/s3-address.ts";
 import { type Bindings, bucketOf, textOf } from "./bindings.ts";
@@ -24,7 +26,7 @@ const WANTED =
 export async function openStore(bindings: Bindings, journal: Journal): Promise<ObjectStore> {
   const bound = bucketOf(bindings);
   const address = textOf(bindings, "LOKITS_STORE") ?? "";
-  if (bound !== undefined) return below(new R2ObjectStore(bound), prefixOf(address));
+  if (bound !== undefined) return bucketView(new R2ObjectStore(bound, clock), prefixOf(address));
   const world = { clock, random, journal };
   if (/^s3:/i.test(address)) return await openS3(address, bindings, world);
   if (/^gs:/i.test(address)) return await openGcs(address, bindings, world);
@@ -54,9 +56,12 @@ async function openS3(address: string, bindings: Bindings, world: World): Promis
   if (keys === undefined)
     throw new BadRequest("S3 wants keys: bind AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
   const { makeFetchS3Store } = await import("../../adapters/fetch/s3/object-store.ts");
-  const { staticCredentials } = await import("../../adapters/fetch/s3/credentials.ts");
   const credentials = staticCredentials(keys);
-  return below(makeFetchS3Store({ ...settings, keys }, { ...world, credentials }), prefix);
+  return bucketView(
+    makeFetchS3Store({ ...settings, keys }, { ...world, credentials, digests }),
+    prefix,
+    settings.chunkDelimiter,
+  );
 }
 
 async function openGcs(address: string, bindings: Bindings, world: World): Promise<ObjectStore> {
@@ -73,7 +78,7 @@ async function openGcs(address: string, bindings: Bindings, world: World): Promi
     account === undefined
       ? NO_TOKEN
       : tokensOf(credentialsOf(account), { clock, readFile: noFile, metadataUrl: "" });
-  return below(makeGcsStore(settings, { ...world, tokens }), prefix);
+  return bucketView(makeGcsStore(settings, { ...world, tokens }), prefix);
 }
 
 async function openAzure(address: string, bindings: Bindings, world: World): Promise<ObjectStore> {
@@ -85,15 +90,15 @@ async function openAzure(address: string, bindings: Bindings, world: World): Pro
     connection_string: textOf(bindings, "AZURE_STORAGE_CONNECTION_STRING") ?? "",
   });
   const { makeAzureStore } = await import("../../adapters/fetch/azure/object-store.ts");
-  return below(makeAzureStore(settings, { ...world, tokens: NO_TOKEN }), prefix);
+  return bucketView(
+    makeAzureStore(settings, { ...world, tokens: NO_TOKEN }),
+    prefix,
+    settings.chunkDelimiter,
+  );
 }
 
 /** Of a bound bucket only a folder can be said: `LOKITS_STORE=logs/`. */
 function prefixOf(address: string): string {
   const names = address.split("/").filter((name) => name !== "");
   return names.map((name) => `${name}/`).join("");
-}
-
-function below(store: ObjectStore, prefix: string): ObjectStore {
-  return prefix === "" ? store : new PrefixedStore(store, prefix);
 }

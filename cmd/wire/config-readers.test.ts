@@ -280,14 +280,10 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
       [`${block}.object_store.bos`, "bucket endpoint access_key secret_key"],
       [
         `${block}.object_store.s3`,
-        "endpoint region bucket_name secret_access_key access_key_id session_token insecure bucket_lookup_type storage_class max_retries sse.type sse.kms_key_id sse.kms_encryption_context http.idle_conn_timeout http.response_header_timeout http.insecure_skip_verify http.tls_ca_path",
+        "endpoint region bucket_name secret_access_key access_key_id session_token insecure bucket_lookup_type storage_class max_retries sse.type sse.kms_key_id sse.kms_encryption_context http.idle_conn_timeout http.response_header_timeout http.insecure_skip_verify http.tls_ca_path http.tls_cert_path http.tls_key_path http.tls_server_name sts_endpoint",
       ],
     ]),
   ]),
-  "core/config/validate-storage.ts": {
-    "common.storage.s3": "chunk_delimiter",
-    storage_config: "aws.chunk_delimiter",
-  },
   "core/config/validate.ts": {
     query_range: "split_queries_by_interval",
   },

@@ -99,7 +99,7 @@ test("what Loki refuses is refused", async () => {
       wanted,
     );
   await refused("s3: {region: a}", /s3\.bucket_name is not set/);
-  await refused("storage_prefix: a-b, s3: {bucket_name: b}", /storage prefix contains invalid/);
+  await refused("storage_prefix: a.b, s3: {bucket_name: b}", /storage prefix contains invalid/);
   await refused("s3: {bucket_name: b, bucket_lookup_type: dns}", /want auto, path or virtual-host/);
 });
 
@@ -128,6 +128,10 @@ test("so do those of Google, Azure, Alibaba and Baidu", async () => {
   await f("azure", "azure: {account_name: a, container_name: logs, user_assigned_id: u}", {
     use_managed_identity: true,
     user_assigned_id: "u",
+  });
+  await f("azure", "azure: {account_name: a, container_name: logs}", {
+    use_managed_identity: false,
+    use_default_credentials: true,
   });
   await f("alibabacloud", "alibaba: {bucket: logs, endpoint: e, access_key_secret: s}", {
     bucket: "logs",

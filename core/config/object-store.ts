@@ -27,6 +27,10 @@ const NAMES: Readonly<Record<string, string>> = {
   "http_config.response_header_timeout": "http.response_header_timeout",
   "http_config.insecure_skip_verify": "http.insecure_skip_verify",
   "http_config.ca_file": "http.tls_ca_path",
+  "http_config.cert_file": "http.tls_cert_path",
+  "http_config.key_file": "http.tls_key_path",
+  "http_config.server_name": "http.tls_server_name",
+  sts_endpoint: "sts_endpoint",
 };
 
 /** The other stores: the same keys, or what the older block calls them. */
@@ -149,8 +153,9 @@ function otherOf(
   const item: Record<string, Value> = {};
   for (const [key, name] of Object.entries(names)) item[key] = read(name) ?? "";
   if (kind !== "azure") return item;
-  // Whoever has no key is known by the machine.
-  return { ...item, use_managed_identity: !item["account_key"] && !item["connection_string"] };
+  // Either counts only when there is no key.
+  const isAssigned = Boolean(item["user_assigned_id"]);
+  return { ...item, use_managed_identity: isAssigned, use_default_credentials: !isAssigned };
 }
 
 function bucketOf(read: (name: string) => Value | undefined): Item {
@@ -192,9 +197,9 @@ export function objectStoreProblems(config: Config): readonly string[] {
   if (!["auto", "path", "virtual-hosted"].includes(lookup)) {
     problems.push(`bucket_lookup_type is "${lookup}", want auto, path or virtual-hosted`);
   }
-  if (!/^[a-zA-Z0-9]*$/.test(config.text(`${place}.storage_prefix`))) {
+  if (!/^[a-zA-Z0-9-]*$/.test(config.text(`${place}.storage_prefix`))) {
     problems.push(
-      "storage prefix contains invalid characters, it may only contain digits and English alphabet letters",
+      "storage prefix contains invalid characters, it may only contain letters, digits and dashes",
     );
   }
   return problems;

@@ -177,17 +177,14 @@ const STORAGE = "invalid storage config: ";
 refused("another library's buckets", `${SCHEMA}storage_config: {use_thanos_objstore: true}`, [
   `${STORAGE}use_thanos_objstore is on, and storage_config.object_store.filesystem.dir is not set`,
 ]);
-refused("a prefix that is no folder", `${SCHEMA}storage_config: {object_prefix: loki}`, [
-  `${STORAGE}object_prefix is "loki", want a folder such as "loki/"`,
-]);
-for (const block of [
-  "aws: {chunk_delimiter: _}",
-  "named_stores: {aws: {n: {chunk_delimiter: _}}}",
-]) {
-  refused(`other names of chunks in ${block}`, `${SCHEMA}storage_config: {${block}}`, [
-    `${STORAGE}chunk_delimiter is not implemented yet: chunks have other names with it`,
-  ]);
-}
+test("a prefix without a slash and a chunk delimiter are accepted", async () => {
+  for (const block of [
+    "object_prefix: loki",
+    "aws: {chunk_delimiter: _}",
+    "named_stores: {aws: {n: {chunk_delimiter: _}}}",
+  ])
+    await assert.doesNotReject(load(`${SCHEMA}storage_config: {${block}}`));
+});
 
 refused("a ring's store that is none, once", `${SCHEMA}common: {ring: {kvstore: {store: foo}}}`, [
   "invalid KV store type: foo",

@@ -12,6 +12,7 @@ export interface AzureOptions {
   readonly endpoint_suffix?: string;
   readonly active_directory_endpoint?: string;
   readonly use_managed_identity?: boolean;
+  readonly use_default_credentials?: boolean;
   readonly use_federated_token?: boolean;
   readonly user_assigned_id?: string;
   readonly use_service_principal?: boolean;
@@ -39,6 +40,8 @@ export type AzureIdentity =
   /** A shared access signature: a query without its "?". */
   | { readonly kind: "sas"; readonly query: string }
   | { readonly kind: "managed"; readonly clientId: string | undefined }
+  /** Whichever of the others the environment describes. */
+  | { readonly kind: "default"; readonly authority: string }
   | { readonly kind: "federated"; readonly authority: string }
   | {
       readonly kind: "principal";
@@ -129,6 +132,7 @@ function identityOf(
   if (options.use_managed_identity || options.user_assigned_id) {
     return { kind: "managed", clientId: options.user_assigned_id || undefined };
   }
+  if (options.use_default_credentials) return { kind: "default", authority };
   throw new BadRequest(
     "the object store azure has nobody to ask as: set account_key, connection_string, use_managed_identity, use_federated_token or use_service_principal",
   );

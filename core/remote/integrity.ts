@@ -1,8 +1,10 @@
 /** What proves that bytes arrived as they were sent: their size, CRC-32C and MD5. */
+
 import { crc32c } from "../bytes/crc32c.ts";
 import { toBase64, toHex } from "../bytes/text.ts";
+import type { Digests } from "../ports/digests.ts";
 import { DAMAGED, NO_ANSWER, RemoteFailure } from "./failure.ts";
-import { md5 } from "./md5.ts";
+import { md5 as portableMd5 } from "./md5.ts";
 import type { Payload, ReadObject, Written } from "./wire.ts";
 
 /** The metadata in which an object of parts carries the CRC-32C of the whole, in base64. */
@@ -16,7 +18,7 @@ export function crcBase64(bytes: Uint8Array): string {
   return toBase64(out);
 }
 
-export function partOf(bytes: Uint8Array): Payload {
+export function partOf(bytes: Uint8Array, md5: Digests["md5"] = portableMd5): Payload {
   return { bytes, md5: toBase64(md5(bytes)), crc32c: crcBase64(bytes) };
 }
 
@@ -37,6 +39,15 @@ const DOUBTS_MAX = 100;
 export class Integrity {
   #etagsAreMd5 = false;
   readonly #doubts = new Set<string>();
+  readonly #md5: Digests["md5"];
+
+  constructor(md5: Digests["md5"] = portableMd5) {
+    this.#md5 = md5;
+  }
+
+  payload(bytes: Uint8Array): Payload {
+    return partOf(bytes, this.#md5);
+  }
 
   /** The bytes asked for, or RemoteFailure. */
   read(found: ReadObject, range?: WantedRange): Uint8Array {
@@ -74,7 +85,7 @@ export class Integrity {
       return;
     }
     if (!mayBeMd5(found)) return;
-    const sum = toHex(md5(bytes));
+    const sum = toHex(this.#md5(bytes));
     if (!this.#agrees(found, sum)) {
       throw damaged(`${bytes.length} bytes have MD5 ${sum}, want ${found.etag}`);
     }

@@ -2,16 +2,8 @@
 import { pooled } from "../concurrency/pooled.ts";
 import type { Caller } from "./caller.ts";
 import { isConflict, isTaken, RemoteFailure } from "./failure.ts";
-import { crcBase64, partOf, WHOLE_CRC } from "./integrity.ts";
-import type {
-  Attempt,
-  ObjectPlace,
-  Payload,
-  UploadPlace,
-  Wire,
-  WriteHow,
-  Written,
-} from "./wire.ts";
+import { crcBase64, type Integrity, WHOLE_CRC } from "./integrity.ts";
+import type { Attempt, ObjectPlace, UploadPlace, Wire, WriteHow } from "./wire.ts";
 
 /** Larger objects are sent in parts of this size, or of as much as keeps their number legal. */
 export const PART_SIZE = 8 * 1024 * 1024;
@@ -22,8 +14,7 @@ const PARTS_AT_ONCE = 4;
 export interface PartsWorld {
   readonly wire: Wire;
   readonly caller: Caller;
-  /** Throws when an answer disagrees with the part that was sent. */
-  readonly check: (part: Payload, written: Written) => void;
+  readonly integrity: Integrity;
   /** Whether the object that is there came from this write; one request. */
   readonly isOurs: (attempt: Attempt) => Promise<boolean>;
   /** Asked before the parts are joined; throws what the service would say of a name that is taken. */
@@ -79,7 +70,7 @@ async function putOnce(
 }
 
 async function sendParts(
-  { wire, caller, check }: PartsWorld,
+  { wire, caller, integrity }: PartsWorld,
   upload: UploadPlace,
   bytes: Uint8Array,
   signal: AbortSignal | undefined,
@@ -92,11 +83,11 @@ async function sendParts(
   const numbers = Array.from({ length: count }, (_, index) => index + 1);
   // All are waited for, so that no part arrives after the upload was dropped.
   return await pooled(numbers, PARTS_AT_ONCE, async (number) => {
-    const part = partOf(bytes.subarray((number - 1) * partSize, number * partSize));
+    const part = integrity.payload(bytes.subarray((number - 1) * partSize, number * partSize));
     const place = { ...upload, number };
     const send = async (attempt: Attempt) => {
       const written = await wire.putPart(place, part, attempt);
-      check(part, written);
+      integrity.written(part, written);
       return written.etag ?? "";
     };
     try {

@@ -3,8 +3,10 @@
  * Who answers a query is not: when the service has given no sign of life for a while, it is away. From then on one
  * call in a second finds out whether it is back, and the others hear what that one found.
  */
+
 import { Away } from "../model/errors.ts";
 import type { Clock } from "../ports/clock.ts";
+import type { Deadlines } from "./deadlines.ts";
 
 /** Without a sign for so long a service is away. S3 answers within a tenth of a second. */
 const AWAY_MS = 5000;
@@ -17,6 +19,7 @@ const GLANCE_MS = 500;
 
 export class Presence {
   readonly #clock: Clock;
+  readonly #deadlines: Deadlines;
   #heardMs = Number.NEGATIVE_INFINITY;
   /** Tries that failed since the last sign of life. */
   #failures = 0;
@@ -25,8 +28,9 @@ export class Presence {
   #probedMs = Number.NEGATIVE_INFINITY;
   #probing: Promise<unknown> = Promise.resolve();
 
-  constructor(clock: Clock) {
-    this.#clock = clock;
+  constructor(deadlines: Deadlines) {
+    this.#clock = deadlines.clock;
+    this.#deadlines = deadlines;
   }
 
   /** A sign of life: bytes, or an answer that is no failure of the service's. */
@@ -55,34 +59,28 @@ export class Presence {
       if (this.#away !== undefined) throw this.#away;
     }
     const isProbe = this.#away !== undefined;
-    const [stop, ended] = [new AbortController(), new AbortController()];
-    const called = call(signal ? AbortSignal.any([signal, stop.signal]) : stop.signal).finally(() =>
-      ended.abort(),
-    );
-    const outcome = Promise.race([called, this.#lost(isProbe ? GLANCE_MS : AWAY_MS, ended.signal)]);
+    const startMs = this.#clock.ticksMs();
+    const stop = new AbortController();
+    const { promise, resolve, reject } = Promise.withResolvers<T>();
+    let deadline = {
+      dueMs: () => Math.max(startMs, this.#heardMs) + (isProbe ? GLANCE_MS : AWAY_MS),
+      expire: () => {
+        reject(this.#gone("Timeout"));
+        // A probe that nobody waits for any more may still bring good news.
+        const stopMs = this.#clock.ticksMs() + (isProbe ? AWAY_MS : 0);
+        deadline = { dueMs: () => stopMs, expire: () => stop.abort(this.#away) };
+        this.#deadlines.add(deadline);
+      },
+    };
+    this.#deadlines.add(deadline);
+    void call(signal ? AbortSignal.any([signal, stop.signal]) : stop.signal)
+      .then(resolve, reject)
+      .then(() => this.#deadlines.remove(deadline));
     if (isProbe) {
       this.#probedMs = nowMs;
-      this.#probing = outcome.catch(() => undefined);
+      this.#probing = promise.catch(() => undefined);
     }
-    try {
-      return await outcome;
-    } finally {
-      // A probe that nobody waits for any more may still bring good news.
-      if (!ended.signal.aborted) {
-        const leftMs = isProbe ? AWAY_MS : 0;
-        void this.#clock.sleep(leftMs, ended.signal).then(() => stop.abort(this.#away));
-      }
-    }
-  }
-
-  async #lost(limitMs: number, ended: AbortSignal): Promise<never> {
-    const startMs = this.#clock.ticksMs();
-    while (!ended.aborted) {
-      const leftMs = Math.max(startMs, this.#heardMs) + limitMs - this.#clock.ticksMs();
-      if (leftMs <= 0) throw this.#gone("Timeout");
-      await this.#clock.sleep(leftMs, ended);
-    }
-    return await new Promise(() => {});
+    return await promise;
   }
 
   #gone(why: string): Away {

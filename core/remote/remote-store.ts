@@ -5,9 +5,11 @@
  * ListBucket, GetObject, PutObject and DeleteObject are all the rights it needs. A fifth,
  * AbortMultipartUpload, is used where it is given, to remove the parts of a write that failed.
  */
+
 import { compareText } from "../bytes/text.ts";
 import { assert } from "../model/errors.ts";
 import type { Clock, Random } from "../ports/clock.ts";
+import type { Digests } from "../ports/digests.ts";
 import type { Journal } from "../ports/journal.ts";
 import type {
   CallOptions,
@@ -20,7 +22,8 @@ import type {
 } from "../ports/object-store.ts";
 import { bucketOf, merge } from "./bucket-of.ts";
 import { type Caller, explain } from "./caller.ts";
-import { isAbsent, isPastEnd } from "./failure.ts";
+import { ChunkNames } from "./chunk-names.ts";
+import { isAbsent, isPastEnd, NO_ANSWER, RemoteFailure } from "./failure.ts";
 import { Integrity } from "./integrity.ts";
 import { Manners } from "./manners.ts";
 import type { Attempt, ListPage, ListQuery, ObjectPlace, Wire } from "./wire.ts";
@@ -36,21 +39,27 @@ export interface RemoteStoreOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly journal: Journal;
+  readonly digests?: Digests | undefined;
+  readonly chunkDelimiter?: string | undefined;
 }
 
 export class RemoteStore implements ObjectStore {
   readonly #wire: Wire;
   readonly #caller: Caller;
   readonly #buckets: readonly string[];
-  readonly #integrity = new Integrity();
+  readonly #integrity: Integrity;
+  readonly #names: ChunkNames | undefined;
   readonly #manners: Manners;
   readonly #writer: Writer;
 
-  constructor({ wire, caller, buckets, clock, random, journal }: RemoteStoreOptions) {
+  constructor(options: RemoteStoreOptions) {
+    const { wire, caller, buckets, clock, random, journal, digests, chunkDelimiter } = options;
     assert(buckets.length > 0, "a store of no buckets");
     this.#wire = wire;
     this.#caller = caller;
     this.#buckets = buckets;
+    this.#integrity = new Integrity(digests?.md5);
+    this.#names = chunkDelimiter ? new ChunkNames(chunkDelimiter) : undefined;
     this.#manners = new Manners(journal);
     const parts = { integrity: this.#integrity, manners: this.#manners, clock, random };
     this.#writer = new Writer({ wire, caller, ...parts });
@@ -140,7 +149,8 @@ export class RemoteStore implements ObjectStore {
 
   #place(key: string): ObjectPlace {
     assert(key !== "" && !key.startsWith("/"), `key "${key}" names no object`);
-    return { bucket: bucketOf(key, this.#buckets), key };
+    // Loki chooses the bucket before it replaces the colons.
+    return { bucket: bucketOf(this.#names?.keyWithPrefix(key) ?? key, this.#buckets), key };
   }
 
   async *#listOne(bucket: string, query: ListQuery, how: CallOptions): AsyncGenerator<ObjectInfo> {
@@ -154,20 +164,40 @@ export class RemoteStore implements ObjectStore {
 
   async *#pages(bucket: string, query: ListQuery, how: CallOptions): AsyncGenerator<ListPage> {
     const place = { bucket, key: query.prefix };
-    let token: string | undefined;
-    do {
-      const asked = token === undefined ? query : { ...query, token };
+    const { startAfter } = query;
+    // Azure and old S3 services cannot start in the middle. Consoles create empty objects to stand for folders.
+    const isWanted = ({ key, size }: ObjectInfo) =>
+      (size > 0 || !key.endsWith("/")) && (!startAfter || compareText(key, startAfter) > 0);
+    for (let next: ListQuery | undefined = query; next !== undefined; ) {
+      const asked: ListQuery = next;
       const request = (attempt: Attempt) => this.#wire.list(bucket, asked, attempt);
       let page: ListPage;
       try {
         page = await this.#caller.call("list", place, request, how);
+        next = nextQuery(asked, page);
       } catch (error) {
         throw explain(error, "list", place);
       }
-      yield { ...page, objects: inOrder(page.objects) };
-      token = page.token;
-    } while (token !== undefined);
+      yield { ...page, objects: inOrder(page.objects.filter(isWanted)) };
+    }
   }
+}
+
+/** Undefined after the last page. Throws when a listing is incomplete and cannot be continued. */
+function nextQuery(
+  { token, marker = "", ...query }: ListQuery,
+  page: ListPage,
+): ListQuery | undefined {
+  if (!page.token && !page.truncated) return undefined;
+  if (page.token && page.token !== token) return { ...query, token: page.token };
+  const names = [...page.objects.map(({ key }) => key), ...page.prefixes];
+  const last = names.sort(compareText).at(-1) ?? "";
+  if (!page.token && compareText(last, marker) > 0) return { ...query, marker: last };
+  throw new RemoteFailure(
+    "IncompleteListing",
+    NO_ANSWER,
+    "the listing is truncated and does not advance",
+  );
 }
 
 /** S3 lists in key order. Its directory buckets and some servers like it do not: a page is put in order here. */

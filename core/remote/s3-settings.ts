@@ -19,12 +19,17 @@ export interface S3Options {
   readonly sse?: { type?: string; kms_key_id?: string; kms_encryption_context?: string };
   readonly signature_version?: string;
   readonly storage_class?: string;
+  readonly chunk_delimiter?: string;
+  readonly sts_endpoint?: string;
   readonly http_config?: {
     timeout?: number;
     idle_conn_timeout?: number;
     response_header_timeout?: number;
     insecure_skip_verify?: boolean;
     ca_file?: string;
+    cert_file?: string;
+    key_file?: string;
+    server_name?: string;
   };
   readonly backoff_config?: { min_period?: number; max_period?: number; max_retries?: number };
 }
@@ -45,6 +50,10 @@ export interface S3Settings {
   readonly encryption: Encryption | undefined;
   /** Undefined: the bucket's own. */
   readonly storageClass: string | undefined;
+  /** What replaces the colons in the names of chunks. */
+  readonly chunkDelimiter?: string;
+  /** Where a web identity is exchanged for keys, if not at AWS. */
+  readonly stsEndpoint?: string;
   readonly http: HttpClientSettings;
   readonly backoff: { readonly minMs: number; readonly maxMs: number; readonly triesMax: number };
 }
@@ -66,8 +75,8 @@ export interface HttpClientSettings {
   readonly idleMs: number;
   readonly verify: boolean;
   readonly caFile: string | undefined;
-  /** `http://user:pass@host:port`; undefined for a direct connection. */
-  readonly proxy?: string | undefined;
+  readonly clientCertificate?: { readonly certFile: string; readonly keyFile: string };
+  readonly serverName?: string;
 }
 
 /** What Loki leaves without a limit would hang for ever on a lost connection. */
@@ -83,6 +92,7 @@ export function readS3Settings(options: S3Options, defaultRegion?: string): S3Se
   const insecure = options.insecure ?? false;
   const endpoint = options.endpoint ? withScheme(options.endpoint, insecure) : url?.endpoint;
   const buckets = bucketsOf(options.bucketnames, url);
+  const delimiter = chunkDelimiter(options);
   return {
     buckets,
     endpoint,
@@ -92,6 +102,8 @@ export function readS3Settings(options: S3Options, defaultRegion?: string): S3Se
     keys: keysOf(options, url),
     encryption: encryptionOf(options),
     storageClass: options.storage_class || undefined,
+    ...(delimiter && { chunkDelimiter: delimiter }),
+    ...(options.sts_endpoint && { stsEndpoint: withScheme(options.sts_endpoint, insecure) }),
     http: httpOf(options),
     backoff: {
       minMs: options.backoff_config?.min_period ?? 100,
@@ -100,6 +112,11 @@ export function readS3Settings(options: S3Options, defaultRegion?: string): S3Se
       triesMax: options.backoff_config?.max_retries || TRIES_MAX,
     },
   };
+}
+
+/** Loki ignores one of more than one character. */
+export function chunkDelimiter({ chunk_delimiter: text }: S3Options): string | undefined {
+  return text?.length === 1 ? text : undefined;
 }
 
 function checkWords({ signature_version: version, storage_class: storageClass }: S3Options): void {
@@ -161,12 +178,17 @@ function contextHeader(json: string): string {
 }
 
 function httpOf({ http_config: http = {} }: S3Options): HttpClientSettings {
+  const { cert_file: certFile, key_file: keyFile } = http;
+  if (!certFile !== !keyFile)
+    throw new BadRequest("an S3 client certificate needs both the certificate and its key");
   return {
     timeoutMs: http.timeout || Number.POSITIVE_INFINITY,
     silenceMs: http.response_header_timeout || SILENCE_MS,
     idleMs: http.idle_conn_timeout || IDLE_MS,
     verify: !http.insecure_skip_verify,
     caFile: http.ca_file || undefined,
+    ...(certFile && keyFile && { clientCertificate: { certFile, keyFile } }),
+    ...(http.server_name && { serverName: http.server_name }),
   };
 }
 

@@ -1,5 +1,5 @@
 /** Ends a request whose server has gone silent, or that lasts longer than it may. */
-import type { Clock } from "../ports/clock.ts";
+import type { Deadlines } from "./deadlines.ts";
 import { NO_ANSWER, RemoteFailure } from "./failure.ts";
 
 export interface Patience {
@@ -19,43 +19,39 @@ export interface Watched {
  * the request does not heed its signal.
  */
 export async function watch<T>(
-  clock: Clock,
+  deadlines: Deadlines,
   { silenceMs, totalMs }: Patience,
   request: (watched: Watched) => Promise<T>,
   signal?: AbortSignal,
 ): Promise<T> {
+  signal?.throwIfAborted();
+  const { clock } = deadlines;
   const startMs = clock.ticksMs();
   let heardMs = startMs;
   const controller = new AbortController();
-  const done = new AbortController();
-  const stop = () => controller.abort(signal?.reason);
-  signal?.addEventListener("abort", stop, { once: true });
-  const ended = new Promise<never>((_, reject) => {
-    controller.signal.addEventListener("abort", () => reject(controller.signal.reason), {
-      once: true,
-    });
-  });
+  const { promise, resolve, reject } = Promise.withResolvers<T>();
+  const fail = (reason: unknown) => {
+    reject(reason);
+    controller.abort(reason);
+  };
+  const stop = () => fail(signal?.reason);
   const progress = () => {
     heardMs = clock.ticksMs();
   };
+  const deadline = {
+    dueMs: () => Math.min(heardMs + silenceMs, startMs + totalMs),
+    expire: () => {
+      const text = `no answer within ${Math.round(clock.ticksMs() - startMs)} ms`;
+      fail(new RemoteFailure("Timeout", NO_ANSWER, text));
+    },
+  };
+  signal?.addEventListener("abort", stop);
+  deadlines.add(deadline);
   try {
-    void guard();
-    return await Promise.race([request({ signal: controller.signal, progress }), ended]);
+    request({ signal: controller.signal, progress }).then(resolve, reject);
+    return await promise;
   } finally {
-    done.abort();
+    deadlines.remove(deadline);
     signal?.removeEventListener("abort", stop);
-  }
-
-  async function guard(): Promise<void> {
-    while (!done.signal.aborted) {
-      const nowMs = clock.ticksMs();
-      const leftMs = Math.min(heardMs + silenceMs, startMs + totalMs) - nowMs;
-      if (leftMs <= 0) {
-        const text = `no answer within ${Math.round(nowMs - startMs)} ms`;
-        controller.abort(new RemoteFailure("Timeout", NO_ANSWER, text));
-        return;
-      }
-      await clock.sleep(leftMs, done.signal);
-    }
   }
 }

@@ -103,12 +103,16 @@ export interface ListQuery {
   readonly startAfter?: string;
   /** Of the page before. */
   readonly token?: string;
+  /** The last name of the page before, for an S3 service that has only the first version of listings. */
+  readonly marker?: string;
 }
 
 export interface ListPage {
   readonly objects: readonly { key: string; size: number; modifiedMs?: number }[];
   /** Common prefixes, whole and with their delimiter. */
   readonly prefixes: readonly string[];
+  /** More pages follow, even if there is no token. */
+  readonly truncated?: boolean;
   /** Undefined on the last page. */
   readonly token?: string;
 }

@@ -12,7 +12,7 @@ import type { Clock, Random } from "../ports/clock.ts";
 import type { PutOptions } from "../ports/object-store.ts";
 import type { Caller } from "./caller.ts";
 import { isAbsent, isTaken, NO_ANSWER, RemoteFailure } from "./failure.ts";
-import { type Integrity, partOf, WHOLE_CRC } from "./integrity.ts";
+import { type Integrity, WHOLE_CRC } from "./integrity.ts";
 import { isRefusal, type Manners } from "./manners.ts";
 import { PART_SIZE, putParts } from "./parts.ts";
 import type { Attempt, ObjectPlace, Wire } from "./wire.ts";
@@ -87,7 +87,7 @@ export class Writer {
     if (manners.conditions !== undefined) return manners.conditions;
     // Parts are not sent twice for this; the next small object will tell.
     if (write.bytes.length > PART_SIZE) return true;
-    const part = partOf(write.bytes);
+    const part = this.#parts.integrity.payload(write.bytes);
     const metadata = { [WHOLE_CRC]: part.crc32c, [WRITE_ID]: write.id };
     const again = (attempt: Attempt) =>
       manners.withChecksum((checksum) =>
@@ -145,9 +145,8 @@ export class Writer {
       throw new RemoteFailure("PreconditionFailed", 412);
     };
     if (bytes.length > PART_SIZE) {
-      const check: Integrity["written"] = (part, written) => integrity.written(part, written);
       const how = { ifAbsent: ifAbsent === "refused", metadata: { [WRITE_ID]: id } };
-      return await putParts({ wire, caller, check, isOurs, ask }, place, bytes, how, signal);
+      return await putParts({ wire, caller, integrity, isOurs, ask }, place, bytes, how, signal);
     }
     return await this.#sendWhole(write, ask, isOurs);
   }
@@ -158,7 +157,7 @@ export class Writer {
     isOurs: (attempt: Attempt) => Promise<boolean>,
   ): Promise<boolean> {
     const { wire, caller, integrity, manners } = this.#parts;
-    const part = partOf(bytes);
+    const part = integrity.payload(bytes);
     // Whoever reads it has something to hold it against, be the ETag no MD5 and the service's checksum none.
     const metadata = {
       [WHOLE_CRC]: part.crc32c,

@@ -5,7 +5,7 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 
 /** What `.ci/run` installs. */
-const INSTALLED = join(homedir(), ".cache/lokits");
+export const INSTALLED = join(homedir(), ".cache/lokits");
 
 const NODE = join(import.meta.dirname, "../../node_modules/.bin/node");
 
@@ -22,12 +22,13 @@ export async function startEmulator(
   program: string,
   args: readonly string[],
   endpoint: string,
+  env: NodeJS.ProcessEnv = process.env,
 ): Promise<Emulator | undefined> {
   const path = join(INSTALLED, program);
   if (!existsSync(path)) return undefined;
   // The machine's own Node may be older than a program wants.
   const command = path.endsWith(".js") ? [NODE, path] : [path];
-  const child = spawn(command[0]!, [...command.slice(1), ...args], { stdio: "ignore" });
+  const child = spawn(command[0]!, [...command.slice(1), ...args], { stdio: "ignore", env });
   const end = new Promise<void>((resolve) => child.once("exit", () => resolve()));
   const kill = () => void child.kill("SIGKILL");
   process.once("exit", kill);

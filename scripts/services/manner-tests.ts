@@ -51,6 +51,47 @@ export async function mannerTests(name: string, make: MakeStore): Promise<void> 
   }
   const bytes = new Random(3).bytes(100);
 
+  test(`${name}: a truncated listing without a token goes on by marker`, async () => {
+    await using parts = await given({ listings: 1 });
+    const { service, store } = parts;
+    const folders = Array.from({ length: 120 }, (_, index) => `f${index}`).sort();
+    const keys = folders.map((folder) => `${folder}/a`);
+    // With the empty objects that consoles create for folders.
+    service.listed = () => [...keys, "f1/", "f2/"];
+    const list = (startAfter: string) =>
+      Array.fromAsync(store.list("", { startAfter }), ({ key }) => key);
+    assert.deepEqual(await list(""), keys);
+    assert.deepEqual(await list(keys[60]!), keys.slice(61));
+    assert.deepEqual(await store.folders(""), { folders, objects: [] });
+  });
+
+  test(`${name}: a listing that does not advance, or is none, is an error`, async () => {
+    await using parts = await given({});
+    const page = (inside: string) =>
+      `<ListBucketResult><IsTruncated>true</IsTruncated>${inside}</ListBucketResult>`;
+    for (const body of [
+      page(""),
+      page("<Contents><Key>a</Key><Size>1</Size></Contents>"),
+      page("<NextContinuationToken>same</NextContinuationToken>"),
+      "<html><body>Welcome</body></html>",
+    ]) {
+      parts.service.fault = () => ({ status: 200, body });
+      await assert.rejects(parts.store.folders(""), /Incomplete(Listing|Body)/);
+    }
+  });
+
+  test(`${name}: a bucket in another region is followed there`, async () => {
+    await using parts = await given({});
+    const moved = {
+      ...failure(301, "PermanentRedirect"),
+      headers: { "x-amz-bucket-region": "eu-west-3" },
+    };
+    parts.service.fault = ({ headers }) =>
+      headers.authorization?.includes("/eu-west-3/") ? undefined : moved;
+    await parts.store.put("a", bytes);
+    assert.deepEqual(await parts.store.get("a"), bytes);
+  });
+
   test(`${name}: what a service does not take is found out once, said once and left out`, async () => {
     await using parts = await given({ conditions: "refused", checksums: "refused" });
     const { store, said, requests } = parts;

@@ -15,6 +15,8 @@ export interface Manner {
   readonly checksums?: "kept" | "refused" | "ignored";
   /** ETags: the MD5, or another one each time; with `kms` the answer says why. */
   readonly etags?: "md5" | "random" | "kms";
+  /** An old service has only the first version of listings, which goes on by `marker`. */
+  readonly listings?: 1 | 2;
 }
 
 export interface Asked {
@@ -183,7 +185,11 @@ export class MockS3 implements S3Service {
 
   #list(objects: Map<string, Stored>, query: URLSearchParams): Answer {
     const prefix = query.get("prefix") ?? "";
-    const after = query.get("continuation-token") ?? query.get("start-after") ?? "";
+    const isV1 = this.manner.listings === 1;
+    const after =
+      (isV1
+        ? query.get("marker")
+        : (query.get("continuation-token") ?? query.get("start-after"))) ?? "";
     const delimiter = query.get("delimiter");
     const keys = this.listed([...objects.keys()]).sort(compareText);
     const found = new Map<string, string>();
@@ -206,7 +212,7 @@ export class MockS3 implements S3Service {
     const more = found.size > PAGE;
     return xml(
       "ListBucketResult",
-      `<IsTruncated>${more}</IsTruncated>${more ? `<NextContinuationToken>${last}</NextContinuationToken>` : ""}` +
+      `<IsTruncated>${more}</IsTruncated>${more && !isV1 ? `<NextContinuationToken>${last}</NextContinuationToken>` : ""}` +
         page.map(([, item]) => item).join(""),
     );
   }

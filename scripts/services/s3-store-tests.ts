@@ -17,8 +17,12 @@ export type MakeStore = (settings: S3Settings, around: RemoteWorld) => ObjectSto
 const MIB = 1024 * 1024;
 
 /** Starts the servers, registers the tests, stops the servers when all have run. */
-export async function s3StoreTests(name: string, make: MakeStore): Promise<void> {
-  for (const service of await startServices()) {
+export async function s3StoreTests(
+  name: string,
+  make: MakeStore,
+  services?: readonly S3Service[],
+): Promise<void> {
+  for (const service of services ?? (await startServices())) {
     const newBucket = bucketMaker(service);
     const open = (options: S3Options, around = world) => make(readS3Settings(options), around);
     const title = `${name} on ${service.name}`;
@@ -134,8 +138,8 @@ export function optionsFor(service: S3Service, buckets: string): S3Options {
     endpoint: service.endpoint,
     region: "us-east-1",
     bucketnames: buckets,
-    access_key_id: TEST_KEYS.accessKeyId,
-    secret_access_key: TEST_KEYS.secretAccessKey,
+    access_key_id: (service.keys ?? TEST_KEYS).accessKeyId,
+    secret_access_key: (service.keys ?? TEST_KEYS).secretAccessKey,
     backoff_config: FAST_BACKOFF,
   };
 }

@@ -13,6 +13,7 @@ export interface TokenServer extends AsyncDisposable {
   readonly requests: TokenRequest[];
 }
 
+/** `answer` gives JSON, or a Response for another status or format. */
 export async function startTokenServer(
   answer: (request: TokenRequest) => object,
 ): Promise<TokenServer> {
@@ -24,8 +25,10 @@ export async function startTokenServer(
     const { url: path = "", headers } = incoming;
     const request = { path, headers, body, fields: Object.fromEntries(new URLSearchParams(body)) };
     requests.push(request);
-    outgoing.setHeader("content-type", "application/json");
-    outgoing.end(JSON.stringify(answer(request)));
+    const given = answer(request);
+    const response = given instanceof Response ? given : Response.json(given);
+    outgoing.writeHead(response.status, Object.fromEntries(response.headers));
+    outgoing.end(await response.text());
   });
   await new Promise<void>((done) => server.listen(0, "127.0.0.1", done));
   const address = server.address();
@@ -35,4 +38,14 @@ export async function startTokenServer(
     requests,
     [Symbol.asyncDispose]: () => new Promise((done) => server.close(() => done())),
   };
+}
+
+/** What AWS STS answers to an action such as `AssumeRole`: keys for an hour. */
+export function stsResponse(action: string, accessKeyId: string): Response {
+  const end = new Date(Date.now() + 3_600_000).toISOString();
+  const keys = `<AccessKeyId>${accessKeyId}</AccessKeyId><SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken>`;
+  const result = `<Credentials>${keys}<Expiration>${end}</Expiration></Credentials>`;
+  return new Response(
+    `<${action}Response><${action}Result>${result}</${action}Result></${action}Response>`,
+  );
 }

@@ -1,12 +1,15 @@
 /** The seed's way in, for both adapters: a role and a token file (IRSA), and the four rights of its policy. */
+
 import assert from "node:assert/strict";
 import { mkdtemp, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Unavailable } from "../../core/model/errors.ts";
+import type { Clock } from "../../core/ports/clock.ts";
 import type { ObjectStore } from "../../core/ports/object-store.ts";
 import { readS3Settings, type S3Settings } from "../../core/remote/s3-settings.ts";
+import { SimClock } from "../../core/sim/clock.ts";
 import { Random } from "../../core/sim/random.ts";
 import { enforceRights, listenToSts, makeRole, ROLE_ARN } from "./aws-account.ts";
 import { startMoto } from "./moto.ts";
@@ -15,13 +18,13 @@ export interface WebIdentityPlace {
   readonly roleArn: string;
   readonly tokenFile: string;
   readonly stsEndpoint: string;
+  /** For the renewal of keys. */
+  readonly clock: Clock;
 }
 
-/** `renews` tells that keys about to end are renewed at the next request. */
 export function webIdentityTests(
   name: string,
   make: (settings: S3Settings, place: WebIdentityPlace) => ObjectStore,
-  { renews }: { renews: boolean },
 ): void {
   test(`${name}: with a role, a token file and the seed's four rights all works`, async (t) => {
     const moto = await startMoto();
@@ -33,7 +36,8 @@ export function webIdentityTests(
       await makeRole(moto, "my-logs");
       const tokenFile = join(await mkdtemp(join(tmpdir(), "lokits-irsa-")), "token");
       await writeFile(tokenFile, "token-1");
-      const place = { roleArn: ROLE_ARN, tokenFile, stsEndpoint: sts.endpoint };
+      const clock = new SimClock(BigInt(Date.now()) * 1_000_000n);
+      const place = { roleArn: ROLE_ARN, tokenFile, stsEndpoint: sts.endpoint, clock };
       const open = (bucketnames: string) => {
         const options = { endpoint: moto.endpoint, region: "us-east-1", bucketnames };
         const backoff_config = { min_period: 5, max_period: 50, max_retries: 3 };
@@ -42,19 +46,19 @@ export function webIdentityTests(
       const store = open("my-logs");
       const other = open("not-mine");
 
-      // Keys that end in a minute are due: who renews in time asks STS again, with the token of the day.
-      if (renews) sts.lifeMs = 60_000;
+      // Keys that are about to end are due: who renews in time asks STS again, with the token of the day.
+      sts.lifeMs = 10 * 60_000;
       assert.equal(await store.get("fake/a"), undefined);
       assert.deepEqual([...new Set(sts.tokens)], ["token-1"]);
       sts.lifeMs = undefined;
       await writeFile(tokenFile, "token-2\n");
+      await clock.advance(9 * 60_000);
       const asked = sts.tokens.length;
       assert.equal(await store.get("fake/a"), undefined);
-      // The exchange may go on behind the answer, with keys that still hold.
-      for (let tries = 0; renews && tries < 100 && sts.tokens.length <= asked; tries++) {
-        await new Promise((resolve) => setTimeout(resolve, 50));
-      }
-      if (renews) assert.ok(sts.tokens.length > asked, `${sts.tokens.length} exchanges`);
+      assert.deepEqual(
+        sts.tokens.slice(asked).map((token) => token.trim()),
+        ["token-2"],
+      );
       assert.deepEqual(await other.folders(""), { folders: [], objects: [] });
       assert.deepEqual(await Array.fromAsync(store.list("")), []);
 

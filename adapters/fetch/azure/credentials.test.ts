@@ -1,7 +1,16 @@
 /** Who asks Azure where no key is configured, against a service of tokens on this machine. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { AzureIdentity } from "../../../core/remote/azure-settings.ts";
+import {
+  ABSENT,
+  cureOf,
+  isAbsent,
+  isPastEnd,
+  isTaken,
+  type RemoteFailure,
+} from "../../../core/remote/failure.ts";
 import { SimClock } from "../../../core/sim/clock.ts";
 import { startTokenServer } from "../../../scripts/services/token-server.ts";
 import { azureTokens } from "./credentials.ts";
@@ -50,4 +59,35 @@ test("a workload and a principal ask the directory of their tenant", async () =>
   assert.equal(principal.path, "/t2/oauth2/v2.0/token");
   assert.equal(principal.fields["client_secret"], "s");
   assert.equal(principal.fields["scope"], "https://storage.azure.com/.default");
+});
+
+test("default credentials are a principal, then a workload, then the machine", async () => {
+  const ask = (env: object) =>
+    asked(
+      (authority) => ({ kind: "default", authority }),
+      () => ({ AZURE_CLIENT_ID: "c", AZURE_TENANT_ID: "t", ...env }),
+    );
+  const workload = { AZURE_FEDERATED_TOKEN_FILE: "/token" };
+  assert.equal((await ask({ ...workload, AZURE_CLIENT_SECRET: "s" })).fields["client_secret"], "s");
+  assert.equal((await ask(workload)).fields["client_assertion"], "content of /token");
+  assert.match((await ask({})).path, /^\/metadata\/.*client_id=c$/);
+  await assert.rejects(ask({ AZURE_CLIENT_CERTIFICATE_PATH: "/pem" }), /PATH is not supported/);
+});
+
+test("a failure of the identity service says nothing of an object, and is retried if transient", async () => {
+  let status = 0;
+  await using server = await startTokenServer(() => Response.json({ error: ABSENT }, { status }));
+  const world = {
+    clock: new SimClock(),
+    env: {},
+    readFile: async () => "",
+    metadataUrl: server.url,
+  };
+  const tokens = azureTokens({ kind: "managed", clientId: undefined }, world);
+  for (status of [404, 410, 429, 500, 400, 412, 416]) {
+    await assert.rejects(tokens.token(signal), (error: RemoteFailure) => {
+      assert.equal(cureOf(error), [400, 412, 416].includes(status) ? "none" : "retry");
+      return !isAbsent(error) && !isTaken(error) && !isPastEnd(error);
+    });
+  }
 });

@@ -1,10 +1,14 @@
 /** Who asks Azure, for whom no key is configured: the machine, a workload by the token of its platform, or a principal. */
+
+import { BadRequest } from "../../../core/model/errors.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { AzureIdentity } from "../../../core/remote/azure-settings.ts";
-import { askJson, type NewToken, RenewedToken, type TokenSource, tokenOf } from "../token.ts";
+import type { Fetch } from "../../../core/remote/transport.ts";
+import { askJson, type NewToken, renewedToken, type TokenSource, tokenOf } from "../token.ts";
 
 export interface IdentityWorld {
   readonly clock: Clock;
+  readonly fetch?: Fetch;
   readonly readFile: (path: string) => Promise<string>;
   /** `AZURE_CLIENT_ID` and the like, which platforms set; `IDENTITY_ENDPOINT` of App Service. */
   readonly env: Readonly<Record<string, string | undefined>>;
@@ -12,46 +16,80 @@ export interface IdentityWorld {
   readonly metadataUrl: string;
 }
 
-type TokenIdentity = Exclude<AzureIdentity, { kind: "key" } | { kind: "sas" }>;
+export type TokenIdentity = Exclude<AzureIdentity, { kind: "key" } | { kind: "sas" }>;
 
-const RESOURCE = "https://storage.azure.com/";
+const STORAGE = "https://storage.azure.com/";
+/** The instance metadata service answers these while an identity is being assigned, or while it is updated. */
+const METADATA_TRANSIENT = [404, 410];
 
-export function azureTokens(identity: TokenIdentity, world: IdentityWorld): TokenSource {
-  const ask = (): Promise<NewToken> => {
-    if (identity.kind === "managed") return fromMachine(identity.clientId, world);
-    if (identity.kind === "federated") return fromWorkload(identity.authority, world);
+/** `resource` is what the tokens are for, and ends in a slash. Throws BadRequest. */
+export function azureTokens(
+  configured: TokenIdentity,
+  world: IdentityWorld,
+  resource = STORAGE,
+): TokenSource {
+  const identity =
+    configured.kind === "default" ? fromEnvironment(configured.authority, world.env) : configured;
+  return renewedToken(world.clock, () => {
+    if (identity.kind === "managed") return fromMachine(identity.clientId, world, resource);
+    if (identity.kind === "federated") return fromWorkload(identity.authority, world, resource);
     const { authority, tenantId, clientId: id, clientSecret: secret } = identity;
-    return exchange(authority, tenantId, { client_id: id, client_secret: secret });
-  };
-  return new RenewedToken(world.clock, ask);
+    return exchange(world, authority, tenantId, resource, { client_id: id, client_secret: secret });
+  });
+}
+
+/** The order of Azure's DefaultAzureCredential: a service principal, workload identity, the machine. */
+function fromEnvironment(
+  cloud: string,
+  env: IdentityWorld["env"],
+): Exclude<TokenIdentity, { kind: "default" }> {
+  const {
+    AZURE_TENANT_ID: tenantId,
+    AZURE_CLIENT_ID: clientId,
+    AZURE_CLIENT_SECRET: clientSecret,
+  } = env;
+  const authority = (env["AZURE_AUTHORITY_HOST"] || cloud).replace(/\/$/, "");
+  if (tenantId && clientId) {
+    if (clientSecret) return { kind: "principal", authority, tenantId, clientId, clientSecret };
+    if (env["AZURE_FEDERATED_TOKEN_FILE"]) return { kind: "federated", authority };
+    if (env["AZURE_CLIENT_CERTIFICATE_PATH"])
+      throw new BadRequest(
+        "AZURE_CLIENT_CERTIFICATE_PATH is not supported: use AZURE_CLIENT_SECRET, workload identity or a managed identity",
+      );
+  }
+  return { kind: "managed", clientId: clientId || undefined };
 }
 
 async function fromMachine(
   clientId: string | undefined,
-  { env, metadataUrl, clock }: IdentityWorld,
+  world: IdentityWorld,
+  resource: string,
 ): Promise<NewToken> {
+  const { env, metadataUrl, clock } = world;
   const { IDENTITY_ENDPOINT: endpoint, IDENTITY_HEADER: header } = env;
-  const own = { resource: RESOURCE, ...(clientId && { client_id: clientId }) };
+  const own = { resource, ...(clientId && { client_id: clientId }) };
   if (endpoint && header) {
     const query = new URLSearchParams({ "api-version": "2019-08-01", ...own });
     const headers = { "x-identity-header": header };
-    const json = await askJson(`${endpoint}?${query}`, { headers });
+    const json = await askJson(world, `${endpoint}?${query}`, { headers });
     // It says when the token ends, in seconds since 1970.
     return { ...tokenOf(json), lifeMs: Number(json["expires_on"]) * 1000 - clock.nowMs() };
   }
   const query = new URLSearchParams({ "api-version": "2018-02-01", ...own });
   const url = `${metadataUrl}/metadata/identity/oauth2/token?${query}`;
-  return tokenOf(await askJson(url, { headers: { metadata: "true" } }));
+  return tokenOf(await askJson(world, url, { headers: { metadata: "true" } }, METADATA_TRANSIENT));
 }
 
 async function fromWorkload(
   configured: string,
-  { env, readFile }: IdentityWorld,
+  world: IdentityWorld,
+  resource: string,
 ): Promise<NewToken> {
+  const { env, readFile } = world;
   const [clientId, tenant] = [env["AZURE_CLIENT_ID"] ?? "", env["AZURE_TENANT_ID"] ?? ""];
   const authority = (env["AZURE_AUTHORITY_HOST"] || configured).replace(/\/$/, "");
   const token = await readFile(env["AZURE_FEDERATED_TOKEN_FILE"] ?? "");
-  return await exchange(authority, tenant, {
+  return await exchange(world, authority, tenant, resource, {
     client_id: clientId,
     client_assertion: token.trim(),
     client_assertion_type: "urn:ietf:params:oauth:client-assertion-type:jwt-bearer",
@@ -59,15 +97,17 @@ async function fromWorkload(
 }
 
 async function exchange(
+  world: IdentityWorld,
   authority: string,
   tenant: string,
+  resource: string,
   who: Record<string, string>,
 ): Promise<NewToken> {
   const body = new URLSearchParams({
     grant_type: "client_credentials",
-    scope: `${RESOURCE}.default`,
+    scope: `${resource}.default`,
     ...who,
   });
   const url = `${authority}/${encodeURIComponent(tenant)}/oauth2/v2.0/token`;
-  return tokenOf(await askJson(url, { method: "POST", body }));
+  return tokenOf(await askJson(world, url, { method: "POST", body }));
 }

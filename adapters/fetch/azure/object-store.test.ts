@@ -1,10 +1,13 @@
 /** Azure Blob Storage's client against Azurite, by the account's key and by a signature. */
+
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { readAzureSettings } from "../../../core/remote/azure-settings.ts";
+import { openConfigured } from "../../../scripts/services/configured-store.ts";
 import { startEmulator } from "../../../scripts/services/emulator.ts";
 import { freePort } from "../../../scripts/services/free-port.ts";
 import { remoteStoreTests, world } from "../../../scripts/services/remote-store-tests.ts";
+import { startTokenServer } from "../../../scripts/services/token-server.ts";
 import { NO_TOKEN } from "../token.ts";
 import { makeAzureStore } from "./object-store.ts";
 import { AccountKey } from "./sign.ts";
@@ -49,24 +52,47 @@ if (server === undefined) {
     isObject: (path) => !path.includes("comp=list"),
   });
 
-  test("azure on Azurite: chunks are called there as Loki calls them", async () => {
-    const name = await newBucket();
-    const store = makeAzureStore(settingsOf(name, endpoint), { ...world, tokens: NO_TOKEN });
-    const keys = [
-      "fake/c3a8d9abf646ef12/18bcfe56800:18bcfe56be8:bfe03d54",
-      "fake/c3a8d9abf646ef12:18bcfe56800:18bcfe56be8:bfe03d54",
-      "other:name",
-    ];
-    for (const key of keys) await store.put(key, new Uint8Array(3));
-    assert.deepEqual((await Array.fromAsync(store.list(""), ({ key }) => key)).sort(), keys.sort());
-    const xml = await (await ask(endpoint, "GET", `/${name}?restype=container&comp=list`)).text();
-    assert.deepEqual([...xml.matchAll(/<Name>([^<]*)</g)].map(([, blob]) => blob).sort(), [
-      "fake/c3a8d9abf646ef12-18bcfe56800-18bcfe56be8-bfe03d54",
-      "fake/c3a8d9abf646ef12/18bcfe56800-18bcfe56be8-bfe03d54",
-      "other:name",
-    ]);
-  });
+  for (const prefix of ["", "eu/prod/"])
+    test(`azure on Azurite: chunks below "${prefix}" are called as Loki calls them`, async () => {
+      const name = await newBucket();
+      const azure = {
+        container_name: name,
+        connection_string: `AccountName=${ACCOUNT};BlobEndpoint=${endpoint}/${ACCOUNT};AccountKey=${KEY}`,
+      };
+      const store = await openConfigured("azure", { azure, object_prefix: prefix });
+      const keys = [
+        "fake/c3a8d9abf646ef12/18bcfe56800:18bcfe56be8:bfe03d54",
+        "fake/c3a8d9abf646ef12:18bcfe56800:18bcfe56be8:bfe03d54",
+        "other:name",
+      ];
+      for (const key of keys) await store.put(key, new Uint8Array(3));
+      assert.deepEqual(
+        (await Array.fromAsync(store.list(""), ({ key }) => key)).sort(),
+        keys.sort(),
+      );
+      const xml = await (await ask(endpoint, "GET", `/${name}?restype=container&comp=list`)).text();
+      assert.deepEqual(
+        [...xml.matchAll(/<Name>([^<]*)</g)].map(([, blob]) => blob).sort(),
+        [
+          "fake/c3a8d9abf646ef12-18bcfe56800-18bcfe56be8-bfe03d54",
+          "fake/c3a8d9abf646ef12/18bcfe56800-18bcfe56be8-bfe03d54",
+          "other:name",
+        ].map((key) => prefix + key),
+      );
+    });
 }
+
+test("azure: the directories of a hierarchical namespace are no objects", async () => {
+  const blob = (name: string, type: string) =>
+    `<Blob><Name>${name}</Name><Properties><ResourceType>${type}</ResourceType><Content-Length>0</Content-Length></Properties></Blob>`;
+  const xml = `<EnumerationResults>${blob("a", "directory")}${blob("a/b", "file")}</EnumerationResults>`;
+  await using service = await startTokenServer(() => new Response(xml));
+  const azure = {
+    connection_string: `AccountName=a;BlobEndpoint=${service.url};AccountKey=${KEY}`,
+  };
+  const store = await openConfigured("azure", { azure });
+  assert.deepEqual(await Array.fromAsync(store.list("")), [{ key: "a/b", size: 0 }]);
+});
 
 async function makeContainer(endpoint: string, name: string): Promise<void> {
   const made = await ask(endpoint, "PUT", `/${name}?restype=container`);

@@ -2,13 +2,14 @@
  * Azure Blob Storage by its REST API, with nothing but `fetch` and WebCrypto. A container is the bucket; an object in
  * parts is a list of blocks, of which those that are never joined end by themselves.
  */
+
 import { fromUtf8, toBase64, toHex, utf8 } from "../../../core/bytes/text.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
-import { ChunkNames } from "../../../core/remote/azure-names.ts";
 import type { AzureSettings } from "../../../core/remote/azure-settings.ts";
 import { ABSENT, codeForStatus, NO_ANSWER, RemoteFailure } from "../../../core/remote/failure.ts";
 import { openRemote, type RemoteWorld } from "../../../core/remote/open.ts";
+import type { Fetch } from "../../../core/remote/transport.ts";
 import type {
   Attempt,
   ListPage,
@@ -49,17 +50,17 @@ type Query = Readonly<Record<string, string>>;
 class AzureWire implements Wire {
   readonly partsMax = BLOCKS_MAX;
   readonly #settings: AzureSettings;
-  readonly #names: ChunkNames;
   readonly #key: AccountKey | undefined;
   readonly #tokens: TokenSource;
+  readonly #fetch: Fetch | undefined;
   readonly #clock: Clock;
 
-  constructor(settings: AzureSettings, { tokens, clock }: AzureWorld) {
-    const { identity, account, chunkDelimiter } = settings;
+  constructor(settings: AzureSettings, { tokens, clock, fetch }: AzureWorld) {
+    const { identity, account } = settings;
     this.#settings = settings;
-    this.#names = new ChunkNames(chunkDelimiter);
     this.#key = identity.kind === "key" ? new AccountKey(account, identity.key) : undefined;
     this.#tokens = tokens;
+    this.#fetch = fetch;
     this.#clock = clock;
   }
 
@@ -84,7 +85,7 @@ class AzureWire implements Wire {
   }
 
   async list(bucket: string, asked: ListQuery, attempt: Attempt): Promise<ListPage> {
-    const { prefix, delimiter, startAfter, token } = asked;
+    const { prefix, delimiter, token } = asked;
     const query = {
       restype: "container",
       comp: "list",
@@ -94,14 +95,17 @@ class AzureWire implements Wire {
     };
     const xml = wholeXml(await this.#send("GET", { bucket, key: "" }, attempt, { query }));
     const next = textOf(xml, "NextMarker");
-    const objects = elements(xml, "Blob").map((item) => ({
-      key: this.#names.key(textOf(item, "Name") ?? ""),
+    // An account with a hierarchical namespace lists its directories as blobs.
+    const blobs = elements(xml, "Blob").filter(
+      (item) => textOf(item, "ResourceType") !== "directory",
+    );
+    const objects = blobs.map((item) => ({
+      key: textOf(item, "Name") ?? "",
       size: Number(textOf(item, "Content-Length")),
       ...timeOf(textOf(item, "Last-Modified")),
     }));
     return {
-      // Azure cannot begin in the middle.
-      objects: startAfter === undefined ? objects : objects.filter(({ key }) => key > startAfter),
+      objects,
       prefixes: elements(xml, "BlobPrefix").map((item) => textOf(item, "Name") ?? ""),
       ...(next && { token: next }),
     };
@@ -142,7 +146,7 @@ class AzureWire implements Wire {
     more: { readonly query?: Query; readonly headers?: Headers; readonly body?: Uint8Array } = {},
   ): Promise<Answer> {
     const { endpoint, identity } = this.#settings;
-    const names = [bucket, ...(key === "" ? [] : this.#names.stored(key).split("/"))];
+    const names = [bucket, ...(key === "" ? [] : key.split("/"))];
     const url = new URL(`${endpoint}/${names.map(encodeURIComponent).join("/")}`);
     for (const [name, value] of Object.entries(more.query ?? {})) url.searchParams.set(name, value);
     const headers: Headers = {
@@ -160,12 +164,17 @@ class AzureWire implements Wire {
       token = await this.#tokens.token(attempt.signal);
       if (token !== undefined) headers["authorization"] = `Bearer ${token}`;
     }
-    const answer = await request(url, attempt, {
-      method,
-      // Bytes are to come as they are stored.
-      headers: { ...headers, "accept-encoding": "identity" },
-      ...(more.body !== undefined && { body: more.body as Uint8Array<ArrayBuffer> }),
-    });
+    const answer = await request(
+      url,
+      attempt,
+      {
+        method,
+        // Bytes are to come as they are stored.
+        headers: { ...headers, "accept-encoding": "identity" },
+        ...(more.body !== undefined && { body: more.body as Uint8Array<ArrayBuffer> }),
+      },
+      this.#fetch,
+    );
     if (answer.ok) return answer;
     if (answer.status === 401 && token !== undefined) this.#tokens.expired(token);
     throw failureOf(method, answer, token !== undefined);

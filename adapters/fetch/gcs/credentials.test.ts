@@ -88,7 +88,26 @@ test("credentials of another kind are refused by name", () => {
     );
   f({ type: "gdch_service_account" }, /"gdch_service_account", want service_account/);
   f(
-    { type: "external_account", credential_source: { environment_id: "aws1" } },
-    /neither file nor url/,
+    {
+      type: "external_account",
+      credential_source: { environment_id: "aws1", url: "http://127.0.0.1:1" },
+    },
+    /environment_id "aws1" is not supported/,
   );
+  f({ type: "external_account", credential_source: {} }, /neither file nor url/);
+});
+
+test("an impersonated service account gets its token with that of its source", async () => {
+  await using server = await startTokenServer(({ path }) =>
+    path === "/source" ? { access_token: "source" } : { accessToken: "lent" },
+  );
+  const credentials = {
+    type: "impersonated_service_account",
+    service_account_impersonation_url: `${server.url}/lend`,
+    delegates: ["between"],
+    source_credentials: { type: "authorized_user", token_uri: `${server.url}/source` },
+  };
+  assert.equal(await tokensOf(credentials, worldOf(server.url)).token(signal), "lent");
+  assert.equal(server.requests[1]!.headers["authorization"], "Bearer source");
+  assert.deepEqual(JSON.parse(server.requests[1]!.body).delegates, ["between"]);
 });

@@ -2,13 +2,23 @@
  * Who asks Google: a service account by its key, a person by a refresh token, a workload by the token that its platform
  * gives it, or whoever the machine is, which its metadata server knows.
  */
+
 import { toBase64, utf8 } from "../../../core/bytes/text.ts";
 import { BadRequest } from "../../../core/model/errors.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
-import { askJson, type NewToken, RenewedToken, type TokenSource, tokenOf } from "../token.ts";
+import type { Fetch } from "../../../core/remote/transport.ts";
+import {
+  askJson,
+  askText,
+  type NewToken,
+  renewedToken,
+  type TokenSource,
+  tokenOf,
+} from "../token.ts";
 
 export interface CredentialWorld {
   readonly clock: Clock;
+  readonly fetch?: Fetch;
   /** For tokens that a platform writes into files. */
   readonly readFile: (path: string) => Promise<string>;
   /** `http://metadata.google.internal` */
@@ -18,39 +28,57 @@ export interface CredentialWorld {
 type Fields = Readonly<Record<string, unknown>>;
 
 const SCOPE = "https://www.googleapis.com/auth/devstorage.read_write";
+/** What a token needs to impersonate a service account. */
+const PLATFORM_SCOPE = "https://www.googleapis.com/auth/cloud-platform";
 const TOKEN_URL = "https://oauth2.googleapis.com/token";
 const LIFE_SECONDS = 3600;
 
 /** Takes the JSON of a file of credentials; without one the machine itself asks. Throws BadRequest. */
 export function tokensOf(credentials: Fields | undefined, world: CredentialWorld): TokenSource {
-  return new RenewedToken(world.clock, exchangeOf(credentials, world));
+  return renewedToken(world.clock, exchangeOf(credentials, world));
 }
 
-function exchangeOf(fields: Fields | undefined, world: CredentialWorld): () => Promise<NewToken> {
+function exchangeOf(
+  fields: Fields | undefined,
+  world: CredentialWorld,
+  scope = SCOPE,
+): () => Promise<NewToken> {
   if (fields === undefined) return () => fromMachine(world);
   const { type } = fields;
-  if (type === "service_account") return () => fromKey(fields, world);
-  if (type === "authorized_user") return () => fromRefreshToken(fields);
+  if (type === "service_account") return () => fromKey(fields, world, scope);
+  if (type === "authorized_user") return () => fromRefreshToken(world, fields);
   if (type === "external_account") {
     const source = sourceOf(fields);
-    return () => fromWorkload(fields, source, world);
+    return async () =>
+      await impersonate(world, await fromWorkload(fields, source, world), fields, scope);
+  }
+  if (type === "impersonated_service_account") {
+    const { source_credentials: source, service_account_impersonation_url: url } = fields;
+    if (!source || !url)
+      throw new BadRequest(
+        `${type} needs source_credentials and service_account_impersonation_url`,
+      );
+    const ask = exchangeOf(source as Fields, world, PLATFORM_SCOPE);
+    return async () => await impersonate(world, await ask(), fields, scope);
   }
   throw new BadRequest(
-    `Google credentials have the type "${type}", want service_account, external_account or authorized_user`,
+    `Google credentials have the type "${type}", want service_account, impersonated_service_account, external_account or authorized_user`,
   );
 }
 
-async function fromMachine({ metadataUrl }: CredentialWorld): Promise<NewToken> {
+async function fromMachine(world: CredentialWorld): Promise<NewToken> {
+  const { metadataUrl } = world;
   const url = `${metadataUrl}/computeMetadata/v1/instance/service-accounts/default/token`;
-  return tokenOf(await askJson(url, { headers: { "metadata-flavor": "Google" } }));
+  return tokenOf(await askJson(world, url, { headers: { "metadata-flavor": "Google" } }));
 }
 
-async function fromKey(fields: Fields, { clock }: CredentialWorld): Promise<NewToken> {
+async function fromKey(fields: Fields, world: CredentialWorld, scope: string): Promise<NewToken> {
+  const { clock } = world;
   const url = String(fields["token_uri"] ?? TOKEN_URL);
   const nowSeconds = Math.floor(clock.nowMs() / 1000);
   const claims = {
     iss: fields["client_email"],
-    scope: SCOPE,
+    scope,
     aud: url,
     iat: nowSeconds,
     exp: nowSeconds + LIFE_SECONDS,
@@ -61,20 +89,21 @@ async function fromKey(fields: Fields, { clock }: CredentialWorld): Promise<NewT
     String(fields["private_key"]),
   );
   const grant = "urn:ietf:params:oauth:grant-type:jwt-bearer";
-  return tokenOf(await askJson(url, form({ grant_type: grant, assertion })));
+  return tokenOf(await askJson(world, url, form({ grant_type: grant, assertion })));
 }
 
-async function fromRefreshToken(fields: Fields): Promise<NewToken> {
+async function fromRefreshToken(world: CredentialWorld, fields: Fields): Promise<NewToken> {
   const own = ["client_id", "client_secret", "refresh_token"].map((name) => [
     name,
     String(fields[name]),
   ]);
   const query = { grant_type: "refresh_token", ...Object.fromEntries(own) };
-  return tokenOf(await askJson(TOKEN_URL, form(query)));
+  return tokenOf(await askJson(world, String(fields["token_uri"] ?? TOKEN_URL), form(query)));
 }
 
 /** Where a workload finds its own token. */
 interface SubjectSource {
+  readonly environment_id?: string;
   readonly file?: string;
   readonly url?: string;
   readonly headers?: Record<string, string>;
@@ -83,6 +112,11 @@ interface SubjectSource {
 
 function sourceOf(fields: Fields): SubjectSource {
   const source = (fields["credential_source"] ?? {}) as SubjectSource;
+  if (source.environment_id !== undefined) {
+    throw new BadRequest(
+      `an external_account with environment_id "${source.environment_id}" is not supported: federate an OIDC token by credential_source.file or url`,
+    );
+  }
   if (source.file !== undefined || source.url !== undefined) return source;
   throw new BadRequest("credential_source of external_account has neither file nor url");
 }
@@ -90,43 +124,58 @@ function sourceOf(fields: Fields): SubjectSource {
 async function fromWorkload(
   fields: Fields,
   source: SubjectSource,
-  { readFile }: CredentialWorld,
+  world: CredentialWorld,
 ): Promise<NewToken> {
   const token = await askJson(
+    world,
     String(fields["token_url"]),
     form({
       grant_type: "urn:ietf:params:oauth:grant-type:token-exchange",
       requested_token_type: "urn:ietf:params:oauth:token-type:access_token",
       audience: String(fields["audience"]),
-      scope: "https://www.googleapis.com/auth/cloud-platform",
+      scope: PLATFORM_SCOPE,
       subject_token_type: String(fields["subject_token_type"]),
-      subject_token: await subjectToken(source, readFile),
+      subject_token: await subjectToken(source, world),
     }),
   );
+  return tokenOf(token);
+}
+
+/** The token of the service account that the fields name, or `own` if they name none. */
+async function impersonate(
+  world: CredentialWorld,
+  own: NewToken,
+  fields: Fields,
+  scope: string,
+): Promise<NewToken> {
   const account = fields["service_account_impersonation_url"];
-  if (typeof account !== "string") return tokenOf(token);
-  const lent = await askJson(account, {
+  if (typeof account !== "string") return own;
+  const lent = await askJson(world, account, {
     method: "POST",
     headers: {
-      authorization: `Bearer ${tokenOf(token).token}`,
+      authorization: `Bearer ${own.token}`,
       "content-type": "application/json",
     },
-    body: JSON.stringify({ scope: [SCOPE], lifetime: `${LIFE_SECONDS}s` }),
+    body: JSON.stringify({
+      scope: [scope],
+      delegates: fields["delegates"],
+      lifetime: `${LIFE_SECONDS}s`,
+    }),
   });
   return tokenOf({ access_token: lent["accessToken"], expires_in: LIFE_SECONDS });
 }
 
 async function subjectToken(
   { file, url, headers = {}, format }: SubjectSource,
-  readFile: CredentialWorld["readFile"],
+  world: CredentialWorld,
 ): Promise<string> {
   const field = format?.type === "json" ? (format.subject_token_field_name ?? "") : undefined;
   if (file !== undefined) {
-    const text = await readFile(file);
+    const text = await world.readFile(file);
     return field === undefined ? text.trim() : String((JSON.parse(text) as Fields)[field]);
   }
-  if (field !== undefined) return String((await askJson(url!, { headers }))[field]);
-  return (await (await fetch(url!, { headers })).text()).trim();
+  if (field !== undefined) return String((await askJson(world, url!, { headers }))[field]);
+  return (await askText(world, url!, { headers })).trim();
 }
 
 function form(fields: Record<string, string>): RequestInit {

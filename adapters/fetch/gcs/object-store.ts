@@ -2,11 +2,13 @@
  * Google Cloud Storage by its JSON API, with nothing but `fetch`. An object in parts is what Google calls a composite:
  * parts are objects below `lokits/parts/`, joined by the service, and removed afterwards.
  */
+
 import { utf8 } from "../../../core/bytes/text.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import { ABSENT, isAbsent, NO_ANSWER, RemoteFailure } from "../../../core/remote/failure.ts";
 import type { GcsSettings } from "../../../core/remote/gcs-settings.ts";
 import { openRemote, type RemoteWorld } from "../../../core/remote/open.ts";
+import type { Fetch } from "../../../core/remote/transport.ts";
 import type {
   Attempt,
   ListPage,
@@ -32,7 +34,7 @@ export interface GcsWorld extends RemoteWorld {
 }
 
 export function makeGcsStore(settings: GcsSettings, world: GcsWorld): ObjectStore {
-  return openRemote(new GcsWire(settings.endpoint, world.tokens), settings, world);
+  return openRemote(new GcsWire(settings.endpoint, world), settings, world);
 }
 
 const PARTS = "lokits/parts/";
@@ -46,10 +48,12 @@ class GcsWire implements Wire {
   readonly partsMax = PARTS_MAX;
   readonly #endpoint: string;
   readonly #tokens: TokenSource;
+  readonly #fetch: Fetch | undefined;
 
-  constructor(endpoint: string, tokens: TokenSource) {
+  constructor(endpoint: string, { tokens, fetch }: GcsWorld) {
     this.#endpoint = endpoint;
     this.#tokens = tokens;
+    this.#fetch = fetch;
   }
 
   async get(place: ObjectPlace, { range }: ReadHow, attempt: Attempt): Promise<ReadObject> {
@@ -160,16 +164,21 @@ class GcsWire implements Wire {
     more: { readonly headers?: Record<string, string>; readonly body?: Uint8Array } = {},
   ): Promise<Answer> {
     const token = await this.#tokens.token(attempt.signal);
-    const answer = await request(new URL(this.#endpoint + path), attempt, {
-      method,
-      headers: {
-        // Bytes are to come as they are stored.
-        "accept-encoding": "identity",
-        ...more.headers,
-        ...(token !== undefined && { authorization: `Bearer ${token}` }),
+    const answer = await request(
+      new URL(this.#endpoint + path),
+      attempt,
+      {
+        method,
+        headers: {
+          // Bytes are to come as they are stored.
+          "accept-encoding": "identity",
+          ...more.headers,
+          ...(token !== undefined && { authorization: `Bearer ${token}` }),
+        },
+        ...(more.body !== undefined && { body: more.body as Uint8Array<ArrayBuffer> }),
       },
-      ...(more.body !== undefined && { body: more.body as Uint8Array<ArrayBuffer> }),
-    });
+      this.#fetch,
+    );
     if (answer.ok) return answer;
     if (answer.status === 401 && token !== undefined) this.#tokens.expired(token);
     const failure = failureOf(answer, token !== undefined);

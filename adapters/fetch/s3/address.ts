@@ -1,6 +1,7 @@
 /** The URL of a bucket or an object. */
+import { RemoteFailure } from "../../../core/remote/failure.ts";
 import type { S3Settings } from "../../../core/remote/s3-settings.ts";
-import { escapeText } from "./sign.ts";
+import { escapePath, escapeText } from "./sign.ts";
 
 export type Query = Readonly<Record<string, string>>;
 
@@ -12,13 +13,14 @@ export function urlOf(
   query: Query,
 ): URL {
   const scheme = insecure ? "http" : "https";
-  const base = new URL(endpoint ?? `${scheme}://${awsHost(region)}`);
-  const names = key.split("/").map(escapeText).join("/");
-  const host = pathStyle ? base.host : `${bucket}.${base.host}`;
-  const path = pathStyle ? `/${escapeText(bucket)}/${names}` : `/${names}`;
+  const base = endpoint ?? `${scheme}://${awsHost(region)}`;
+  // A URL would resolve these and address another object.
+  if (/(^|\/)\.\.?(\/|$)/.test(key))
+    throw new RemoteFailure("InvalidKey", 400, 'a key must have no "." or ".." part');
+  const root = pathStyle ? `${base}/${escapeText(bucket)}` : base.replace("://", `://${bucket}.`);
   const parts = Object.entries(query).map(([name, value]) => `${name}=${escapeText(value)}`);
   const text = parts.length === 0 ? "" : `?${parts.join("&")}`;
-  return new URL(`${base.protocol}//${host}${base.pathname.replace(/\/$/, "")}${path}${text}`);
+  return new URL(`${root}/${escapePath(key)}${text}`);
 }
 
 function awsHost(region: string): string {

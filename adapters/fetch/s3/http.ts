@@ -1,15 +1,26 @@
 /** One signed request by `fetch`, its answer or its failure. */
+
 import type { Clock } from "../../../core/ports/clock.ts";
+import type { Digests } from "../../../core/ports/digests.ts";
 import { codeForStatus, RemoteFailure } from "../../../core/remote/failure.ts";
-import type { Attempt } from "../../../core/remote/wire.ts";
-import { request } from "../request.ts";
+import type { AwsCredentials } from "../../../core/remote/s3-credentials.ts";
+import type { S3Settings } from "../../../core/remote/s3-settings.ts";
+import type { Fetch } from "../../../core/remote/transport.ts";
+import type { Attempt, ObjectPlace } from "../../../core/remote/wire.ts";
+import { type Answer, request } from "../request.ts";
 import { textOf } from "../xml.ts";
-import type { Credentials } from "./credentials.ts";
-import { sha256Hex, sign, UNSIGNED_PAYLOAD } from "./sign.ts";
+import { type Query, urlOf } from "./address.ts";
+import { Signer, UNSIGNED_PAYLOAD } from "./sign.ts";
+
+export interface SigningWorld {
+  readonly clock: Clock;
+  readonly credentials: AwsCredentials;
+  readonly digests: Digests;
+  readonly fetch?: Fetch;
+}
 
 export interface Call {
-  readonly method: string;
-  readonly url: URL;
+  readonly query?: Query;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Uint8Array;
 }
@@ -19,50 +30,83 @@ export interface Reply {
   readonly bytes: Uint8Array;
 }
 
-const SKEWED = new Set(["RequestTimeTooSkewed", "RequestExpired", "RequestInTheFuture"]);
 const EXPIRED = new Set(["ExpiredToken", "ExpiredTokenException", "TokenRefreshRequired"]);
-const EMPTY = new Uint8Array(0);
+const EMPTY_SHA256 = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
+const DEFAULT_REGION = "us-east-1";
+/** A refusal by a service whose clock differs by more may be about the time; one to HEAD does not say so. */
+const SKEW_MS = 4 * 60_000;
 
 export class SignedHttp {
-  readonly #credentials: Credentials;
-  readonly #region: string;
-  readonly #clock: Clock;
+  readonly #settings: S3Settings;
+  readonly #world: SigningWorld;
+  readonly #signer: Signer;
+  /** Buckets that turned out to be in another region than the configured one. */
+  readonly #regions = new Map<string, string>();
   /** How far the service's clock is ahead of ours, learnt when it refuses our time. */
   #aheadMs = 0;
 
-  constructor(credentials: Credentials, region: string, clock: Clock) {
-    this.#credentials = credentials;
-    this.#region = region;
-    this.#clock = clock;
+  constructor(settings: S3Settings, world: SigningWorld) {
+    this.#settings = settings;
+    this.#world = world;
+    this.#signer = new Signer("s3", world.digests);
   }
 
-  /** Throws RemoteFailure for every status but 2xx. */
-  async send({ method, url, headers = {}, body }: Call, attempt: Attempt): Promise<Reply> {
-    const keys = await this.#credentials.keys(attempt.signal);
-    const bodyHash = url.protocol === "https:" ? UNSIGNED_PAYLOAD : await sha256Hex(body ?? EMPTY);
-    const how = {
-      keys,
-      region: this.#region,
-      service: "s3",
-      timeMs: this.#clock.nowMs() + this.#aheadMs,
-    };
-    const signed = await sign({ method, url, headers, bodyHash }, how);
-    const answer = await request(url, attempt, {
-      method,
-      // Bytes are to come as they are stored.
-      headers: { ...signed, "accept-encoding": "identity" },
-      ...(body !== undefined && { body: body as Uint8Array<ArrayBuffer> }),
-    });
-    if (answer.ok) return answer;
-    const failure = failureOf(method, answer);
-    if (EXPIRED.has(failure.code)) this.#credentials.expired(keys);
-    if (SKEWED.has(failure.code)) this.#setClock(answer.headers.get("date"));
-    throw failure;
+  /** Throws RemoteFailure for every status but 2xx. A wrong region or time is corrected once. */
+  async send(
+    method: string,
+    place: ObjectPlace,
+    attempt: Attempt,
+    { query = {}, headers = {}, body }: Call = {},
+  ): Promise<Reply> {
+    const { credentials, clock, fetch } = this.#world;
+    const keys = await credentials.keys();
+    for (let isRepeat = false; ; isRepeat = true) {
+      const region = this.#regions.get(place.bucket) ?? this.#settings.region ?? DEFAULT_REGION;
+      const url = urlOf(this.#settings, region, place, query);
+      const timeMs = clock.nowMs() + this.#aheadMs;
+      const bodyHash = this.#bodyHash(url, body);
+      const signed = this.#signer.sign(
+        { method, url, headers, bodyHash },
+        { keys, region, timeMs },
+      );
+      // Bytes are to come as they are stored. Not signed, because proxies change it.
+      signed["accept-encoding"] = "identity";
+      const init = {
+        method,
+        headers: signed,
+        body: (body ?? null) as Uint8Array<ArrayBuffer> | null,
+      };
+      const answer = await request(url, attempt, init, fetch);
+      if (answer.ok) return answer;
+      const failure = failureOf(method, answer);
+      if (EXPIRED.has(failure.code)) credentials.expired(keys);
+      const isCorrected =
+        this.#correctRegion(answer, place.bucket, region) || this.#correctClock(answer, timeMs);
+      if (isRepeat || !isCorrected) throw failure;
+    }
   }
 
-  #setClock(date: string | null): void {
-    const serverMs = Date.parse(date ?? "");
-    if (!Number.isNaN(serverMs)) this.#aheadMs = serverMs - this.#clock.nowMs();
+  #bodyHash(url: URL, body: Uint8Array | undefined): string {
+    if (body === undefined) return EMPTY_SHA256;
+    return url.protocol === "https:" ? UNSIGNED_PAYLOAD : this.#world.digests.sha256Hex(body);
+  }
+
+  #correctRegion({ status, headers, bytes }: Answer, bucket: string, used: string): boolean {
+    if (status !== 301 && status !== 307 && status !== 400) return false;
+    const region =
+      headers.get("x-amz-bucket-region") ?? textOf(new TextDecoder().decode(bytes), "Region") ?? "";
+    // It becomes part of a host name.
+    if (region === used || !/^[a-z0-9-]+$/.test(region)) return false;
+    this.#regions.set(bucket, region);
+    return true;
+  }
+
+  #correctClock({ status, headers }: Answer, usedMs: number): boolean {
+    const serverMs = Date.parse(headers.get("date") ?? "");
+    if ((status !== 400 && status !== 403) || !(Math.abs(serverMs - usedMs) > SKEW_MS))
+      return false;
+    this.#aheadMs = serverMs - this.#world.clock.nowMs();
+    return true;
   }
 }
 

@@ -1,6 +1,6 @@
 /**
- * Buckets with nothing but `fetch` and WebCrypto, for workers and the edge: the S3 of
- * `adapters/s3` without Amazon's client. Keys are given, or come from a web identity (credentials.ts).
+ * S3 with nothing but `fetch`: the fast path on Bun, and the only one in edge workers. Bun's own S3 client does not do,
+ * because it has no conditional writes, checksums or object metadata.
  */
 import { fromUtf8, utf8 } from "../../../core/bytes/text.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
@@ -23,18 +23,13 @@ import type {
   Written,
 } from "../../../core/remote/wire.ts";
 import { elements, escapeXml, textOf } from "../xml.ts";
-import { type Query, urlOf } from "./address.ts";
-import type { Credentials } from "./credentials.ts";
-import { failureOf, type Reply, SignedHttp } from "./http.ts";
+import { failureOf, type Reply, SignedHttp, type SigningWorld } from "./http.ts";
 
-const DEFAULT_REGION = "us-east-1";
 const META = "x-amz-meta-";
 /** The status of an answer whose body says that it is a failure after all. */
 const LATE_FAILURE = 500;
 
-export interface FetchS3World extends RemoteWorld {
-  readonly credentials: Credentials;
-}
+export type FetchS3World = RemoteWorld & SigningWorld;
 
 export function makeFetchS3Store(settings: S3Settings, world: FetchS3World): ObjectStore {
   return openRemote(new FetchWire(settings, world), settings, world);
@@ -42,13 +37,11 @@ export function makeFetchS3Store(settings: S3Settings, world: FetchS3World): Obj
 
 class FetchWire implements Wire {
   readonly #settings: S3Settings;
-  readonly #region: string;
   readonly #http: SignedHttp;
 
-  constructor(settings: S3Settings, { credentials, clock }: FetchS3World) {
+  constructor(settings: S3Settings, world: FetchS3World) {
     this.#settings = settings;
-    this.#region = settings.region ?? DEFAULT_REGION;
-    this.#http = new SignedHttp(credentials, this.#region, clock);
+    this.#http = new SignedHttp(settings, world);
   }
 
   async get(
@@ -60,11 +53,11 @@ class FetchWire implements Wire {
       ...(checksum && { "x-amz-checksum-mode": "ENABLED" }),
       ...(range !== undefined && { range }),
     };
-    return found(await this.#send("GET", place, attempt, { headers }));
+    return found(await this.#http.send("GET", place, attempt, { headers }));
   }
 
   async head(place: ObjectPlace, attempt: Attempt): Promise<ReadObject> {
-    return found(await this.#send("HEAD", place, attempt));
+    return found(await this.#http.send("HEAD", place, attempt));
   }
 
   async put(place: ObjectPlace, part: Payload, how: PutHow, attempt: Attempt): Promise<Written> {
@@ -74,36 +67,36 @@ class FetchWire implements Wire {
       ...(how.ifAbsent && { "if-none-match": "*" }),
       ...this.#objectHeaders(how),
     };
-    return written(await this.#send("PUT", place, attempt, { headers, body: part.bytes }));
+    return written(await this.#http.send("PUT", place, attempt, { headers, body: part.bytes }));
   }
 
   async delete(place: ObjectPlace, attempt: Attempt): Promise<void> {
-    await this.#send("DELETE", place, attempt);
+    await this.#http.send("DELETE", place, attempt);
   }
 
   async list(bucket: string, asked: ListQuery, attempt: Attempt): Promise<ListPage> {
-    const { prefix, delimiter, startAfter, token } = asked;
+    const { prefix, delimiter, startAfter, token, marker } = asked;
     const query = {
-      "list-type": "2",
+      ...(marker === undefined ? { "list-type": "2" } : { marker }),
       ...(prefix !== "" && { prefix }),
       ...(delimiter !== undefined && { delimiter }),
-      ...(startAfter !== undefined && { "start-after": startAfter }),
+      ...(startAfter !== undefined && marker === undefined && { "start-after": startAfter }),
       ...(token !== undefined && { "continuation-token": token }),
     };
-    const reply = await this.#send("GET", { bucket, key: "" }, attempt, { query });
+    const reply = await this.#http.send("GET", { bucket, key: "" }, attempt, { query });
     return pageOf(wholeXml(reply, "ListBucketResult"));
   }
 
   async beginParts(place: ObjectPlace, how: WriteHow, attempt: Attempt): Promise<string> {
     const more = { query: { uploads: "" }, headers: this.#objectHeaders(how) };
-    const reply = await this.#send("POST", place, attempt, more);
+    const reply = await this.#http.send("POST", place, attempt, more);
     return textOf(wholeXml(reply, "InitiateMultipartUploadResult"), "UploadId") ?? "";
   }
 
   async putPart(place: PartPlace, part: Payload, attempt: Attempt): Promise<Written> {
     const query = { partNumber: String(place.number), uploadId: place.uploadId };
     const more = { query, headers: { "content-md5": part.md5 }, body: part.bytes };
-    return written(await this.#send("PUT", place, attempt, more));
+    return written(await this.#http.send("PUT", place, attempt, more));
   }
 
   async joinParts(
@@ -118,7 +111,7 @@ class FetchWire implements Wire {
     });
     const name = "CompleteMultipartUpload";
     const xml = `<${name} xmlns="http://s3.amazonaws.com/doc/2006-03-01/">${parts.join("")}</${name}>`;
-    const reply = await this.#send("POST", place, attempt, {
+    const reply = await this.#http.send("POST", place, attempt, {
       query: { uploadId: place.uploadId },
       headers: ifAbsent ? { "if-none-match": "*" } : {},
       body: utf8(xml),
@@ -131,26 +124,13 @@ class FetchWire implements Wire {
   }
 
   async dropParts(place: UploadPlace, attempt: Attempt): Promise<void> {
-    await this.#send("DELETE", place, attempt, { query: { uploadId: place.uploadId } });
-  }
-
-  #send(
-    method: string,
-    place: ObjectPlace,
-    attempt: Attempt,
-    {
-      query = {},
-      ...more
-    }: { query?: Query; headers?: Record<string, string>; body?: Uint8Array } = {},
-  ): Promise<Reply> {
-    const url = urlOf(this.#settings, this.#region, place, query);
-    return this.#http.send({ method, url, ...more }, attempt);
+    await this.#http.send("DELETE", place, attempt, { query: { uploadId: place.uploadId } });
   }
 
   /** What is said of an object as it is begun. */
   #objectHeaders({ metadata }: WriteHow): Record<string, string> {
     const { encryption, storageClass } = this.#settings;
-    const headers: Record<string, string> = {};
+    const headers: Record<string, string> = { "content-type": "application/octet-stream" };
     for (const [name, value] of Object.entries(metadata)) headers[META + name] = value;
     if (storageClass !== undefined) headers["x-amz-storage-class"] = storageClass;
     if (encryption?.kind === "s3") headers["x-amz-server-side-encryption"] = "AES256";
@@ -198,9 +178,10 @@ function wholeXml({ bytes }: Reply, name: string): string {
 }
 
 function pageOf(xml: string): ListPage {
-  const token =
-    textOf(xml, "IsTruncated") === "true" ? textOf(xml, "NextContinuationToken") : undefined;
+  const truncated = textOf(xml, "IsTruncated") === "true";
+  const token = truncated ? textOf(xml, "NextContinuationToken") : undefined;
   return {
+    truncated,
     objects: elements(xml, "Contents").map((item) => ({
       key: textOf(item, "Key") ?? "",
       size: Number(textOf(item, "Size")),

@@ -1,7 +1,8 @@
 /** AWS's examples: "Authenticating Requests: Using the Authorization Header" of the S3 API reference. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { sha256Hex, sign, type Unsigned } from "./sign.ts";
+import { portableDigests } from "../../../core/remote/digests.ts";
+import { Signer, type Unsigned } from "./sign.ts";
 
 const KEYS = {
   accessKeyId: "AKIAIOSFODNN7EXAMPLE",
@@ -11,7 +12,7 @@ const EMPTY = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 
 async function signatureOf(request: Partial<Unsigned> & { path: string }): Promise<string> {
   const { path, ...rest } = request;
-  const headers = await sign(
+  const headers = new Signer("s3", portableDigests).sign(
     {
       method: "GET",
       url: new URL(`https://examplebucket.s3.amazonaws.com${path}`),
@@ -19,7 +20,7 @@ async function signatureOf(request: Partial<Unsigned> & { path: string }): Promi
       bodyHash: EMPTY,
       ...rest,
     },
-    { keys: KEYS, region: "us-east-1", service: "s3", timeMs: Date.UTC(2013, 4, 24) },
+    { keys: KEYS, region: "us-east-1", timeMs: Date.UTC(2013, 4, 24) },
   );
   return headers["authorization"] ?? "";
 }
@@ -35,7 +36,7 @@ test("sign() gives the signature of AWS's GET Object example", async () => {
 });
 
 test("sign() gives the signature of AWS's PUT Object example", async () => {
-  const bodyHash = await sha256Hex(new TextEncoder().encode("Welcome to Amazon S3."));
+  const bodyHash = portableDigests.sha256Hex(new TextEncoder().encode("Welcome to Amazon S3."));
   const headers = {
     date: "Fri, 24 May 2013 00:00:00 GMT",
     "x-amz-storage-class": "REDUCED_REDUNDANCY",

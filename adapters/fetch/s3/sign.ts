@@ -1,11 +1,13 @@
 /**
- * AWS Signature Version 4 with WebCrypto:
+ * AWS Signature Version 4 with synchronous digests (aws4fetch, on WebCrypto, costs more than the request itself):
  *
  *     canonical request  method, path, query, headers, names of the signed headers, SHA-256 of the body
  *     text to sign       AWS4-HMAC-SHA256, time, day/region/service/aws4_request, SHA-256 of the above
  *     key                HMAC of day, region, service and "aws4_request", each keyed by the one before
  */
-import { compareText, toHex, utf8 } from "../../../core/bytes/text.ts";
+
+import { toHex, utf8 } from "../../../core/bytes/text.ts";
+import type { Digests } from "../../../core/ports/digests.ts";
 import type { StaticKeys } from "../../../core/remote/s3-url.ts";
 
 export interface Unsigned {
@@ -21,7 +23,6 @@ export interface Unsigned {
 export interface SignWith {
   readonly keys: StaticKeys;
   readonly region: string;
-  readonly service: string;
   /** Unix milliseconds. */
   readonly timeMs: number;
 }
@@ -29,43 +30,69 @@ export interface SignWith {
 /** Over TLS the body needs no proof of its own. */
 export const UNSIGNED_PAYLOAD = "UNSIGNED-PAYLOAD";
 
-/** All headers to send, the signature among them. `host` is signed and left to `fetch` to send. */
-export async function sign(request: Unsigned, how: SignWith): Promise<Record<string, string>> {
-  const { keys, region, service, timeMs } = how;
-  const time = new Date(timeMs).toISOString().replace(/[-:]|\.\d{3}/g, "");
-  const headers: Record<string, string> = {
-    ...request.headers,
-    "x-amz-content-sha256": request.bodyHash,
-    "x-amz-date": time,
-    ...(keys.sessionToken !== undefined && { "x-amz-security-token": keys.sessionToken }),
-  };
-  const names = ["host", ...Object.keys(headers)].sort(compareText);
-  const scope = `${time.slice(0, 8)}/${region}/${service}/aws4_request`;
-  const canonical = canonicalRequest(request, names, { ...headers, host: request.url.host });
-  const text = ["AWS4-HMAC-SHA256", time, scope, await sha256Hex(utf8(canonical))].join("\n");
-  const signature = toHex(await hmac(await signingKey(keys.secretAccessKey, scope), text));
-  headers["authorization"] =
-    `AWS4-HMAC-SHA256 Credential=${keys.accessKeyId}/${scope}, ` +
-    `SignedHeaders=${names.join(";")}, Signature=${signature}`;
-  return headers;
+export class Signer {
+  readonly #service: string;
+  readonly #digests: Digests;
+  /** Deriving the key takes four HMACs, and it is good for a day. */
+  #derived: { secret: string; scope: string; key: Uint8Array } | undefined;
+
+  constructor(service: string, digests: Digests) {
+    this.#service = service;
+    this.#digests = digests;
+  }
+
+  /** All headers to send, the signature among them. `host` is signed and left to `fetch` to send. */
+  sign(
+    { method, url, headers: given, bodyHash }: Unsigned,
+    { keys, region, timeMs }: SignWith,
+  ): Record<string, string> {
+    const { sha256Hex, hmacSha256 } = this.#digests;
+    const time = new Date(timeMs).toISOString().replace(/[-:]|\.\d{3}/g, "");
+    const headers: Record<string, string> = {
+      ...given,
+      "x-amz-content-sha256": bodyHash,
+      "x-amz-date": time,
+    };
+    if (keys.sessionToken !== undefined) headers["x-amz-security-token"] = keys.sessionToken;
+    const names = ["host", ...Object.keys(headers)].sort();
+    // Every service but S3 escapes the path a second time.
+    const path = this.#service === "s3" ? url.pathname : escapePath(url.pathname);
+    let canonical = `${method}\n${path}\n${canonicalQuery(url)}\n`;
+    for (const name of names) {
+      const value = name === "host" ? url.host : headers[name]!.trim().replace(/ {2,}/g, " ");
+      canonical += `${name}:${value}\n`;
+    }
+    const signed = names.join(";");
+    const scope = `${time.slice(0, 8)}/${region}/${this.#service}/aws4_request`;
+    const hash = sha256Hex(`${canonical}\n${signed}\n${bodyHash}`);
+    const key = this.#signingKey(keys.secretAccessKey, scope);
+    const signature = toHex(hmacSha256(key, `AWS4-HMAC-SHA256\n${time}\n${scope}\n${hash}`));
+    headers["authorization"] =
+      `AWS4-HMAC-SHA256 Credential=${keys.accessKeyId}/${scope}, SignedHeaders=${signed}, Signature=${signature}`;
+    return headers;
+  }
+
+  #signingKey(secret: string, scope: string): Uint8Array {
+    if (this.#derived?.secret === secret && this.#derived.scope === scope) return this.#derived.key;
+    let key: Uint8Array = utf8(`AWS4${secret}`);
+    for (const word of scope.split("/")) key = this.#digests.hmacSha256(key, word);
+    this.#derived = { secret, scope, key };
+    return key;
+  }
 }
 
-function canonicalRequest(
-  { method, url, bodyHash }: Unsigned,
-  names: readonly string[],
-  headers: Readonly<Record<string, string>>,
-): string {
-  const lines = names.map((name) => `${name}:${headers[name]!.trim().replace(/ +/g, " ")}`);
-  return [method, url.pathname, canonicalQuery(url), ...lines, "", names.join(";"), bodyHash].join(
-    "\n",
-  );
+function canonicalQuery(url: URL): string {
+  if (url.search === "") return "";
+  // A space sorts before every escaped character, so pairs are ordered by name first.
+  return [...url.searchParams]
+    .map(([name, value]) => `${escapeText(name)} ${escapeText(value)}`)
+    .sort()
+    .join("&")
+    .replaceAll(" ", "=");
 }
 
-function canonicalQuery({ searchParams }: URL): string {
-  return [...searchParams]
-    .map(([name, value]) => `${escapeText(name)}=${escapeText(value)}`)
-    .sort(compareText)
-    .join("&");
+export function escapePath(path: string): string {
+  return escapeText(path).replaceAll("%2F", "/");
 }
 
 /** RFC 3986: all but letters, digits and `-._~` is escaped. */
@@ -74,22 +101,4 @@ export function escapeText(text: string): string {
     /[!'()*]/g,
     (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`,
   );
-}
-
-export async function sha256Hex(bytes: Uint8Array): Promise<string> {
-  const digest = await crypto.subtle.digest("SHA-256", bytes as Uint8Array<ArrayBuffer>);
-  return toHex(new Uint8Array(digest));
-}
-
-async function signingKey(secret: string, scope: string): Promise<Uint8Array> {
-  let key: Uint8Array = utf8(`AWS4${secret}`);
-  for (const word of scope.split("/")) key = await hmac(key, word);
-  return key;
-}
-
-async function hmac(key: Uint8Array, text: string): Promise<Uint8Array> {
-  const algorithm = { name: "HMAC", hash: "SHA-256" };
-  const raw = key as Uint8Array<ArrayBuffer>;
-  const imported = await crypto.subtle.importKey("raw", raw, algorithm, false, ["sign"]);
-  return new Uint8Array(await crypto.subtle.sign("HMAC", imported, utf8(text)));
 }

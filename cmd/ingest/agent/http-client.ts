@@ -1,10 +1,10 @@
 /** Requests as Prometheus' `http_config` wants them: sign-in, certificates, proxy. Files of secrets are read anew each time. */
 import { readFileSync } from "node:fs";
 import { unescape as decoded } from "node:querystring";
-import type { Transport } from "../../../adapters/node/transport.ts";
 import { textOf } from "../../../core/agent/config/raw.ts";
 import { decodeTextFile } from "../../../core/config/decode-text-file.ts";
 import type { Item } from "../../../core/config/value.ts";
+import type { Transport } from "../../../core/remote/transport.ts";
 import { fetchBy } from "../../common/network.ts";
 import { proxyOf } from "../../common/proxy.ts";
 

@@ -1,6 +1,8 @@
 /** How the ruler reaches Alertmanagers and Prometheus: with the client that the agent has for the same block of settings. */
+
+import { nativeDigests } from "../../../adapters/bun/digests.ts";
 import { systemResolver } from "../../../adapters/dns/resolver.ts";
-import { sha256Hex, sign } from "../../../adapters/fetch/s3/sign.ts";
+import { Signer } from "../../../adapters/fetch/s3/sign.ts";
 import type { Item } from "../../../core/config/value.ts";
 import type { Endpoint, Network, Posted } from "../../../core/ruler/send/endpoint.ts";
 import { HttpClient } from "../../ingest/agent/http-client.ts";
@@ -51,11 +53,10 @@ async function signed(
   const how = {
     keys,
     region: String(http["sigv4.region"]),
-    service: "aps",
     timeMs: runtime.clock.nowMs(),
   };
-  return await sign(
-    { method: "POST", url: new URL(url), headers, bodyHash: await sha256Hex(body) },
+  return new Signer("aps", nativeDigests).sign(
+    { method: "POST", url: new URL(url), headers, bodyHash: nativeDigests.sha256Hex(body) },
     how,
   );
 }

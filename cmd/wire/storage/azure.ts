@@ -3,40 +3,41 @@
  * block of a configuration. Of an address the environment says who asks: AZURE_STORAGE_KEY, AZURE_STORAGE_CONNECTION_STRING,
  * or the identity of the machine or workload.
  */
-import { readFile } from "node:fs/promises";
-import type { ObjectStore } from "../../../core/ports/object-store.ts";
+import { makeAzureStore } from "../../../adapters/fetch/azure/object-store.ts";
+import { NO_TOKEN } from "../../../adapters/fetch/token.ts";
 import { type AzureOptions, readAzureSettings } from "../../../core/remote/azure-settings.ts";
-import { PrefixedStore } from "../../../core/store/objects/prefixed.ts";
-import { runtime } from "../runtime.ts";
-import { observed } from "../telemetry/observed.ts";
+import { bucketView } from "../../../core/store/objects/delimited.ts";
+import { azureCredentials } from "../../common/cloud-identity.ts";
 import { bucketAddress } from "./bucket-address.ts";
 import type { ReadKey, RemoteOpener, Told } from "./remote-opener.ts";
+import { remoteWorld } from "./remote-world.ts";
 
 type Env = Readonly<Record<string, string | undefined>>;
 
 export const AZURE: RemoteOpener = {
   byAddress: async (address) => {
-    const { bucket, prefix, parameters } = bucketAddress(address, ["account"]);
+    const { bucket, prefix, parameters } = bucketAddress(address, ["account", "chunk_delimiter"]);
     const env = process.env;
     const [key, connection] = [env["AZURE_STORAGE_KEY"], env["AZURE_STORAGE_CONNECTION_STRING"]];
-    const store = await openAzure(
+    const { objects: store, chunkDelimiter } = await openAzure(
       {
         container_name: bucket,
         account_name: parameters.get("account") ?? env["AZURE_STORAGE_ACCOUNT"] ?? "",
         account_key: key ?? "",
         connection_string: connection ?? "",
-        use_managed_identity: !key && !connection,
+        use_default_credentials: true,
+        chunk_delimiter: parameters.get("chunk_delimiter") ?? "",
       },
       env,
     );
-    const objects = prefix === "" ? store : new PrefixedStore(store, prefix);
+    const objects = bucketView(store, prefix, chunkDelimiter);
     const name = `azure://${bucket}/${prefix}`;
     return { objects, form: "plain", name, remote: name };
   },
   bySettings: async (read, told) => {
     const options = optionsOf(read);
-    const objects = await openAzure(options, process.env, told);
-    return { objects, remote: `azure://${options.account_name}/${options.container_name}/` };
+    const opened = await openAzure(options, process.env, told);
+    return { ...opened, remote: `azure://${options.account_name}/${options.container_name}/` };
   },
 };
 
@@ -53,6 +54,7 @@ function optionsOf(read: ReadKey): AzureOptions {
     endpoint_suffix: text("endpoint_suffix"),
     active_directory_endpoint: text("active_directory_endpoint"),
     use_managed_identity: flag("use_managed_identity"),
+    use_default_credentials: flag("use_default_credentials"),
     use_federated_token: flag("use_federated_token"),
     user_assigned_id: text("user_assigned_id"),
     use_service_principal: flag("use_service_principal"),
@@ -67,22 +69,13 @@ function optionsOf(read: ReadKey): AzureOptions {
   };
 }
 
-async function openAzure(options: AzureOptions, env: Env, told: Told = {}): Promise<ObjectStore> {
+async function openAzure(options: AzureOptions, env: Env, told: Told = {}) {
   const settings = readAzureSettings(options);
-  const { makeAzureStore } = await import("../../../adapters/fetch/azure/object-store.ts");
-  const { azureTokens } = await import("../../../adapters/fetch/azure/credentials.ts");
-  const { NO_TOKEN } = await import("../../../adapters/fetch/token.ts");
-  const { clock, random } = runtime;
-  const { identity } = settings;
-  const host = env["AZURE_POD_IDENTITY_AUTHORITY_HOST"] || "http://169.254.169.254";
+  const { identity, chunkDelimiter } = settings;
   const tokens =
-    identity.kind === "key" || identity.kind === "sas"
-      ? NO_TOKEN
-      : azureTokens(identity, {
-          clock,
-          env,
-          readFile: (path) => readFile(path, "utf8"),
-          metadataUrl: host.replace(/\/$/, ""),
-        });
-  return makeAzureStore(settings, { clock, random, tokens, ...observed("azure_blob", told) });
+    identity.kind === "key" || identity.kind === "sas" ? NO_TOKEN : azureCredentials(identity, env);
+  return {
+    objects: makeAzureStore(settings, { ...remoteWorld("azure_blob", told), tokens }),
+    chunkDelimiter,
+  };
 }

@@ -12,10 +12,9 @@ import {
   readGcsSettings,
 } from "../../../core/remote/gcs-settings.ts";
 import { PrefixedStore } from "../../../core/store/objects/prefixed.ts";
-import { runtime } from "../runtime.ts";
-import { observed } from "../telemetry/observed.ts";
 import { bucketAddress } from "./bucket-address.ts";
 import type { RemoteOpener, Told } from "./remote-opener.ts";
+import { remoteWorld } from "./remote-world.ts";
 
 type Env = Readonly<Record<string, string | undefined>>;
 
@@ -49,17 +48,18 @@ async function openGcs(options: GcsOptions, env: Env, told: Told = {}): Promise<
   const { makeGcsStore } = await import("../../../adapters/fetch/gcs/object-store.ts");
   const { tokensOf } = await import("../../../adapters/fetch/gcs/credentials.ts");
   const { NO_TOKEN } = await import("../../../adapters/fetch/token.ts");
-  const { clock, random } = runtime;
+  const around = remoteWorld("gcs", told);
   const host = env["GCE_METADATA_HOST"] || "metadata.google.internal";
   const world = {
-    clock,
+    clock: around.clock,
+    fetch: around.fetch,
     readFile: (path: string) => readFile(path, "utf8"),
     metadataUrl: `http://${host}`,
   };
   const tokens = emulator
     ? NO_TOKEN
     : tokensOf(settings.credentials ?? (await foundCredentials(env)), world);
-  return makeGcsStore(settings, { clock, random, tokens, ...observed("gcs", told) });
+  return makeGcsStore(settings, { ...around, tokens });
 }
 
 function withScheme(host: string): string {

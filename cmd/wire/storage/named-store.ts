@@ -3,7 +3,7 @@ import type { Config } from "../../../core/config/config.ts";
 import type { Item } from "../../../core/config/value.ts";
 import { BadRequest } from "../../../core/model/errors.ts";
 import { OBJECT_STORES } from "../../../core/model/object-stores.ts";
-import { PrefixedStore } from "../../../core/store/objects/prefixed.ts";
+import { bucketView } from "../../../core/store/objects/delimited.ts";
 import type { OpenedStore } from "./opened-store.ts";
 import type { Told } from "./remote-opener.ts";
 import { REMOTE_TYPES, type RemoteType } from "./remote-types.ts";
@@ -40,15 +40,20 @@ export async function openNamed(
 ): Promise<OpenedStore> {
   const problem = namedProblem(config, name);
   if (problem !== undefined) throw new BadRequest(problem);
-  const prefix = config.text("storage_config.object_prefix");
+  const trimmed = config.text("storage_config.object_prefix").replace(/^\/+|\/+$/g, "");
+  const prefix = trimmed === "" ? "" : `${trimmed}/`;
   const ownFolder = namedOf(config, FOLDER, name)?.["directory"];
   const type = ownFolder === undefined ? remoteTypeOf(config, name) : undefined;
   if (type !== undefined) {
     const named = namedOf(config, type.block, name);
     const read = (key: string) =>
       named === undefined ? config.value(`storage_config.${type.block}.${key}`) : named[key];
-    const { objects: bucket, remote } = await (await type.load()).bySettings(read, told);
-    const objects = prefix === "" ? bucket : new PrefixedStore(bucket, prefix);
+    const {
+      objects: bucket,
+      remote,
+      chunkDelimiter,
+    } = await (await type.load()).bySettings(read, told);
+    const objects = bucketView(bucket, prefix, chunkDelimiter);
     return { objects, form: "plain", name, ...(remote && { remote: remote + prefix }) };
   }
   const folder = String(ownFolder ?? config.text("storage_config.filesystem.directory"));

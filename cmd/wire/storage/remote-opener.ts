@@ -18,10 +18,14 @@ export type ReadKey = (key: string) => Value | undefined;
 export interface Told {
   readonly meter?: Pick<Meter, "observe">;
   readonly journal?: Journal;
+  /** Tries of one request, for a caller that wants a quick error and not the configured patience. */
+  readonly triesMax?: number;
 }
 
 export interface RemoteBucket {
   readonly objects: ObjectStore;
+  /** To be applied together with the prefix, by `bucketView`. */
+  readonly chunkDelimiter?: string | undefined;
   /** As `OpenedStore.remote`. */
   readonly remote: string | undefined;
 }

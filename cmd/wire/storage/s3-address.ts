@@ -25,6 +25,7 @@ const PARAMETERS: Readonly<Record<string, (value: string) => S3Options>> = {
   insecure: (value) => ({ insecure: isTrue(value) }),
   sse: (type) => ({ sse: { type } }),
   storage_class: (value) => ({ storage_class: value }),
+  chunk_delimiter: (value) => ({ chunk_delimiter: value }),
 };
 
 export function readS3Address(address: string): S3Address {

@@ -100,7 +100,7 @@ test("openS3() finds endpoint, region and keys in the environment", async () => 
 async function withEnv(env: Record<string, string>, work: () => Promise<void>): Promise<void> {
   const before = { ...process.env };
   for (const name of Object.keys(before)) if (name.startsWith("AWS_")) delete process.env[name];
-  Object.assign(process.env, env);
+  Object.assign(process.env, env, { AWS_EC2_METADATA_DISABLED: "true" });
   try {
     await work();
   } finally {

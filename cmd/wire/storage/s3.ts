@@ -1,22 +1,17 @@
-/**
- * Buckets of S3: by an address on the command line, or by the block of a configuration. Amazon's client
- * is loaded when the first one is opened, and not by commands that open none.
- */
+/** Buckets of S3: by an address on the command line, or by the block of a configuration. */
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import {
+  chunkDelimiter,
   readS3Settings,
   type S3Options,
   type S3Settings,
 } from "../../../core/remote/s3-settings.ts";
-import type { StaticKeys } from "../../../core/remote/s3-url.ts";
 import { MemoryObjectStore } from "../../../core/sim/store.ts";
-import { PrefixedStore } from "../../../core/store/objects/prefixed.ts";
-import { proxyOf } from "../../common/proxy.ts";
-import { runtime } from "../runtime.ts";
-import { observed } from "../telemetry/observed.ts";
+import { bucketView } from "../../../core/store/objects/delimited.ts";
 import type { OpenedStore } from "./opened-store.ts";
 import type { ReadKey, RemoteOpener, Told } from "./remote-opener.ts";
 import { readS3Address } from "./s3-address.ts";
+import { connectS3 } from "./s3-client.ts";
 
 export type Env = Readonly<Record<string, string | undefined>>;
 
@@ -24,14 +19,18 @@ export const S3: RemoteOpener = {
   byAddress: openS3,
   bySettings: async (read, told) => {
     const options = optionsOf(read);
-    return { objects: await openS3Options(options, process.env, told), remote: remoteOf(options) };
+    return {
+      objects: await openS3Options(options, process.env, told),
+      remote: remoteOf(options),
+      chunkDelimiter: chunkDelimiter(options),
+    };
   },
 };
 
 export async function openS3(address: string, env: Env = process.env): Promise<OpenedStore> {
   const { options, prefix, name } = readS3Address(address);
   const store = await openS3Options(options, env);
-  const objects = prefix === "" ? store : new PrefixedStore(store, prefix);
+  const objects = bucketView(store, prefix, chunkDelimiter(options));
   const remote = remoteOf(options, env);
   return { objects, form: "plain", name, ...(remote && { remote: remote + prefix }) };
 }
@@ -43,22 +42,7 @@ export async function openS3Options(
   told: Told = {},
 ): Promise<ObjectStore> {
   if (options.s3?.startsWith("inmemory:")) return new MemoryObjectStore();
-  const read = settingsOf(options, env);
-  const keys = read.keys ?? keysOf(env);
-  const { makeS3Store, ownRegion } = await import("../../../adapters/s3/object-store.ts");
-  const region = read.region ?? (await ownRegion());
-  const proxy = proxyOf(addressOf(read, region), env);
-  const settings = { ...read, keys, region, http: { ...read.http, proxy } };
-  const { clock, random } = runtime;
-  return makeS3Store(settings, { clock, random, ...observed("s3", told) });
-}
-
-/** The host that requests go to, for whoever has a say in the way there. */
-function addressOf({ endpoint, insecure, pathStyle, buckets }: S3Settings, region?: string): URL {
-  const scheme = insecure ? "http" : "https";
-  const url = new URL(endpoint ?? `${scheme}://s3.${region ?? "us-east-1"}.amazonaws.com`);
-  if (!pathStyle) url.hostname = `${buckets[0]}.${url.hostname}`;
-  return url;
+  return await connectS3(settingsOf(options, env), env, told);
 }
 
 function settingsOf(options: S3Options, env: Env): S3Settings {
@@ -79,13 +63,6 @@ export function remoteOf(options: S3Options, env: Env = process.env): string | u
   const { endpoint, buckets } = settingsOf(options, env);
   const host = endpoint === undefined ? "" : new URL(endpoint).host;
   return `s3://${host.endsWith("amazonaws.com") ? "" : host}/${buckets.join(",")}/`;
-}
-
-/** The first link of Amazon's chain, which its client would look for only in the process's own environment. */
-function keysOf(env: Env): StaticKeys | undefined {
-  const { AWS_ACCESS_KEY_ID: id, AWS_SECRET_ACCESS_KEY: secret, AWS_SESSION_TOKEN: token } = env;
-  if (env["AWS_PROFILE"] || !id || !secret) return undefined;
-  return { accessKeyId: id, secretAccessKey: secret, ...(token && { sessionToken: token }) };
 }
 
 /** Loki tries a read so often unless told otherwise; what nobody told is ours to choose. */
@@ -115,12 +92,17 @@ export function optionsOf(read: ReadKey): S3Options {
     },
     signature_version: text("signature_version"),
     storage_class: text("storage_class"),
+    chunk_delimiter: text("chunk_delimiter"),
+    sts_endpoint: text("sts_endpoint"),
     http_config: {
       timeout: ms("http_config.timeout"),
       idle_conn_timeout: ms("http_config.idle_conn_timeout"),
       response_header_timeout: ms("http_config.response_header_timeout"),
       insecure_skip_verify: flag("http_config.insecure_skip_verify"),
       ca_file: text("http_config.ca_file"),
+      cert_file: text("http_config.cert_file"),
+      key_file: text("http_config.key_file"),
+      server_name: text("http_config.server_name"),
     },
     backoff_config: {
       min_period: ms("backoff_config.min_period"),

@@ -15,6 +15,15 @@ export function azure(flags: string): readonly Row[] {
     ["endpoint_suffix", "string", "", flag("endpoint-suffix")],
     ["use_managed_identity", "bool", "false", flag("use-managed-identity")],
     ["use_federated_token", "bool", "false", flag("use-federated-token")],
+    [
+      "use_default_credentials",
+      "bool",
+      "false",
+      "",
+      {
+        ours: "Without other credentials, use those of the environment: a service principal, workload identity, or the managed identity.",
+      },
+    ],
     ["user_assigned_id", "string", "", flag("user-assigned-id")],
     ["use_service_principal", "bool", "false", flag("use-service-principal")],
     ["client_id", "string", "", flag("client-id")],

@@ -28,18 +28,15 @@ const S3: readonly Row[] = [
   ["http.max_idle_connections", "int", "100", "", { ignored: HTTP }],
   ["http.max_idle_connections_per_host", "int", "100", "", { ignored: HTTP }],
   ["http.max_connections_per_host", "int", "0", "", { ignored: HTTP }],
-  ...["tls_cert_path", "tls_key_path", "tls_server_name"].map(
-    (name): Row => [
-      `http.${name}`,
-      ...(["string", "", "", { ignored: "S3 is asked without a client certificate" }] as const),
-    ],
-  ),
+  ["http.tls_cert_path", "string", "", ""],
+  ["http.tls_key_path", "string", "", ""],
+  ["http.tls_server_name", "string", "", ""],
   ["list_objects_version", "string", "", "", { ignored: OLDER }],
   ["dualstack_enabled", "bool", "true", "", { ignored: OLDER }],
   ["native_aws_auth_enabled", "bool", "false", "", { ignored: OLDER }],
   ["part_size", "int", "0", "", { ignored: OLDER }],
   ["send_content_md5", "bool", "false", "", { ignored: OLDER }],
-  ["sts_endpoint", "string", "", "", { ignored: OLDER }],
+  ["sts_endpoint", "string", "", ""],
   ["trace.enabled", "bool", "false", "", { ignored: "see tracing.otlp_endpoint" }],
 ];
 

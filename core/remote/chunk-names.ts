@@ -1,6 +1,6 @@
 /**
- * Loki calls chunks in Azure by names without colons: `fake/c3a8d9abf646ef12/18bcfe56800-18bcfe56be8-bfe03d54`. Other
- * names are as everywhere.
+ * Chunk names under `chunk_delimiter`, which is always set on Azure:
+ * `fake/c3a8d9abf646ef12/18bcfe56800-18bcfe56be8-bfe03d54`. Names start with the tenant; those of other objects stay.
  */
 
 const CHUNK = /^([^/]+\/[0-9a-f]{1,16})([/:])(-?[0-9a-f]+):(-?[0-9a-f]+):([0-9a-f]{1,8})$/;
@@ -22,6 +22,18 @@ export class ChunkNames {
     if (chunk === null) return key;
     const [, stream, separator, ...rest] = chunk;
     return stream + (separator === "/" ? "/" : this.#delimiter) + rest.join(this.#delimiter);
+  }
+
+  /** As `key`, for a name that may have folders before the tenant. */
+  keyWithPrefix(stored: string): string {
+    const parts = stored.split("/");
+    // From schema v12 on a chunk's name has three parts, before that two.
+    for (const count of [3, 2]) {
+      const name = parts.slice(-count).join("/");
+      const key = this.key(name);
+      if (key !== name) return stored.slice(0, -name.length) + key;
+    }
+    return stored;
   }
 
   key(stored: string): string {
