@@ -16,7 +16,9 @@ export function failureOf(error: unknown): RemoteFailure {
   if (error instanceof RemoteFailure) return error;
   const { name, code, Code, message = "", $metadata }: ClientError = error as ClientError;
   if (name === "CredentialsProviderError") return new RemoteFailure(name, UNAUTHORIZED, message);
-  const status = $metadata?.httpStatusCode ?? NO_ANSWER;
+  // A connection that broke within the body has delivered a status, but no answer.
+  const isBroken = Code === undefined && /^E[A-Z_]+$/.test(code ?? "");
+  const status = isBroken ? NO_ANSWER : ($metadata?.httpStatusCode ?? NO_ANSWER);
   return new RemoteFailure(wordOf(status, [Code, code, name]), status, message);
 }
 
