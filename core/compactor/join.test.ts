@@ -1,11 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { portableSearch } from "../bytes/search.ts";
+import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import { Unavailable } from "../model/errors.ts";
 import { DAY_MS } from "../model/schema.ts";
 import { literalTenant } from "../model/tenant.ts";
 import { nsOf } from "../model/time.ts";
 import type { Codecs } from "../ports/codecs.ts";
 import type { QueryService } from "../ports/query-service.ts";
+import { Querier } from "../query/service.ts";
 import { Random } from "../sim/random.ts";
 import { planJoins } from "./join-plan.ts";
 import { runCompaction, runJoining, runPass } from "./pass.ts";
@@ -40,6 +43,16 @@ async function given(): Promise<World> {
   ]);
   await runCompaction(options(world));
   return world;
+}
+
+function newQuerier(world: World): Querier {
+  const limits = { of: () => DEFAULT_LIMITS };
+  return new Querier({
+    sources: [world.source()],
+    limits,
+    clock: world.clock,
+    search: portableSearch,
+  });
 }
 
 /** Every line in order, and their count. */
@@ -105,12 +118,12 @@ test("generated replicas with equal timestamps and metadata answer the same afte
       await world.store(chunks);
     }
     await runCompaction(options(world));
-    const before = await answers(world.querier());
+    const before = await answers(newQuerier(world));
     const joining = { ...JOINING, targetSize: seed % 2 ? 1500 : JOINING.targetSize };
     const { joined } = await runPass(options(world, { joining }));
     assert.equal(joined!.chunksAfter > 1, seed % 2 === 1, `seed ${seed}`);
     assert.equal((await world.named()).length, joined!.chunksAfter, `seed ${seed}`);
-    assert.deepEqual(await answers(world.querier()), before, `seed ${seed}`);
+    assert.deepEqual(await answers(newQuerier(world)), before, `seed ${seed}`);
   }
 });
 
@@ -118,7 +131,7 @@ test("a kill at any store call of a join loses and doubles nothing, for new and 
   let kills = 0;
   for (; ; kills++) {
     const world = await given();
-    const running = world.querier();
+    const running = newQuerier(world);
     const before = await answers(running);
     // A put that is cut off arrives in one run and not in the next.
     world.objects.faults.add({ op: "*", nth: 1 + (kills >> 1), part: kills % 2, stop: true });
@@ -129,7 +142,7 @@ test("a kill at any store call of a join loses and doubles nothing, for new and 
     world.objects.faults.clear();
     world.objects.restart();
     assert.deepEqual(await world.orphans(), [], `kill ${kills}`);
-    assert.deepEqual(await answers(world.querier()), before, `kill ${kills}`);
+    assert.deepEqual(await answers(newQuerier(world)), before, `kill ${kills}`);
     // The marks of the killed run are due in the pass that repeats it.
     for (let pass = 0; pass < 2; pass++) {
       await world.clock.advance(DELAY_MS);

@@ -1,7 +1,6 @@
 /** A bucket in memory with lines in it, a clock that tests move, and what a test wants to know of both. */
 
 import { crc32c } from "../../bytes/crc32c.ts";
-import { portableSearch } from "../../bytes/search.ts";
 import { ByteWriter } from "../../bytes/writer.ts";
 import { encodeChunk } from "../../chunk/builder.ts";
 import { readBlock, readTable } from "../../chunk/decode.ts";
@@ -23,7 +22,6 @@ import { type Codecs, ENCODINGS } from "../../ports/codecs.ts";
 import { SILENT } from "../../ports/journal.ts";
 import { UNMETERED } from "../../ports/meter.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
-import { Querier } from "../../query/service.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
@@ -187,15 +185,9 @@ export class World {
     return [...lines].sort();
   }
 
-  /** A querier with its own view of the index, as a running server has it. */
-  querier(): Querier {
-    const limits = { of: () => DEFAULT_LIMITS };
-    return new Querier({
-      sources: [this.#bucket("querier").source],
-      limits,
-      clock: this.clock,
-      search: portableSearch,
-    });
+  /** A source with its own view of the index, as a running server has it. */
+  source(): Bucket["source"] {
+    return this.#bucket("querier").source;
   }
 
   /** The chunks that index files name, each once. */
