@@ -18,7 +18,7 @@ import {
   packingAfter,
   sitesOf,
 } from "../wire/compactor/compactor.ts";
-import { bucketRequests } from "../wire/compactor/deletes.ts";
+import { bucketRequests, importFromLoki } from "../wire/compactor/deletes.ts";
 import { commandBarrier } from "../wire/compactor/flush-barrier.ts";
 import { checkedSettings } from "../wire/config.ts";
 import { COMMAND_LIMITS } from "../wire/query/command-limits.ts";
@@ -186,9 +186,14 @@ async function configured(
   const skipping = skippingOf(loaded.config);
   const buckets = bucketsOf(storage, { limits, journal, uploader: leaseHolder(), ...skipping });
   const { deletes, retention, ...rest } = compactorSettings(loaded.config);
-  const requests = retention.enabled
-    ? await bucketRequests({ ...settings, verifyOnly: false, storage }, journal)
-    : undefined;
+  const app = { ...settings, verifyOnly: false, storage } as const;
+  const requests = retention.enabled ? await bucketRequests(app, journal) : undefined;
+  // With --store, the working directory of the configuration belongs to another bucket.
+  if (requests !== undefined && store === undefined && !flags.on("dry-run")) {
+    await importFromLoki(app, requests, journal).catch((err) =>
+      journal.log("error", "failed to import pending deletes from Loki", { err }),
+    );
+  }
   return {
     ...runtime,
     ...rest,

@@ -73,9 +73,12 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     runtime_config: "file period",
     server: "graceful_shutdown_timeout log_format log_level",
   },
+  "cmd/wire/compactor/loki-deletes.ts": {
+    compactor: "delete_request_store_db_type delete_request_store_key_prefix",
+  },
+  "cmd/wire/compactor/loki-markers.ts": { compactor: "deletion_marker_object_store_prefix" },
   "cmd/wire/compactor/deletes.ts": {
-    compactor:
-      "delete_max_interval delete_request_store delete_request_store_key_prefix retention_enabled working_directory",
+    compactor: "delete_max_interval delete_request_store retention_enabled working_directory",
   },
   "cmd/wire/auth/listener-tls.ts": {
     server: "http_tls_config tls_cipher_suites tls_min_version",

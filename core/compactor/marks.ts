@@ -70,10 +70,10 @@ export class Marker {
   }
 
   /** When this resolves the marks last. */
-  async mark(chunks: readonly ChunkName[]): Promise<void> {
+  async mark(chunks: readonly ChunkName[], atMs = this.#clock.nowMs()): Promise<void> {
     for (let first = 0; first < chunks.length; first += MARKS_MAX) {
       const some = chunks.slice(first, first + MARKS_MAX);
-      const key = stampedKey(MARKS, this.#clock.nowMs(), this.#random);
+      const key = stampedKey(MARKS, atMs, this.#random);
       await this.#store.put(key, encodeMarks(some));
     }
   }

@@ -159,7 +159,9 @@ function difference(row: SpecRow, { path, flags = "" }: Stand): string {
   const found: string[] = [];
   if (typeof key.type !== "string" || !types.includes(key.type))
     found.push(`type ${JSON.stringify(key.type)}, want ${row.type}`);
-  const flag = row.flag.replace(/<prefix>\.(storage\.(?=s3))?/, flags);
+  // The row is that of 2.9.1; Loki 3 added this flag.
+  const listed = full === "common.path_prefix" ? "common.path-prefix" : row.flag;
+  const flag = listed.replace(/<prefix>\.(storage\.(?=s3))?/, flags);
   if (key.flag !== flag) found.push(`flag ${key.flag}, want ${flag}`);
   const absent = row.initial === "absent";
   const initial = plain(OTHERWISE.has(full) ? "" : absent ? row.newer : row.initial);

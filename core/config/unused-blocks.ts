@@ -138,10 +138,7 @@ export const UNUSED: readonly UnusedBlock[] = [
     why: "limits_config.deletion_mode says it, of each tenant",
   },
   {
-    paths: [
-      ...["delete_request_store_db_type", "backup_delete_request_store_db_type"],
-      "deletion_marker_object_store_prefix",
-    ].map((name) => `compactor.${name}`),
+    paths: ["compactor.backup_delete_request_store_db_type"],
     why: "delete requests are objects of their own in compactor.delete_request_store",
   },
   { paths: ["table_manager"], why: "tables of tsdb need no manager; see compactor and retention" },

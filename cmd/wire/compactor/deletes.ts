@@ -27,6 +27,8 @@ import type { AppSettings } from "../config.ts";
 import { runtime } from "../runtime.ts";
 import { openNamed } from "../storage/named-store.ts";
 import type { OpenedStore } from "../storage/opened-store.ts";
+import { importLokiDeletes } from "./loki-deletes.ts";
+import { importLokiMarkers } from "./loki-markers.ts";
 
 export interface Deletes {
   /** What queriers tell frontends. Absent where frontends ask the compactor of this very process. */
@@ -41,6 +43,10 @@ export interface Deletes {
   through(source: LogSource): LogSource;
   close(): Promise<void>;
 }
+
+/** The start waits so long for the first import. The pauses between later ones grow from this to the period. */
+const IMPORT_WAIT_MS = 10_000;
+const IMPORT_PERIOD_MS = 300_000;
 
 const NO_DELETES: Deletes = {
   requests: undefined,
@@ -60,7 +66,11 @@ export async function openDeletes(
   const requests = await openHome(settings, journal);
   const active = activeDeletes(settings, requests, { journal, meter: metrics });
   metrics.onPrint((meter) => gauge(meter, active));
-  void warnOfBolt(settings, journal);
+  const closing = new AbortController();
+  const importOnce = async () => {
+    if (await importFromLoki(settings, requests, journal)) active.changed();
+  };
+  await followLoki(importOnce, journal, closing.signal);
   const routes = deleteRoutes({
     requests,
     active: (tenant) => active.listOf(tenant),
@@ -77,7 +87,10 @@ export async function openDeletes(
     isActive: active.isActive,
     ...(!namesCompactor(config) && { generation: (tenants) => active.generation(tenants) }),
     through: (source) => new FilteredSource(source, active),
-    close: () => requests.close(),
+    close: () => {
+      closing.abort();
+      return requests.close();
+    },
   };
 }
 
@@ -107,7 +120,8 @@ async function openHome(settings: AppSettings, journal: Journal): Promise<Delete
   await mkdir(dirname(path), { recursive: true });
   const local = await openFile(path, journal);
   if (local === undefined) return bucket;
-  for (const [, parts] of grouped(local.foreign(), ({ id }) => id)) {
+  const pending = local.foreign().filter(({ status }) => status === "received");
+  for (const [, parts] of grouped(pending, ({ id }) => id)) {
     // Loki's own requests come along; one that is there already was brought before a crash.
     await bucket.add(parts).catch((error) => {
       if (!(error instanceof BadRequest)) throw error;
@@ -172,22 +186,44 @@ async function storeOf({ loaded, schema, storage }: AppSettings): Promise<Opened
   return own ?? storage.stores[0]!;
 }
 
-/** Loki keeps its requests in a database of another kind, which is not read. */
-async function warnOfBolt({ storage, loaded }: AppSettings, journal: Journal): Promise<void> {
-  const ownPrefix = loaded.config.text("compactor.delete_request_store_key_prefix");
-  for (const { objects, indexPrefix } of storage.stores) {
-    for (const prefix of new Set([indexPrefix, ownPrefix])) {
-      const key = `${prefix}delete_requests/delete_requests.gz`;
-      const range = { offset: 0, size: 1 };
-      const found = await objects.get(key, { range }).catch(() => undefined);
-      if (found === undefined) continue;
-      journal.log(
-        "warn",
-        "the bucket has delete requests that Loki kept; those that were pending are not applied, ask again",
-        { key },
-      );
-    }
+/** Takes over what Loki's compactor had pending. True if delete requests changed. */
+export async function importFromLoki(
+  settings: AppSettings,
+  requests: DeleteRequests,
+  journal: Journal,
+): Promise<boolean> {
+  const objects = new ImpatientStore((await storeOf(settings)).objects);
+  try {
+    return await importLokiDeletes(settings, objects, requests, journal);
+  } finally {
+    await importLokiMarkers(settings, journal);
   }
+}
+
+/** Imports now and then again: in a rolling update Loki's compactor uploads its requests after ours has started. */
+async function followLoki(
+  importOnce: () => Promise<void>,
+  journal: Journal,
+  signal: AbortSignal,
+): Promise<void> {
+  const { clock } = runtime;
+  const attempt = () =>
+    importOnce().catch((err) => {
+      if (!signal.aborted)
+        journal.log("error", "failed to import pending deletes from Loki", { err });
+    });
+  const first = attempt();
+  void first.then(async () => {
+    for (
+      let waitMs = IMPORT_WAIT_MS;
+      !signal.aborted;
+      waitMs = Math.min(2 * waitMs, IMPORT_PERIOD_MS)
+    ) {
+      await clock.sleep(waitMs, signal);
+      if (!signal.aborted) await attempt();
+    }
+  });
+  await Promise.race([first, clock.sleep(IMPORT_WAIT_MS, signal)]);
 }
 
 function gauge(meter: Meter, active: ActiveDeletes): void {
