@@ -73,6 +73,8 @@ async function create(flags: Flags): Promise<number> {
   });
   const interval = flags.text("max-interval");
   if (interval !== undefined) params.set("max_interval", interval);
+  // Also with --quiet: times without a zone are local, and a wrong range deletes other lines.
+  console.error(`Deleting from ${printSeconds(start)} to ${printSeconds(end)}`);
   await send(flags, "POST", params);
   await say(flags, "Delete request created successfully", { query, status: "created" });
   return 0;

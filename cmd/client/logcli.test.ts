@@ -254,6 +254,7 @@ test("delete creates, lists and cancels", async () => {
   await given(undefined, async (addr, asked) => {
     const made = await lokits(["delete", "create", '{a="b"}', ...WINDOW, ...addr]);
     assert.equal(made.stdout, "Delete request created successfully\n");
+    assert.match(made.stderr, /^Deleting from 2026-11-23T06:50:00Z to 2026-11-23T07:00:00Z$/m);
     const { method, params } = asked[0]!;
     assert.deepEqual(
       [method, params.get("start"), params.get("end")],

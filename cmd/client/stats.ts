@@ -3,8 +3,8 @@ import { type ArgsDef, defineCommand } from "citty";
 import { printByteSize } from "../../core/golang/bytes-size.ts";
 import { UsageError } from "../common/flags.ts";
 import { print, wantsColour } from "../common/output.ts";
-import { API_ARGS, apiFlags, openApi } from "./loki-api.ts";
-import { numberIn } from "./response.ts";
+import { API_ARGS, apiFlags, type LokiApi, openApi } from "./loki-api.ts";
+import { listIn, numberIn } from "./response.ts";
 
 const args: ArgsDef = {
   query: { type: "positional", description: "Selector", required: true },
@@ -32,9 +32,12 @@ async function stats(rawArgs: readonly string[]): Promise<number> {
   const params = api.window();
   params.set("query", query);
   const body = await api.get("/loki/api/v1/index/stats", params);
-  const [bytes, chunks, streams, entries] = ["bytes", "chunks", "streams", "entries"].map((name) =>
-    numberIn(body, name),
+  const [bytes, chunks, streamDays, entries] = ["bytes", "chunks", "streams", "entries"].map(
+    (name) => numberIn(body, name),
   );
+  // Like Loki, the route counts a stream once per day. A server's answer is printed as it is, as logcli does.
+  const isBucket = flags.text("store") !== undefined || flags.text("config.file") !== undefined;
+  const streams = isBucket && streamDays! > 1 ? await countStreams(api, query) : streamDays;
   if (flags.text("output") === "jsonl") {
     await print([JSON.stringify({ bytes, chunks, streams, entries })]);
     return 0;
@@ -49,4 +52,10 @@ async function stats(rawArgs: readonly string[]): Promise<number> {
     "}",
   ]);
   return 0;
+}
+
+async function countStreams(api: LokiApi, selector: string): Promise<number> {
+  const params = api.window();
+  params.set("match[]", selector);
+  return listIn(await api.get("/loki/api/v1/series", params), "data").length;
 }

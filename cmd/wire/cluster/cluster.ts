@@ -56,17 +56,20 @@ export async function openCluster(settings: AppSettings, told: ClusterTold): Pro
     const warning = auth.peersFound() && memberPortsWarning(config);
     if (warning) journal.log("warn", `this process has peers, so ${warning}`);
   };
-  const stores = isShared
-    ? await (await import("./ring-stores.ts")).openRingStores(config, { ...told, peersFound })
-    : undefined;
-  const gossip = stores?.gossip;
   const folder = settings.ingester.wal.enabled
     ? settings.walDir
     : settings.dataDir || settings.walDir;
   const history =
-    stores !== undefined && roles.includes("ingester")
-      ? new PeerHistory(folder, journal)
-      : undefined;
+    isShared && roles.includes("ingester") ? new PeerHistory(folder, journal) : undefined;
+  const mayStartAlone = isWhole(roles) && history?.hadPeers === false;
+  const stores = isShared
+    ? await (await import("./ring-stores.ts")).openRingStores(
+        config,
+        { ...told, peersFound },
+        mayStartAlone,
+      )
+    : undefined;
+  const gossip = stores?.gossip;
   const rings = openRings(config, stores?.store, journal, history);
   history?.watch(
     rings.ring("ingester"),

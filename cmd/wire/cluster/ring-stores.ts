@@ -1,8 +1,10 @@
 /** Where the rings of a cluster are kept: each in memberlist, Consul or etcd, as its `kvstore` says. */
+
 import { consulKeyValue } from "../../../adapters/key-value/consul.ts";
 import type { Config } from "../../../core/config/config.ts";
 import type { KeyValue } from "../../../core/ports/key-value.ts";
 import { RING_KEYS, type RingName, type RingStore } from "../../../core/ports/ring.ts";
+import { DeferredRingStore } from "../../../core/ring/deferred-store.ts";
 import { etcdKeyValue } from "../../../core/ring/etcd.ts";
 import { ServerRingStore } from "../../../core/ring/server-store.ts";
 import { ringHome, ringKey } from "../../../core/settings/ring-settings.ts";
@@ -19,8 +21,12 @@ export interface RingStores {
 
 const MESSAGE_BYTES = { receiveBytesMax: 16 << 20, sendBytesMax: 16 << 20 };
 
-/** For a process that shares its rings. Throws when the server of the ingesters' ring does not answer. */
-export async function openRingStores(config: Config, told: GossipTold): Promise<RingStores> {
+/** For a process that shares its rings. Throws when the server of the ingesters' ring does not answer, unless `mayStartAlone`. */
+export async function openRingStores(
+  config: Config,
+  told: GossipTold,
+  mayStartAlone = false,
+): Promise<RingStores> {
   const { clock, random } = runtime;
   // Places are left after the signal of the part has ended.
   const ending = new AbortController();
@@ -42,7 +48,19 @@ export async function openRingStores(config: Config, told: GossipTold): Promise<
     update: (key, change) => stores.get(key)!.update(key, change),
     watch: (key, changed) => stores.get(key)!.watch(key, changed),
   };
-  await store.update(ringKey(config, "ingester"), () => undefined);
+  await store
+    .update(ringKey(config, "ingester"), () => undefined)
+    .catch((err) => {
+      if (!mayStartAlone) throw err;
+      told.journal.log("warn", "the ring's store does not answer: serving alone until it does", {
+        err,
+        hint: "a single process needs none: set kvstore.store to inmemory",
+      });
+      for (const [key, each] of stores) {
+        if (each instanceof ServerRingStore)
+          stores.set(key, new DeferredRingStore(each, clock, told.signal));
+      }
+    });
   const close = async () => {
     ending.abort();
     await gossip?.close();

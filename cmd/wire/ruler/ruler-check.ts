@@ -1,9 +1,13 @@
 /** A wrong address of an Alertmanager is told at the start, not with the first alert. */
+
 import type { Config } from "../../../core/config/config.ts";
 import { ConfigError } from "../../../core/config/config-error.ts";
 import { BadRequest } from "../../../core/model/errors.ts";
-import { rulePlace } from "./rule-place.ts";
+import { SILENT } from "../../../core/ports/journal.ts";
+import { UNMETERED } from "../../../core/ports/meter.ts";
+import { hasRules, rulePlace } from "./rule-place.ts";
 
+const LIST_TIMEOUT_MS = 5000;
 const RECEIVERS = ["alertmanager_url", "webhook_url", "remote_write.enabled"];
 const OTHERS = [
   "external_labels",
@@ -40,6 +44,20 @@ export async function checkRuler(config: Config): Promise<string[]> {
   } catch (error) {
     if (!(error instanceof BadRequest)) throw error;
     const text = `invalid ruler config: ${error.message}`;
+    if (await canServeWithoutRuler(config))
+      return [`${text}; no rules are evaluated until this is corrected`];
     throw new ConfigError("values", text, [{ text }]);
+  }
+}
+
+/** The first release had no ruler and ignored its block, so a single process without rules must still start. */
+async function canServeWithoutRuler(config: Config): Promise<boolean> {
+  if (config.text("target") !== "all") return false;
+  try {
+    const place = await rulePlace(config)!({ journal: SILENT, meter: UNMETERED });
+    return !(await hasRules(place, AbortSignal.timeout(LIST_TIMEOUT_MS)));
+  } catch {
+    // There may be rules, and their alerts would reach nobody.
+    return false;
   }
 }

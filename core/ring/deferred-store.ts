@@ -1,0 +1,66 @@
+/**
+ * For a single process whose Consul or etcd does not answer at the start. Each ring is kept in memory until the
+ * server answers; then this process's entries are written there, and the server's ring is used from then on.
+ */
+import type { Clock } from "../ports/clock.ts";
+import type { RingMembers, RingStore } from "../ports/ring.ts";
+import { MemoryRingStore } from "./memory-store.ts";
+
+const RETRY_MS = 1000;
+
+export class DeferredRingStore implements RingStore {
+  readonly #server: RingStore;
+  readonly #clock: Clock;
+  readonly #signal: AbortSignal;
+  readonly #local = new MemoryRingStore();
+  readonly #current = new Map<string, RingStore>();
+
+  constructor(server: RingStore, clock: Clock, signal: AbortSignal) {
+    this.#server = server;
+    this.#clock = clock;
+    this.#signal = signal;
+  }
+
+  read(key: string): RingMembers {
+    return this.#store(key).read(key);
+  }
+
+  update(key: string, change: Parameters<RingStore["update"]>[1]): Promise<void> {
+    return this.#store(key).update(key, change);
+  }
+
+  watch(key: string, changed: () => void): () => void {
+    this.#store(key);
+    return this.#local.watch(key, changed);
+  }
+
+  #store(key: string): RingStore {
+    if (!this.#current.has(key)) {
+      this.#current.set(key, this.#local);
+      void this.#connect(key);
+    }
+    return this.#current.get(key)!;
+  }
+
+  async #connect(key: string): Promise<void> {
+    do {
+      await this.#clock.sleep(RETRY_MS, this.#signal);
+      if (this.#signal.aborted) return;
+    } while (!(await this.#publish(key)));
+    this.#current.set(key, this.#server);
+    const notify = () => void this.#local.update(key, () => this.#server.read(key));
+    this.#server.watch(key, notify);
+    notify();
+  }
+
+  /** Whether the server has the local entries as they are now. */
+  async #publish(key: string): Promise<boolean> {
+    const own = this.#local.read(key);
+    return await this.#server
+      .update(key, (members) => (own.size === 0 ? undefined : new Map([...members, ...own])))
+      .then(
+        () => own === this.#local.read(key),
+        () => false,
+      );
+  }
+}
