@@ -22,6 +22,10 @@ export class EdgeLimits implements LimitsOf {
     this.#limits = limits;
   }
 
+  overridden(): Iterable<Tenant> {
+    return this.#limits.overridden?.() ?? [];
+  }
+
   of(tenant: Tenant): Limits {
     const given = this.#limits.of(tenant);
     let own = this.#known.get(given);

@@ -1,4 +1,5 @@
 /** What a worker does at intervals: chunks of what was pushed, and the compactor's work, under the compactor's lease. */
+
 import { bunSearch } from "../../adapters/bun/byte-search.ts";
 import { systemRandom as random } from "../../adapters/bun/random.ts";
 import { workerClock as clock } from "../../adapters/web/clock.ts";
@@ -6,6 +7,7 @@ import { runPass } from "../../core/compactor/pass.ts";
 import type { PassOptions, Site } from "../../core/compactor/pass-options.ts";
 import { leaveLeases, underLease } from "../../core/compactor/service.ts";
 import type { Config } from "../../core/config/config.ts";
+import { inboxBarrier } from "../../core/inbox/inbox.ts";
 import { storePushes } from "../../core/inbox/store-pushes.ts";
 import type { LimitsOf } from "../../core/model/limits.ts";
 import type { DeleteRequests } from "../../core/ports/delete-requests.ts";
@@ -57,7 +59,9 @@ export class Rounds {
       sites: [{ store, prefix, objects, chunks }],
       schema: bucket.schema!,
       makesSkipFiles: false,
-      ...(rest.retention.enabled && { deletes: { requests, settings } }),
+      ...(rest.retention.enabled && {
+        deletes: { requests, settings, barrier: inboxBarrier(objects, journal) },
+      }),
     };
   }
 }

@@ -2,10 +2,14 @@
  * Takes pushes where no process stays to hold them: each is an object of the bucket when it is answered, and becomes
  * part of a chunk later (store-pushes.ts).
  */
-import { stampedKey } from "../compactor/places.ts";
+import type { FlushBarrier } from "../compactor/delete-run.ts";
+import { stampedKey, stampOf } from "../compactor/places.ts";
+import { grouped } from "../deletes/grouped.ts";
+import type { DeleteRequest } from "../model/delete-request.ts";
 import type { PushStream } from "../model/push.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type { Clock, Random } from "../ports/clock.ts";
+import type { Journal } from "../ports/journal.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
 import type { Pusher } from "../ports/pusher.ts";
 import { encodePushObject, PUSHES } from "./push-object.ts";
@@ -29,4 +33,27 @@ export class Inbox implements Pusher {
     const key = stampedKey(`${PUSHES}${tenant}/`, clock.nowMs(), random);
     await objects.put(key, encodePushObject(streams));
   }
+}
+
+/** Holds a delete request back while a push that its tenant made before it is not yet in a chunk. */
+export function inboxBarrier(objects: ObjectStore, journal: Journal): FlushBarrier {
+  return async (requests) => {
+    const ready: DeleteRequest[] = [];
+    for (const [tenant, own] of grouped(requests, (request) => request.tenant)) {
+      const oldest = await oldestPush(objects, `${PUSHES}${tenant}/`);
+      const stored = own.filter(({ createdMs }) => oldest === undefined || createdMs < oldest.atMs);
+      if (stored.length < own.length)
+        journal.log("warn", "delete requests wait for an earlier push", { key: oldest?.key });
+      ready.push(...stored);
+    }
+    return ready;
+  };
+}
+
+async function oldestPush(objects: ObjectStore, folder: string) {
+  for await (const { key } of objects.list(folder)) {
+    const atMs = stampOf(folder, key);
+    if (atMs !== undefined) return { key, atMs };
+  }
+  return undefined;
 }

@@ -109,3 +109,18 @@ test("what it said counts while it is away", async () => {
   assert.deepEqual(await client.problemsOf(tenant), []);
   assert.match((await client.problemsOf(literalTenant("other"))).join(), /does not answer/);
 });
+
+test("a slow compactor is waited for, so that an old generation does not select cached answers", async () => {
+  const clock = new SimClock();
+  let calls = 0;
+  const way = {
+    deletes: async () => [],
+    generation: () => clock.sleep(1000).then(() => `${++calls}`),
+  };
+  const client = new CompactorClient({ way, clock, search: portableSearch, journal: SILENT });
+  for (const expected of ["1", "2"]) {
+    const generation = client.generation([literalTenant("t")]);
+    await clock.advance(25_000);
+    assert.equal(await generation, expected);
+  }
+});
