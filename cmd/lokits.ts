@@ -1,5 +1,5 @@
 /** The binary: names the subcommands and loads the one that is asked for. */
-import { isMainThread } from "node:worker_threads";
+import { isMainThread, workerData } from "node:worker_threads";
 import type { ArgsDef, CommandDef, ParsedArgs } from "citty";
 import { ACTIONS, COMMANDS, describeCommands } from "./commands.ts";
 import { ExitError } from "./common/exit-error.ts";
@@ -16,6 +16,8 @@ if (isMainThread) {
   run(process.argv.slice(2)).then((code) => {
     process.exitCode = code;
   });
+} else if (workerData?.role === "background") {
+  import("./background-thread.ts");
 } else {
   import("./thread.ts");
 }

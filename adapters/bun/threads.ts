@@ -33,11 +33,14 @@ interface Thread<Task, Result> {
 /** What a thread is told of itself. */
 interface Manner {
   readonly niceness: number;
+  readonly role: string;
 }
 
 export interface ThreadsOptions<Task = unknown> {
   /** The file that a thread runs: it calls `serveTasks`. */
   readonly program?: string;
+  /** Tells the program which tasks the thread serves. */
+  readonly role?: string;
   readonly width?: number;
   /** Memory that goes over to the thread with a task, instead of a copy: whoever gives the task has no more use for it. */
   readonly movesWith?: (task: Task) => readonly ArrayBuffer[];
@@ -57,6 +60,7 @@ export class Threads<Task, Result> implements Workers<Task, Result> {
   readonly #movesWith: (task: Task) => readonly ArrayBuffer[];
   readonly #sentAs: (task: Task) => Task;
   readonly #program: string;
+  readonly #role: string;
   readonly #niceness: number;
   readonly #threads: Thread<Task, Result>[] = [];
   readonly #waiting = new ShortFirst<Job<Task, Result>>();
@@ -68,11 +72,13 @@ export class Threads<Task, Result> implements Workers<Task, Result> {
     movesWith = () => [],
     sentAs = (task) => task,
     niceness = 0,
+    role = "query",
   }: ThreadsOptions<Task> = {}) {
     this.#movesWith = movesWith;
     this.#sentAs = sentAs;
     this.#program = program;
     this.#niceness = niceness;
+    this.#role = role;
     this.width = width;
   }
 
@@ -128,7 +134,7 @@ export class Threads<Task, Result> implements Workers<Task, Result> {
 
   #started(): Thread<Task, Result> | undefined {
     if (this.#threads.length >= this.width) return undefined;
-    const workerData = { niceness: this.#niceness } satisfies Manner;
+    const workerData = { niceness: this.#niceness, role: this.#role } satisfies Manner;
     const started = new Worker(this.#program, { workerData });
     const thread: Thread<Task, Result> = { worker: started, job: undefined, sinceMs: 0 };
     const { worker } = thread;

@@ -133,6 +133,7 @@ async function migrate(rawArgs: readonly string[], signal: AbortSignal): Promise
     target: {
       objects: target.objects,
       chunks: target.withSchema(schema).chunks,
+      segmentWriter: target.segmentWriter,
       indexPrefix: target.indexPrefix,
       schema,
     },

@@ -24,7 +24,7 @@ import { checkedSettings } from "../wire/config.ts";
 import { COMMAND_LIMITS } from "../wire/query/command-limits.ts";
 import { runtime } from "../wire/runtime.ts";
 import { bucketsOf, writableBuckets } from "../wire/storage/bucket.ts";
-import { skippingOf } from "../wire/storage/skip-files.ts";
+import { commandSegments } from "../wire/storage/segments.ts";
 import { storeOfConfig } from "../wire/storage/store-config.ts";
 import { stderrJournal } from "../wire/telemetry/journal.ts";
 import { REPORT_ARGS, untilInterrupted } from "./bucket-tools.ts";
@@ -44,8 +44,7 @@ const args: ArgsDef = {
   },
   "skip-files": {
     type: "boolean",
-    description:
-      "Read chunks of merged tables that have no skip file, to make one; --no-skip-files for none",
+    description: "Read chunks to build and merge index segments; --no-skip-files for none",
   },
   "join-after": {
     type: "string",
@@ -112,7 +111,7 @@ async function compact(rawArgs: readonly string[], signal: AbortSignal): Promise
     joining: { ...joining, afterMs: joinAfterMs ?? joining.afterMs },
     dryRun: flags.on("dry-run"),
     provesAll: true,
-    makesSkipFiles: !flags.given("skip-files") || flags.on("skip-files"),
+    buildsSegments: !flags.given("skip-files") || flags.on("skip-files"),
     signal,
     ...(isShown && { onTable: drawTable, onJoined: drawJoined }),
     ...(packAfterMs !== undefined && { packing: packingAfter(packAfterMs) }),
@@ -183,8 +182,8 @@ async function configured(
   await settings.limits.reload();
   const storage = await storeOfConfig(file, store);
   const { limits, schema } = settings;
-  const skipping = skippingOf(loaded.config);
-  const buckets = bucketsOf(storage, { limits, journal, uploader: leaseHolder(), ...skipping });
+  const segments = commandSegments(loaded.config.bool("storage_config.skip_files"));
+  const buckets = bucketsOf(storage, { limits, journal, uploader: leaseHolder(), segments });
   const { deletes, retention, ...rest } = compactorSettings(loaded.config);
   const app = { ...settings, verifyOnly: false, storage } as const;
   const requests = retention.enabled ? await bucketRequests(app, journal) : undefined;

@@ -17,7 +17,8 @@ export function tableFailures({ compaction, retention, joined }: PassReport) {
 }
 
 export function jsonReport(report: PassReport, { dryRun, streams }: ReportOptions): string {
-  const { compaction, retention, sweep, skipFiles, packed } = report;
+  const { compaction, retention, sweep, segments, packed } = report;
+  const { made, missing, missingKb, written, removed } = segments;
   const { failures: _, ...compacted } = compaction;
   const all = tableFailures(report);
   return JSON.stringify({
@@ -48,14 +49,15 @@ export function jsonReport(report: PassReport, { dryRun, streams }: ReportOption
       },
     }),
     ...(sweep && { sweep }),
-    ...(skipFiles.missing > 0 && { skipFiles }),
+    ...(missing > 0 && { skipFiles: { made, missing, missingKb } }),
+    ...(written + removed > 0 && { segments: { written, removed } }),
     ...(report.joined && { joined: { ...report.joined, failures: undefined } }),
     ...(packed && { packed }),
   });
 }
 
 export function textReport(report: PassReport, options: ReportOptions): string {
-  const { compaction, retention, sweep, skipFiles, packed } = report;
+  const { compaction, retention, sweep, segments, packed } = report;
   const { tables, filesIn, filesOut } = compaction;
   const verb = options.dryRun ? "would become" : "became";
   const lines = [
@@ -66,14 +68,16 @@ export function textReport(report: PassReport, options: ReportOptions): string {
     lines.push(`sweep: ${sweep.chunksDeleted} marked chunks deleted`);
   if (report.joined?.chunksBefore) lines.push(joinLine(report.joined, options));
   if (packed !== undefined && packed.chunks > 0) lines.push(packLine(packed, options));
-  if (skipFiles.missing > 0) {
-    const weight = `~${bytesText(1024 * skipFiles.missingKb)} uncompressed`;
+  if (segments.missing > 0) {
+    const weight = `~${bytesText(1024 * segments.missingKb)} uncompressed`;
     lines.push(
       options.dryRun
-        ? `skip files: ${skipFiles.missing} chunks without one, ${weight}, would be read`
-        : `skip files: made for ${skipFiles.made} of ${skipFiles.missing} chunks without one, ${weight}`,
+        ? `skip files: ${segments.missing} chunks without one, ${weight}, would be read`
+        : `skip files: made for ${segments.made} of ${segments.missing} chunks without one, ${weight}`,
     );
   }
+  if (segments.removed > 0)
+    lines.push(`index segments: ${segments.written} written, ${segments.removed} removed`);
   // A damaged file ends compaction and retention of its table alike, and is one failure to its owner.
   const failures = tableFailures(report);
   lines.push(...new Set(failures.map(({ table, error }) => `failed: ${table}: ${textOf(error)}`)));

@@ -1,12 +1,9 @@
-/** `lokits compact skip-files`: what lets queries pass over text, for the chunks of a bucket that have none. */
+/** `lokits compact skip-files`: builds index segments for the chunks of a bucket that have none. */
 import { type ArgsDef, defineCommand } from "citty";
-import { makeMissingSkipFiles, type SkipFilesReport } from "../../core/repair/skip-files.ts";
 import type { Bucket } from "../../core/store/bucket.ts";
-import { SkipFiles } from "../../core/store/skip-files.ts";
 import type { Flags } from "../common/flags.ts";
 import { Progress } from "../common/progress.ts";
 import { INTERRUPTED } from "../common/stop-signals.ts";
-import { makeSkipFile } from "../wire/storage/skip-files.ts";
 import {
   BUCKET_ARGS,
   bytesText,
@@ -17,6 +14,7 @@ import {
   toolFlags,
   untilInterrupted,
 } from "./bucket-tools.ts";
+import { type IndexBucketReport, indexBucket } from "./index-bucket.ts";
 
 const args: ArgsDef = {
   ...BUCKET_ARGS,
@@ -30,10 +28,10 @@ const args: ArgsDef = {
 export const command = defineCommand({
   meta: {
     name: "compact skip-files",
-    description: `Make skip files, which let queries pass over text, for the chunks that have none, such as Loki's
+    description: `Build index segments, which let queries skip text, for chunks that have none, such as Loki's
 
-Each of these chunks is read once. Skip files whose chunk is gone are deleted. A run that ended goes on
-where it was when it is started again; servers may be at work meanwhile.
+Each of these chunks is read once. Damaged segments are rebuilt, and the per-chunk skip files of earlier
+releases are deleted. An interrupted run resumes when it is started again; servers may be running meanwhile.
 
 Examples:
   lokits compact skip-files --store s3://logs --dry-run
@@ -53,11 +51,7 @@ async function runOne(bucket: Bucket, flags: Flags, signal: AbortSignal): Promis
   const say = reportWriter(flags, progress);
   const dryRun = flags.on("dry-run");
   let findings = 0;
-  const report = await makeMissingSkipFiles({
-    store: bucket.objects,
-    indexPrefix: bucket.indexPrefix,
-    chunks: bucket.chunks,
-    skips: new SkipFiles({ objects: bucket.objects, make: makeSkipFile }),
+  const report = await indexBucket(bucket, {
     dryRun,
     signal,
     onChunk: (bytes, total) => progress.add({ bytes, lines: 1, total }),
@@ -71,8 +65,8 @@ async function runOne(bucket: Bucket, flags: Flags, signal: AbortSignal): Promis
   return findings > 0 ? 1 : 0;
 }
 
-function summary(report: SkipFilesReport, dryRun: boolean): string {
-  const { chunks, missing, missingBytes, made, strays, complete } = report;
+function summary(report: IndexBucketReport, dryRun: boolean): string {
+  const { chunks, missing, missingBytes, made, strays, outdated, complete } = report;
   const rest = `${missing} of ${chunks} chunks`;
   const bytes = bytesText(missingBytes);
   const parts = [
@@ -81,6 +75,9 @@ function summary(report: SkipFilesReport, dryRun: boolean): string {
       : `${rest} had no skip file, ${bytes}: ${made} made`,
     ...(strays > 0
       ? [`${strays} of chunks that are gone ${dryRun ? "would be " : ""}deleted`]
+      : []),
+    ...(outdated > 0
+      ? [`${outdated} of an earlier release ${dryRun ? "would be " : ""}deleted`]
       : []),
     ...(complete ? [] : ["interrupted"]),
   ];

@@ -52,13 +52,12 @@ export class Rounds {
   #pass(bucket: Bucket): PassOptions {
     const { config, requests, limits: tenantLimits, journal, meter } = this.#parts;
     const { deletes: settings, ...rest } = compactorSettings(config);
-    const { objects, indexObjects: store, indexPrefix: prefix, chunks } = bucket;
+    const { objects, indexObjects: store, indexPrefix: prefix, chunks, segments } = bucket;
     return {
       ...rest,
       ...{ codecs, clock, random, journal, meter, tenantLimits, search: bunSearch },
-      sites: [{ store, prefix, objects, chunks }],
+      sites: [{ store, prefix, objects, chunks, segments }],
       schema: bucket.schema!,
-      makesSkipFiles: false,
       ...(rest.retention.enabled && {
         deletes: { requests, settings, barrier: inboxBarrier(objects, journal) },
       }),

@@ -78,6 +78,7 @@ export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<
     ...{ codecs, clock, limits, journal, meter: metrics, form: "plain", indexPrefix: "index/" },
     uploader: `worker-${clock.now()}`,
     memory,
+    segments: { enabled: config.bool("storage_config.skip_files"), cacheBytes: CACHE_BYTES },
     cacheBytes: CACHE_BYTES,
     keeping: { readersBytes: INDEX_BYTES, listingMs: LISTING_MS },
   });

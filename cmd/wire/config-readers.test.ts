@@ -88,7 +88,7 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "storage_config.named_stores": "aws filesystem",
     storage_config: "object_prefix",
   },
-  "cmd/wire/storage/skip-files.ts": { storage_config: "skip_files skip_cache_bytes" },
+  "cmd/wire/storage/segments.ts": { storage_config: "skip_files skip_cache_bytes" },
   "core/settings/otlp-config.ts": {
     "distributor.otlp_config": "default_resource_attributes_as_index_labels",
   },

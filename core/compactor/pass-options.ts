@@ -10,6 +10,8 @@ import type { Journal } from "../ports/journal.ts";
 import type { Meter } from "../ports/meter.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
 import type { ChunkStore } from "../store/chunks/chunks.ts";
+import type { SegmentCatalog } from "../store/segments/catalog.ts";
+import type { SegmentWriter } from "../store/segments/writer.ts";
 import type { DeleteSettings, FlushBarrier } from "./delete-run.ts";
 import type { JoinOptions, JoinSettings } from "./join.ts";
 import type { PackSettings } from "./pack.ts";
@@ -23,6 +25,9 @@ export interface Site {
   readonly prefix: string;
   readonly objects: ObjectStore;
   readonly chunks: ChunkStore;
+  readonly segments?: SegmentCatalog;
+  /** Without it index segments are removed when they must be, and none are built. */
+  readonly segmentWriter?: SegmentWriter | undefined;
 }
 
 export interface PassOptions {
@@ -41,8 +46,8 @@ export interface PassOptions {
   readonly joining?: JoinSettings;
   readonly onJoined?: NonNullable<JoinOptions["onJoined"]>;
   readonly packing?: PackSettings;
-  /** False leaves chunks of merged tables without skip files where they have none. */
-  readonly makesSkipFiles?: boolean;
+  /** With false, index segments are only removed. */
+  readonly buildsSegments?: boolean;
   readonly deletes?: {
     readonly requests: DeleteRequests;
     readonly settings: DeleteSettings;

@@ -21,7 +21,7 @@ import type { PassOptions, Site } from "./pass-options.ts";
 import { proveUnknown } from "./prove.ts";
 import { applyRetention, type RetentionReport } from "./retention.ts";
 import { type CompactAllReport, compactAll, sumReports, tablesOf } from "./run.ts";
-import { type MadeSkipFiles, MissingSkipFiles } from "./skip-files.ts";
+import { purgeSegments, SegmentMaintenance, type SegmentReport } from "./segments.ts";
 import { type SweepOptions, type SweepReport, sweep } from "./sweep.ts";
 import { tellOfFinished, tellOfRetention } from "./tell.ts";
 
@@ -30,7 +30,7 @@ export interface PassReport {
   /** Undefined when there is nothing to keep to: no retention, no size, no deletes. */
   readonly retention: PassRetention | undefined;
   readonly sweep: SweepReport | undefined;
-  readonly skipFiles: MadeSkipFiles;
+  readonly segments: SegmentReport;
   /** Undefined when small chunks are not joined. */
   readonly joined: JoinReport | undefined;
   /** Undefined when cold chunks stay as they are. */
@@ -46,15 +46,17 @@ export interface PassRetention extends RetentionReport {
 }
 
 export async function runPass(given: PassOptions): Promise<PassReport> {
-  const skipFiles = new MissingSkipFiles();
-  const options = given.makesSkipFiles === false ? given : { ...given, onMerged: skipFiles.add };
+  const maintenance = new SegmentMaintenance();
+  const options = { ...given, onMerged: maintenance.onMerged };
+  const updateSegments = () =>
+    maintenance.run(options, { graceMs: 0, merges: true, catchUpDays: 0 });
   if (options.dryRun) {
     const compaction = await runCompaction(options);
     const retention = await runRetention(options);
     const joined = await runJoining(options);
     const packed = await runPacking(options);
-    const made = await skipFiles.make(options);
-    return { compaction, retention, joined, packed, sweep: undefined, skipFiles: made };
+    const segments = await updateSegments();
+    return { compaction, retention, joined, packed, sweep: undefined, segments };
   }
   const [compaction, retention] = await sweptWhenFull(options, async () => {
     return [await runCompaction(options), await runRetention(options)] as const;
@@ -63,7 +65,7 @@ export async function runPass(given: PassOptions): Promise<PassReport> {
   const packed = await runPacking(options);
   const sweep = await runSweep(options);
   await runSkipFileCleanup(options);
-  return { compaction, retention, joined, packed, sweep, skipFiles: await skipFiles.make(options) };
+  return { compaction, retention, joined, packed, sweep, segments: await updateSegments() };
 }
 
 /** Work; when the store is too full for it what is marked goes all the same, so that the next try has room. */
@@ -112,8 +114,13 @@ export async function runRetention(options: PassOptions): Promise<PassRetention 
     reports.push(await applyRetention(own));
   }
   const sum = reports.reduce(sumRetentions);
-  const finished = deletes === undefined || sum.failures.length > 0 ? [] : await deletes.finish();
-  const report = { ...sum, ...tally, finished };
+  const failures = [...sum.failures];
+  // Segments hold words and values of lines, so a request is not processed before they are rewritten.
+  if (deletes !== undefined && failures.length === 0 && !options.dryRun) {
+    failures.push(...(await purgeSegments(options, deletes.tenants)).failures);
+  }
+  const finished = deletes === undefined || failures.length > 0 ? [] : await deletes.finish();
+  const report = { ...sum, ...tally, failures, finished };
   tellOfRetention(report, { ...options, tookMs: options.clock.ticksMs() - startMs });
   tellOfFinished(finished, options);
   return report;

@@ -18,13 +18,18 @@ import {
   sweptWhenFull,
 } from "./pass.ts";
 import type { PassOptions, Site } from "./pass-options.ts";
-import { MissingSkipFiles } from "./skip-files.ts";
+import { SegmentMaintenance } from "./segments.ts";
 import { isSweepDue } from "./sweep.ts";
 
 /** How often marks are looked at. */
 const SWEEP_MS = 60_000;
 /** Looking for orphaned skip files reads the whole index, so only one pass in so many does it. */
 const CLEANUP_PASSES = 36;
+/** Uncovered chunks are first looked for so long after a start, and in so many of the newest days. */
+const FIRST_CATCH_UP_MS = 20_000;
+const CATCH_UP_DAYS = 14;
+/** With the default interval this outlasts the period of an ingester's index uploads. */
+const SEGMENT_GRACE_PASSES = 3;
 
 const RUNNING = "loki_boltdb_shipper_compactor_running";
 
@@ -47,7 +52,7 @@ export class Compactor {
   #hasProved = false;
   #hasWorked = false;
   #passes = 0;
-  readonly #skipFiles = new MissingSkipFiles();
+  readonly #segments = new SegmentMaintenance();
 
   constructor(options: CompactorOptions) {
     this.#options = options;
@@ -74,9 +79,11 @@ export class Compactor {
     const { signal } = this.#stopping;
     this.#options.meter.gauge(RUNNING, 0);
     let passMs = clock.ticksMs() + compactionIntervalMs;
+    let tickMs = this.#segments.hasBacklog(this.#options.sites) ? FIRST_CATCH_UP_MS : SWEEP_MS;
     while (!signal.aborted) {
       const waitMs = Math.max(0, passMs - clock.ticksMs());
-      await clock.sleep(Math.min(SWEEP_MS, waitMs), signal);
+      await clock.sleep(Math.min(tickMs, waitMs), signal);
+      tickMs = SWEEP_MS;
       if (signal.aborted) return;
       const isDue = clock.ticksMs() >= passMs;
       if (isDue) passMs = clock.ticksMs() + compactionIntervalMs;
@@ -84,23 +91,27 @@ export class Compactor {
     }
   }
 
-  /** A pass, or a sweep when there is something to sweep. */
+  /** A pass, or between passes a sweep and a catch-up of index segments if they are due. */
   async #attempt(isPass: boolean): Promise<void> {
     const { journal, meter, compactionIntervalMs, isChosen } = this.#options;
     const { signal } = this.#stopping;
     if (isChosen?.() === false) return;
     try {
-      if (!isPass && !(await this.#hasMarks())) return;
+      const sweeps = isPass || (await this.#hasMarks());
+      const catchesUp = this.#segments.hasBacklog(this.#options.sites);
+      if (!sweeps && !catchesUp) return;
       const twoPassesMs = 2 * compactionIntervalMs;
       const turns = { yieldMs: twoPassesMs, unreadMs: twoPassesMs };
       const held = await underLease({ ...this.#options, signal, ...turns }, async (options) => {
         this.#hasWorked = true;
         meter.gauge(RUNNING, 1);
-        await (isPass ? this.#pass(options) : runSweep(options));
+        if (isPass) return await this.#pass(options);
+        if (sweeps) await runSweep(options);
+        if (catchesUp) await this.#updateSegments(options, { merges: false });
       });
       if (held === undefined) return;
       meter.gauge(RUNNING, 0);
-      journal.log("info", "another compactor is at work", {
+      journal.log(sweeps ? "info" : "debug", "another compactor is at work", {
         holder: held.holder,
         until: new Date(held.endMs).toISOString(),
       });
@@ -121,7 +132,7 @@ export class Compactor {
     const { clock, retentionIntervalMs, journal, compactionIntervalMs } = this.#options;
     const untilMs = clock.ticksMs() + compactionIntervalMs / 2;
     await sweptWhenFull(options, async () => {
-      const { add: onMerged } = this.#skipFiles;
+      const { onMerged } = this.#segments;
       await runCompaction({ ...options, onMerged, provesAll: !this.#hasProved });
       this.#hasProved = true;
       const nowMs = clock.ticksMs();
@@ -137,12 +148,27 @@ export class Compactor {
       const { chunksBefore: before, chunksAfter: after, duplicates } = joined;
       journal.log("info", "joined small chunks", { before, after, duplicates });
     }
-    const { made } = await this.#skipFiles.make(options, untilMs);
-    if (made > 0) journal.log("info", "made skip files of chunks without one", { count: made });
     const packed = await runPacking(options, untilMs);
-    if (packed === undefined || packed.packed === 0) return;
-    const { packed: count, bytesBefore: before, bytesAfter: after } = packed;
-    journal.log("info", "packed cold chunks", { count, before, after });
+    if (packed !== undefined && packed.packed > 0) {
+      const { packed: count, bytesBefore: before, bytesAfter: after } = packed;
+      journal.log("info", "packed cold chunks", { count, before, after });
+    }
+    await this.#updateSegments(options, { merges: true });
+  }
+
+  async #updateSegments(options: PassOptions, { merges }: { merges: boolean }): Promise<void> {
+    const { clock, journal, meter, compactionIntervalMs } = this.#options;
+    const { chunks, missing, made, written, removed } = await this.#segments.run(options, {
+      merges,
+      catchUpDays: CATCH_UP_DAYS,
+      graceMs: SEGMENT_GRACE_PASSES * compactionIntervalMs,
+      untilMs: clock.ticksMs() + compactionIntervalMs / 2,
+    });
+    const uncovered = missing - made;
+    if (options.sites.some((site) => site.segmentWriter))
+      meter.gauge("lokits_segment_coverage_ratio", 1 - uncovered / Math.max(1, chunks));
+    if (written + removed > 0)
+      journal.log("info", "updated index segments", { written, removed, uncovered });
   }
 }
 
@@ -207,8 +233,8 @@ function guarded(sites: readonly Site[], leases: readonly Lease[]): Site[] {
     guards.set(store, known);
     return known;
   };
-  return sites.map(({ store, prefix, objects, chunks }) => {
+  return sites.map(({ store, objects, chunks, ...rest }) => {
     const own = guard(objects);
-    return { store: guard(store), prefix, objects: own, chunks: chunks.over(own) };
+    return { ...rest, store: guard(store), objects: own, chunks: chunks.over(own) };
   });
 }

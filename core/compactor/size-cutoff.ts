@@ -9,6 +9,7 @@ import { DAY_MS } from "../model/schema.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Journal } from "../ports/journal.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
+import { parseListing, partitionDay } from "../store/segments/keys.ts";
 import { decodeMarks } from "./marks.ts";
 import { MARKS } from "./places.ts";
 
@@ -41,7 +42,7 @@ export async function sizeCutoff(sizeBytes: number, parts: SizeParts): Promise<n
   return cutoffMs;
 }
 
-/** Bytes of chunks by the day of their last line, and of everything that does not wait to be deleted. */
+/** Bytes of chunks and their segments by the day of their last line, and of everything that does not wait to be deleted. */
 async function weighDays(parts: SizeParts): Promise<{ days: Map<number, number>; total: number }> {
   const marked = await markedChunks(parts);
   const days = new Map<number, number>();
@@ -50,8 +51,8 @@ async function weighDays(parts: SizeParts): Promise<{ days: Map<number, number>;
     const name = parseChunkKey(key) ?? filesystemName(key);
     if (name !== undefined && marked.has(identity(name))) continue;
     total += size;
-    if (name === undefined) continue;
-    const day = Math.floor(name.throughMs / DAY_MS);
+    const day = name ? partitionDay(name) : parseListing([{ key, size }])[0]?.day;
+    if (day === undefined) continue;
     days.set(day, (days.get(day) ?? 0) + size);
   }
   return { days, total };

@@ -1,6 +1,6 @@
 /**
  * No answer depends on skip files: what Loki was asked gets Loki's answers with those that were made at the flush, with
- * damaged ones, without any, and with those that `compact skip-files` makes later.
+ * damaged ones, and without any.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -15,10 +15,9 @@ import {
 import { portableSearch } from "../bytes/search.ts";
 import { portableCodecs } from "../compress/table.ts";
 import type { GetOptions } from "../ports/object-store.ts";
-import { makeMissingSkipFiles } from "../repair/skip-files.ts";
 import { MemoryObjectStore } from "../sim/store.ts";
 import { makeSkipFile } from "../skip/make-file.ts";
-import { SKIP_PREFIX, SkipFiles } from "../store/skip-files.ts";
+import { SKIP_PREFIX } from "../store/skip-files.ts";
 
 const make = (chunk: Uint8Array) =>
   makeSkipFile(chunk, { codecs: portableCodecs, search: portableSearch });
@@ -73,19 +72,6 @@ for (const [file, withMetadata] of [
 
     for (const key of made.keys()) await objects.delete(key);
     assert.equal(await ask("deleted"), fetchedOfDamaged);
-
-    const report = await makeMissingSkipFiles({
-      store: objects,
-      indexPrefix: "index/",
-      chunks: bucketOver(objects).chunks,
-      skips: new SkipFiles({ objects, make }),
-      dryRun: false,
-      signal: new AbortController().signal,
-      onFinding: (finding) => assert.fail(JSON.stringify(finding)),
-    });
-    assert.equal(report.made, made.size);
-    // The same bytes, so the same answers.
-    assert.deepEqual(await skipFiles(objects), made);
   });
 }
 

@@ -10,11 +10,13 @@ import { DAY_MS, indexVersionOf, type Schema } from "../model/schema.ts";
 import { type Codecs, ENCODINGS } from "../ports/codecs.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
 import type { ChunkStore } from "../store/chunks/chunks.ts";
+import type { SegmentWriter } from "../store/segments/writer.ts";
 import { readIndex, seriesOf } from "./index-walk.ts";
 
 export interface MigrateTarget {
   readonly objects: ObjectStore;
   readonly chunks: ChunkStore;
+  readonly segmentWriter?: SegmentWriter | undefined;
   readonly indexPrefix: string;
   readonly schema: Schema;
 }

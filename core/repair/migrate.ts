@@ -164,6 +164,7 @@ class Migration {
       return false;
     }
     this.#add({ linesNamed: await writeIndex(name, written, this.#options) });
+    await this.#options.target.segmentWriter?.flush();
     this.#done.add(`${table}/${tenant}`);
     const { onTable, onState } = this.#options;
     await onState?.({ done: [...this.#done], counts: this.#counts });
@@ -200,7 +201,9 @@ class Migration {
         await found("damaged", `${damage.length} blocks are left out: ${damage[0]}`);
       if (object === undefined || ref === undefined) return;
       const { labels, fingerprint } = chunk;
-      await target.chunks.put({ tenant: literalTenant(tenant), labels, fingerprint, ref, object });
+      const stored = { tenant: literalTenant(tenant), labels, fingerprint, ref, object };
+      await target.chunks.put(stored);
+      await target.segmentWriter?.add(stored);
       written.push({ labels, fingerprint, ref });
       this.#add({ chunks: 1, linesIn, linesOut });
     } catch (error) {

@@ -213,6 +213,7 @@ class Verification {
     const { store, signal, sample } = this.#options;
     this.#skipFiles = await checkSkipFiles(store, {
       ...(signal && { signal }),
+      codecs: this.#options.codecs,
       isThere: async (id) => {
         const row = this.#named.refs.find(id);
         if (row !== undefined && this.#named.refs.isMarked(row)) return true;

@@ -25,9 +25,19 @@ import { packIndex } from "./index/packed-index.ts";
 import { MeteredSource } from "./metered-source.ts";
 import { ImpatientStore } from "./objects/impatient.ts";
 import { MeteredStore } from "./objects/metered.ts";
+import type { StartBuild } from "./segments/build.ts";
+import { type CatalogSettings, SegmentCatalog } from "./segments/catalog.ts";
+import { SegmentWriter } from "./segments/writer.ts";
 import type { ChunkPlace, ChunkSink, StoredChunk } from "./sink.ts";
 import type { MakeSkipFile } from "./skip-files.ts";
 import { StoreSource } from "./source.ts";
+
+export interface SegmentSettings extends CatalogSettings {
+  /** Without it segments are read and none are written. */
+  readonly startBuild?: StartBuild;
+  /** Puts and index uploads do not wait for segments. */
+  readonly inBackground?: boolean;
+}
 
 export interface BucketOptions {
   readonly objects: ObjectStore;
@@ -46,6 +56,7 @@ export interface BucketOptions {
   readonly indexPrefix: string;
   /** How index files are kept. */
   readonly keeping?: IndexKeeping;
+  readonly segments?: SegmentSettings;
   readonly meter?: Meter;
   /** The cache of the process. Without it the bucket has its own. */
   readonly memory?: MemoryCache;
@@ -70,6 +81,8 @@ export class Bucket implements ChunkSink {
   readonly spans: StoreSource["spans"];
   readonly files: IndexFiles;
   readonly chunks: ChunkStore;
+  readonly segments: SegmentCatalog;
+  readonly segmentWriter: SegmentWriter | undefined;
   readonly #options: BucketOptions;
   readonly #head: IndexHead | undefined;
   readonly #owns: (period: SchemaPeriod) => boolean;
@@ -110,6 +123,30 @@ export class Bucket implements ChunkSink {
       cacheBytes,
       ...known,
     });
+    const { enabled = true, startBuild, inBackground = false } = options.segments ?? {};
+    this.segments = new SegmentCatalog({
+      ...options.segments,
+      objects: asked(objects),
+      isLocal: form === "filesystem",
+      memory,
+      codecs,
+      clock,
+      journal,
+      meter,
+    });
+    if (enabled && startBuild !== undefined) {
+      this.segmentWriter = new SegmentWriter({
+        objects,
+        chunks: this.chunks,
+        startBuild,
+        inBackground,
+        codecs,
+        clock,
+        journal,
+        meter,
+        onWritten: (partition) => this.segments.invalidate(partition),
+      });
+    }
     const head = this.#head === undefined ? {} : { head: this.#head };
     const indexes = new Indexes({ files: this.files, owns, meter, ...known, ...head });
     const { chunks } = this;
@@ -176,6 +213,7 @@ export class Bucket implements ChunkSink {
   async put(chunk: StoredChunk): Promise<void> {
     await this.chunks.put(chunk);
     this.remember(chunk);
+    await this.segmentWriter?.add(chunk);
   }
 
   awaitsSkipFile(place: ChunkPlace): boolean {
@@ -206,6 +244,7 @@ export class Bucket implements ChunkSink {
       throw error;
     }
     done();
+    await this.segmentWriter?.flush();
   }
 
   /** What the head has, as index files. */

@@ -54,6 +54,16 @@ export const STORE: readonly Row[] = [
   ["lokits_cache_hits_total", "counter", "Lookups that the in-process cache answered."],
   ["lokits_cache_misses_total", "counter", "Lookups that the in-process cache did not answer."],
   ["lokits_cache_evictions_total", "counter", "Entries evicted from the in-process cache."],
+  [
+    "lokits_segment_coverage_ratio",
+    "gauge",
+    "Share of chunks with an index segment, in the days that the compactor maintains.",
+  ],
+  ["lokits_segment_lookups_total", "counter", "Chunks that queries looked up in index segments."],
+  ["lokits_segment_pending_chunks", "gauge", "Stored chunks that wait for their index segment."],
+  ["lokits_segment_written_bytes_total", "counter", "Bytes of index segments written."],
+  ["lokits_segments_written_total", "counter", "Index segments written."],
+  ["lokits_segments_damaged_total", "counter", "Index segments found damaged.", ONE],
   ["lokits_index_open_bytes", "gauge", "Index files that are kept open, decompressed."],
   ["loki_boltdb_shipper_compactor_running", "gauge", "Whether this process compacts.", ONE],
   [

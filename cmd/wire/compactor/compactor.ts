@@ -42,13 +42,15 @@ export function compactorSettings(config: Config): CompactorSettings & {
 }
 
 export function packingAfter(afterMs: number): PackSettings {
-  return { afterMs, codecs: packingElsewhere(runtime.codecs, runtime.workers) };
+  return { afterMs, codecs: packingElsewhere(runtime.codecs) };
 }
 
 export function sitesOf({ all }: Buckets): Site[] {
-  return all.map(({ indexObjects: store, indexPrefix: prefix, objects, chunks }) => {
-    return { store, prefix, objects, chunks };
-  });
+  return all.map(
+    ({ indexObjects: store, indexPrefix: prefix, objects, chunks, segments, segmentWriter }) => {
+      return { store, prefix, objects, chunks, segments, segmentWriter };
+    },
+  );
 }
 
 /** Tells one process from another in the lease. */

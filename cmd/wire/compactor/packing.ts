@@ -4,32 +4,21 @@ import { compressBeside } from "../../../adapters/bun/codecs.ts";
 import { release } from "../../../core/bytes/release.ts";
 import { takeSharedCopy } from "../../../core/bytes/spare.ts";
 import { type Codecs, ENCODINGS, type Encoding } from "../../../core/ports/codecs.ts";
-import type { PackResult, PackTask, PartWorkers } from "../../../core/query/exchange/tasks.ts";
+import { compressInBackground } from "../background.ts";
 
 /** Less is compressed sooner than sent. */
 const SENT_MIN = 64 << 10;
 /** Blocks on their way: when threads do not keep up, pushes take their part of the work. */
 const PENDING_MAX = 32;
-/** Compressing a byte takes as long as a scan of so many. */
-const WEIGHT = 16;
 
 /** Others take no longer than to be sent. */
 const SLOW: ReadonlySet<Encoding> = new Set([ENCODINGS.gzip, ENCODINGS.flate, ENCODINGS.zstd]);
 
-/** For the compactor, on the workers of queries. */
-export function packingElsewhere(codecs: Codecs, workers: PartWorkers): Codecs {
-  if (workers.width === 1) return codecs;
-  return sending(codecs, (encoding, bytes, hard) => {
-    if (!SLOW.has(encoding)) return undefined;
-    const task: PackTask = {
-      kind: "pack",
-      encoding,
-      hard,
-      bytes,
-      lineBytes: WEIGHT * bytes.length,
-    };
-    return workers.run(task).then((result) => (result as PackResult).packed);
-  });
+/** For the compactor. */
+export function packingElsewhere(codecs: Codecs): Codecs {
+  return sending(codecs, (encoding, bytes, hard) =>
+    SLOW.has(encoding) ? compressInBackground(encoding, bytes, hard) : undefined,
+  );
 }
 
 /** For pushes. The runtime's threads write the WAL too, so what takes long (`hard`) is no work for them. */

@@ -5,7 +5,7 @@ import type { LimitsOf } from "../../../core/model/limits.ts";
 import type { Schema } from "../../../core/model/schema.ts";
 import type { Journal } from "../../../core/ports/journal.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
-import { Bucket } from "../../../core/store/bucket.ts";
+import { Bucket, type SegmentSettings } from "../../../core/store/bucket.ts";
 import { discoverSchema } from "../../../core/store/index/discover.ts";
 import type { IndexKeeping } from "../../../core/store/index/index-files.ts";
 import type { UnreadPeriod } from "../../../core/store/index/unread-periods.ts";
@@ -15,6 +15,7 @@ import { UsageError } from "../../common/flags.ts";
 import { COMMAND_LIMITS } from "../query/command-limits.ts";
 import { runtime } from "../runtime.ts";
 import { assertBucketExists, assertCanBeWritten } from "./bucket-exists.ts";
+import { commandSegments } from "./segments.ts";
 import { makeSkipFile } from "./skip-files.ts";
 import { openStore } from "./store.ts";
 import { type ConfiguredStore, type PeriodStore, storeOfConfig } from "./store-config.ts";
@@ -79,6 +80,7 @@ export interface BucketParts {
   readonly isQueried?: boolean;
   readonly skipCacheBytes?: number;
   readonly skipFilesLater?: boolean;
+  readonly segments?: SegmentSettings;
   readonly memory?: MemoryCache;
   readonly cacheBytes?: number;
   /** How each store's index files are kept, in the order of the stores. */
@@ -148,6 +150,7 @@ function makeBucket(
     ...(periods !== undefined && { periods }),
     ...(indexObjects !== undefined && { indexObjects }),
     makeSkipFile,
+    segments: commandSegments(),
     ...parts,
     keeping,
   });

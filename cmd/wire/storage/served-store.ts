@@ -24,6 +24,7 @@ import { memoryLimit } from "../memory.ts";
 import { runtime } from "../runtime.ts";
 import { bucketsOf } from "./bucket.ts";
 import { behindCaches, memoryCache } from "./caches.ts";
+import { serverSegments } from "./segments.ts";
 import { IN_IDLE_TIME, skipCacheBytes, skippingOf } from "./skip-files.ts";
 import type { ConfiguredStore, PeriodStore } from "./store-config.ts";
 
@@ -39,6 +40,9 @@ export interface ServedStoreParts {
 
 /** Who reads or writes what others do too. */
 const CACHING: readonly string[] = ["ingester", "querier", "index-gateway", "ruler"];
+
+/** How long a stop waits for index segments. The compactor builds the rest later. */
+const SEGMENT_DRAIN_MS = 5000;
 
 export class ServedStore {
   readonly buckets: Buckets;
@@ -90,6 +94,7 @@ export class ServedStore {
       meter,
       uploader,
       keepings,
+      segments: serverSegments(config, storage.stores.length),
       memory: memoryCache(config),
       isQueried: parts.roles.includes("querier"),
       skipCacheBytes: skipCacheBytes(config) / storage.stores.length,
@@ -132,6 +137,9 @@ export class ServedStore {
   }
 
   async close(): Promise<void> {
+    const stopMs = this.#parts.config.ms("server.graceful_shutdown_timeout");
+    const drainMs = Math.min(SEGMENT_DRAIN_MS, stopMs / 6);
+    await Promise.all(this.buckets.all.map(({ segmentWriter }) => segmentWriter?.close(drainMs)));
     this.#ending.abort();
     await this.#running;
   }

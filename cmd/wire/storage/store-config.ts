@@ -48,10 +48,16 @@ export function throughCalls(
   storage: ConfiguredStore,
   calls: Pick<StoreCalls, "through">,
 ): ConfiguredStore {
+  // The compactor recognizes periods that share a store by its identity.
+  const wrapped = new Map<ObjectStore, ObjectStore>();
+  const wrap = (store: ObjectStore) => {
+    if (!wrapped.has(store)) wrapped.set(store, calls.through(store));
+    return wrapped.get(store)!;
+  };
   const stores = storage.stores.map(({ objects, indexObjects, ...rest }) => ({
     ...rest,
-    objects: calls.through(objects),
-    ...(indexObjects && { indexObjects: calls.through(indexObjects) }),
+    objects: wrap(objects),
+    ...(indexObjects && { indexObjects: wrap(indexObjects) }),
   }));
   return { ...storage, stores };
 }

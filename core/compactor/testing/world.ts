@@ -25,7 +25,7 @@ import type { ObjectStore } from "../../ports/object-store.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
-import { Bucket } from "../../store/bucket.ts";
+import { Bucket, type SegmentSettings } from "../../store/bucket.ts";
 import { openIndexFile } from "../../store/index/stored-index.ts";
 import { decodeMarks, nameText } from "../marks.ts";
 import type { PassOptions } from "../pass-options.ts";
@@ -88,8 +88,8 @@ export class World {
   /** Stores chunks of one stream each and an index file that names them, as an ingester does. */
   async store(
     chunks: readonly { tenant: string; labels: Record<string, string>; lines: readonly Line[] }[],
+    bucket = this.bucket(`up-${this.#uploads++}`),
   ): Promise<void> {
-    const bucket = this.#bucket(`up-${this.#uploads++}`);
     for (const { tenant, labels, lines } of chunks) {
       const set = labelsOf(labels);
       const block = blockOf(lines.map(({ timeMs, ...rest }) => ({ time: nsOf(timeMs), ...rest })));
@@ -134,7 +134,7 @@ export class World {
     settings: Partial<RetentionSettings> = {},
     { store = this.objects, ...more }: Partial<PassOptions> & { store?: ObjectStore } = {},
   ): PassOptions {
-    const chunks = this.#bucket("compactor").chunks.over(store);
+    const chunks = this.bucket("compactor").chunks.over(store);
     return {
       sites: [{ store, prefix: "index/", objects: store, chunks }],
       schema: SCHEMA,
@@ -187,7 +187,7 @@ export class World {
 
   /** A source with its own view of the index, as a running server has it. */
   source(): Bucket["source"] {
-    return this.#bucket("querier").source;
+    return this.bucket("querier").source;
   }
 
   /** The chunks that index files name, each once. */
@@ -223,7 +223,7 @@ export class World {
     return keys;
   }
 
-  #bucket(uploader: string): Bucket {
+  bucket(uploader: string, segments: SegmentSettings = {}): Bucket {
     return new Bucket({
       objects: this.objects,
       codecs: CODECS,
@@ -234,6 +234,7 @@ export class World {
       form: "plain",
       indexPrefix: "index/",
       uploader,
+      segments,
     });
   }
 }

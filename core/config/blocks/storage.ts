@@ -80,7 +80,7 @@ export const STORAGE: readonly Row[] = [
     "0",
     "store.skip-cache-bytes",
     {
-      ours: "skip files that stay in memory; 0 is a twelfth of what the process may use, 640MB at most",
+      ours: "decoded sections of index segments that stay in memory; 0 is a twelfth of what the process may use, 96MB at most",
     },
   ],
   [
@@ -89,7 +89,7 @@ export const STORAGE: readonly Row[] = [
     "true",
     "store.skip-files",
     {
-      ours: "chunks get a small file beside them, below lokits/skip/, that lets queries pass over their text",
+      ours: "write and use index segments, below lokits/segments/, which let queries skip the text of chunks",
     },
   ],
   [

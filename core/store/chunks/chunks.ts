@@ -71,7 +71,7 @@ export class ChunkStore {
 
   /** The same chunks through another way to the same store, such as one that refuses writes. */
   over(objects: ObjectStore): ChunkStore {
-    return new ChunkStore({ ...this.#options, objects, cacheBytes: 0 });
+    return new ChunkStore({ ...this.#options, objects, cacheBytes: 0, makeSkipFile: undefined });
   }
 
   async put({ tenant, fingerprint, ref, object, filters }: StoredChunk): Promise<void> {

@@ -67,6 +67,8 @@ export class Buckets implements ChunkSink {
     for (const bucket of this.all) if (bucket.takes(chunk.ref)) await bucket.chunks.put(chunk);
     // All or none: a put that failed half way comes again, and a table must not name a chunk twice.
     this.remember(chunk);
+    // A segment belongs with the table of the day on which its chunks end.
+    await this.all.findLast((bucket) => bucket.takes(chunk.ref))?.segmentWriter?.add(chunk);
   }
 
   /** Names a chunk that is stored in the next index files. */

@@ -1,0 +1,47 @@
+/** The main file of the threads that build index segments and compress cold chunks. */
+import { bunCodecs } from "../adapters/bun/codecs.ts";
+import { collectGarbage } from "../adapters/bun/garbage.ts";
+import { serveTasks } from "../adapters/bun/threads.ts";
+import { Unavailable } from "../core/model/errors.ts";
+import type { Encoding } from "../core/ports/codecs.ts";
+import type { SegmentInput } from "../core/segment/builder.ts";
+import { type SegmentBuild, startInlineBuild } from "../core/store/segments/build.ts";
+
+export type BackgroundTask =
+  | {
+      readonly kind: "compress";
+      readonly encoding: Encoding;
+      readonly bytes: Uint8Array;
+      readonly hard: boolean;
+    }
+  | {
+      readonly kind: "add";
+      readonly build: number;
+      readonly isFirst: boolean;
+      readonly inputs: readonly SegmentInput[];
+    }
+  | { readonly kind: "finish" | "cancel"; readonly build: number };
+
+/** An idle thread allocates nothing, so its garbage would stay until the next task. */
+const IDLE_MS = 500;
+
+const builds = new Map<number, SegmentBuild>();
+let idleTimer: ReturnType<typeof setTimeout> | undefined;
+
+async function runTask(task: BackgroundTask): Promise<unknown> {
+  if (task.kind === "compress") return await bunCodecs.compress(task.encoding, task.bytes, task);
+  if (task.kind === "cancel") return builds.delete(task.build);
+  if (task.kind === "add" && task.isFirst) builds.set(task.build, startInlineBuild(bunCodecs));
+  const build = builds.get(task.build);
+  if (build === undefined) throw new Unavailable("the thread that began the segment has ended");
+  if (task.kind === "add") return await build.add(task.inputs);
+  builds.delete(task.build);
+  return await build.finish();
+}
+
+serveTasks((task: BackgroundTask) => {
+  clearTimeout(idleTimer);
+  return runTask(task).finally(() => {
+    idleTimer = setTimeout(() => collectGarbage(true), IDLE_MS);
+  });
+});

@@ -1,0 +1,51 @@
+/** Threads for work that no query waits for. They start on first use. */
+import { basename } from "node:path";
+import { mainFile, Threads } from "../../adapters/bun/threads.ts";
+import type { Encoding } from "../../core/ports/codecs.ts";
+import type { BuiltSegment } from "../../core/segment/builder.ts";
+import { type SegmentBuild, startInlineBuild } from "../../core/store/segments/build.ts";
+import type { BackgroundTask } from "../background-thread.ts";
+import { programState } from "../common/program-state.ts";
+import { memoryLimit } from "./memory.ts";
+import { runtime } from "./runtime.ts";
+
+/** A thread needs some tens of megabytes for itself. */
+const MIN_MEMORY_BYTES = 500 << 20;
+/** A smaller segment is built before a thread has started. */
+const INLINE_BUILD_KB = 256;
+
+/** A thread runs the program's own file, which tests and users of the library do not have. */
+const HAS_THREADS =
+  programState.isProgram &&
+  /^lokits(\.[jt]s|\.exe)?$/.test(basename(mainFile())) &&
+  memoryLimit() >= MIN_MEMORY_BYTES;
+
+// Builds outrank query threads: queries over uncovered chunks would otherwise starve them.
+const builder = new Threads<BackgroundTask, unknown>({ role: "background", width: 1, niceness: 8 });
+const compressors = new Threads<BackgroundTask, Uint8Array>({ role: "background", niceness: 12 });
+let lastBuild = 0;
+
+export function startSegmentBuild(expectedKb: number): SegmentBuild {
+  if (!HAS_THREADS || expectedKb < INLINE_BUILD_KB)
+    return startInlineBuild(runtime.codecs, runtime.clock);
+  const build = ++lastBuild;
+  let batches = 0;
+  return {
+    add: (inputs) =>
+      builder.run({ kind: "add", build, isFirst: batches++ === 0, inputs }) as Promise<boolean>,
+    finish: () => builder.run({ kind: "finish", build }) as Promise<BuiltSegment>,
+    // It fails only when the thread has ended, and the build with it.
+    cancel: () => void builder.run({ kind: "cancel", build }).catch(() => {}),
+  };
+}
+
+/** Undefined where there are no threads. */
+export function compressInBackground(
+  encoding: Encoding,
+  bytes: Uint8Array,
+  hard: boolean,
+): Promise<Uint8Array> | undefined {
+  if (!HAS_THREADS) return undefined;
+  // A view would be sent with all of its buffer.
+  return compressors.run({ kind: "compress", encoding, bytes: new Uint8Array(bytes), hard });
+}
