@@ -11,7 +11,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { ALL_ROLES } from "../cmd/testing/cluster.ts";
-import { SHARED, withoutShared } from "../cmd/testing/corpus.ts";
+import { readRecorded, recordedLines, replay } from "../fixtures/golden/recordings.ts";
+import { same } from "../fixtures/logql/recorded.ts";
 import { faultsOf } from "./cluster/faults.ts";
 import { Ledger } from "./cluster/ledger.ts";
 import { Network } from "./cluster/network.ts";
@@ -34,23 +35,39 @@ const folder = mkdtempSync(join(tmpdir(), "lokits-faults-"));
 console.log(`data, settings and logs are in ${folder}`);
 const topology = await startTopology({ folder, roles, network });
 
-/** Runs one of the tools that come with the recordings against the gateway. */
-async function succeeds(tool: string, ...args: string[]): Promise<boolean> {
-  if (withoutShared) {
-    console.log(`no ${tool}: ${withoutShared}`);
-    return true;
-  }
-  const child = Bun.spawn([process.execPath, join(SHARED, "tools", tool), topology.url, ...args]);
-  const said = await new Response(child.stdout).text();
-  console.log(said);
-  return (await child.exited) === 0 || (said.endsWith(" 1 failed\n") && STALE_COLUMN.test(said));
+/** Pushes the lines that Loki's recorded answers are about. */
+async function pushCorpus(): Promise<boolean> {
+  const streams = recordedLines({ seed: 1, lines: 6000, pods: 3 }).map(({ labels, ts, line }) => ({
+    stream: labels,
+    values: [[ts, line]],
+  }));
+  const response = await fetch(`${topology.url}/loki/api/v1/push`, {
+    method: "POST",
+    headers: { "Content-Type": "application/json" },
+    body: JSON.stringify({ streams }),
+  });
+  if (!response.ok) console.log(`push: ${response.status} ${await response.text()}`);
+  return response.ok;
+}
+
+async function hasRecordedAnswers(): Promise<boolean> {
+  const results = await replay(
+    readRecorded("answers.json"),
+    (path) => fetch(topology.url + path),
+    same,
+  );
+  const failed = results.flatMap(({ difference }) => difference ?? []);
+  console.log(
+    [...failed, `${results.length - failed.length} passed, ${failed.length} failed`].join("\n"),
+  );
+  return failed.every((text) => STALE_COLUMN.test(text));
 }
 
 const ledger = new Ledger(topology.url);
 const over = new AbortController();
 const work = [ledger.write(over.signal), ledger.read(over.signal)];
 while (ledger.acknowledged < 300) await Bun.sleep(100);
-const isPushed = await succeeds("push.mjs", "--seed", "1", "--lines", "6000");
+const isPushed = await pushCorpus();
 const [once, ...again] = faultsOf(topology, network, Number(values["cut-seconds"]));
 const startMs = Date.now();
 for (let turn = 0; Date.now() - startMs < 60_000 * Number(values.minutes); turn++) {
@@ -70,6 +87,6 @@ console.log(
   `${acknowledged} acknowledged, ${lost} lost, ${twice} twice, ${wrong.length} wrong counts`,
   ...wrong,
 );
-const isRight = await succeeds("compare.mjs", join(SHARED, "golden/answers.json"));
+const isRight = await hasRecordedAnswers();
 await topology.stop();
 process.exit(isPushed && isRight && lost + twice + wrong.length === 0 ? 0 : 1);

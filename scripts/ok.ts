@@ -1,11 +1,13 @@
 /**
  * The one gate: format and lint, types, layers, all tests on Bun, core's own tests on Node and Deno.
  * `--tests` runs the tests only, `--static` all but the tests. The last line counts every test of every run.
+ * With `--no-skips` a skipped test fails the run unless skipped-tests.ts allows it.
  */
 import { spawn, spawnSync } from "node:child_process";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
+import { unexpectedSkips } from "./skipped-tests.ts";
 
 const root = resolve(import.meta.dirname, "..");
 const bin = (name: string) => join(root, "node_modules/.bin", name);
@@ -92,6 +94,11 @@ async function tests(title: string, run: Run, count: (output: string) => Counts)
   if (status !== 0 && counts.failed === 0) counts.failed = 1;
   if (counts.passed === 0) counts.failed += 1;
   if (counts.failed > 0) console.log(withoutPasses(output).slice(-60_000));
+  for (const name of unexpectedSkips(output, counts.skipped)) {
+    const isFailure = process.argv.includes("--no-skips");
+    console.log(`${isFailure ? "must not be skipped" : "skipped"}: ${name}`);
+    if (isFailure) counts.failed += 1;
+  }
   totals.passed += counts.passed;
   totals.failed += counts.failed;
   totals.skipped += counts.skipped;

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { test } from "node:test";
-import { SHARED, withoutShared } from "../testing/corpus.ts";
+import { GOLDEN } from "../../fixtures/golden/recordings.ts";
 import { inFolder, lokits } from "../testing/process.ts";
 
 const T0 = 1_795_416_945_000_000_000n; // 2026-11-23T06:55:45Z
@@ -350,10 +350,8 @@ test("headers: tenant, tags, tokens from files, a header of another name", async
   });
 });
 
-test("a bucket answers labels, series, stats and volume without a server", {
-  skip: withoutShared,
-}, async () => {
-  const store = ["--store", `file://${join(SHARED, "golden/buckets/v13-zstd")}`];
+test("a bucket answers labels, series, stats and volume without a server", async () => {
+  const store = ["--store", `file://${join(GOLDEN, "buckets/v13-zstd")}`];
   const names = (await lokits(["labels", ...store])).stdout.trimEnd().split("\n");
   assert.ok(names.includes("app"), names.join());
   const apps = (await lokits(["labels", "app", ...store])).stdout.trimEnd().split("\n");

@@ -3,14 +3,7 @@ import assert from "node:assert/strict";
 import { cp, mkdir, readdir, readFile, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
-import {
-  ALL,
-  BUCKETS,
-  corpusEntries,
-  corpusOf,
-  printedEntries,
-  withoutShared,
-} from "../testing/corpus.ts";
+import { ALL, BUCKETS, corpusEntries, corpusOf, printedEntries } from "../testing/corpus.ts";
 import { inFolder, lokits } from "../testing/process.ts";
 
 function tenantsOf(bucket: string): string[] {
@@ -40,9 +33,7 @@ async function filesIn(folder: string): Promise<string[]> {
     .sort();
 }
 
-test("compact rebuild: after the whole index is gone every line is found again", {
-  skip: withoutShared,
-}, async () => {
+test("compact rebuild: after the whole index is gone every line is found again", async () => {
   for (const bucket of ["v11-snappy", "v12-lz4", "s3-v12-snappy", "v13-gzip", "multi-tenant"]) {
     await inFolder(async (folder) => {
       await cp(join(BUCKETS, bucket), folder, { recursive: true });
@@ -59,9 +50,7 @@ test("compact rebuild: after the whole index is gone every line is found again",
   }
 });
 
-test("compact verify: exit code 1 and a line an object when anything is wrong", {
-  skip: withoutShared,
-}, async () => {
+test("compact verify: exit code 1 and a line an object when anything is wrong", async () => {
   await inFolder(async (folder) => {
     await cp(join(BUCKETS, "v12-zstd"), folder, { recursive: true });
     const sound = await lokits(["compact", "verify", "--store", folder, "-o", "jsonl"]);
@@ -92,9 +81,7 @@ test("compact verify: exit code 1 and a line an object when anything is wrong", 
   });
 });
 
-test("compact inspect prints the lines of a chunk and the series of an index file, from files too", {
-  skip: withoutShared,
-}, async () => {
+test("compact inspect prints the lines of a chunk and the series of an index file, from files too", async () => {
   const bucket = join(BUCKETS, "v13-snappy");
   const chunks = await filesIn(join(bucket, "fake"));
   let lines = 0;
@@ -125,9 +112,7 @@ test("compact inspect prints the lines of a chunk and the series of an index fil
   assert.equal((await lokits(["compact", "inspect", "--store", bucket, "no/such"])).code, 1);
 });
 
-test("compact stats counts lines, streams and values by tenant and day", {
-  skip: withoutShared,
-}, async () => {
+test("compact stats counts lines, streams and values by tenant and day", async () => {
   const store = join(BUCKETS, "multi-tenant-compacted");
   const { stdout, code } = await lokits(["compact", "stats", "--store", store, "-o", "jsonl"]);
   assert.equal(code, 0);
@@ -155,9 +140,7 @@ test("compact stats counts lines, streams and values by tenant and day", {
   assert.match(text.stdout, /… 6 labels more/);
 });
 
-test("compact migrate: the same lines in another encoding, schema and tenant", {
-  skip: withoutShared,
-}, async () => {
+test("compact migrate: the same lines in another encoding, schema and tenant", async () => {
   await inFolder(async (folder) => {
     const [zstd, resume] = [join(folder, "zstd"), join(folder, "state.json")];
     const bucket = join(BUCKETS, "v11-snappy");
@@ -195,9 +178,7 @@ test("compact migrate: the same lines in another encoding, schema and tenant", {
   });
 });
 
-test("a bucket that Loki wrote gets skip files and smaller chunks, and keeps its lines", {
-  skip: withoutShared,
-}, async () => {
+test("a bucket that Loki wrote gets skip files and smaller chunks, and keeps its lines", async () => {
   await inFolder(async (store) => {
     await cp(join(BUCKETS, "v13-gzip"), store, { recursive: true });
     const f = async (...args: string[]) => {
@@ -279,7 +260,7 @@ test("what is no bucket passes for none, and nothing is made there", async () =>
   });
 });
 
-test("a tenant that the bucket has not is named", { skip: withoutShared }, async () => {
+test("a tenant that the bucket has not is named", async () => {
   await inFolder(async (cwd) => {
     const store = ["--store", join(BUCKETS, "v12-zstd"), "--tenant", "nosuch"];
     for (const tool of [["stats"], ["rebuild"], ["migrate", "--to", "target"]]) {
@@ -291,9 +272,7 @@ test("a tenant that the bucket has not is named", { skip: withoutShared }, async
   });
 });
 
-test("a configuration with two stores has both of them verified, counted and mended", {
-  skip: withoutShared,
-}, async () => {
+test("a configuration with two stores has both of them verified, counted and mended", async () => {
   await inFolder(async (cwd) => {
     for (const store of ["old", "new"])
       await cp(join(BUCKETS, "multi-tenant"), join(cwd, store), { recursive: true });

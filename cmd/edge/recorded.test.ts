@@ -3,22 +3,16 @@ import assert from "node:assert/strict";
 import { readdir, readFile } from "node:fs/promises";
 import { join, relative } from "node:path";
 import { test } from "node:test";
-import { comparison, type Recorded, readCorpus } from "../../fixtures/logql/recorded.ts";
+import { readRecorded, replay } from "../../fixtures/golden/recordings.ts";
+import { type Recorded, readCorpus, same } from "../../fixtures/logql/recorded.ts";
 import { withoutWorkerd } from "../../scripts/services/miniflare.ts";
 import { MockS3 } from "../../scripts/services/mock-s3.ts";
 import { startS3rver } from "../../scripts/services/s3rver.ts";
-import {
-  BUCKETS,
-  corpusEntries,
-  corpusOf,
-  entryText,
-  SHARED,
-  withoutShared,
-} from "../testing/corpus.ts";
+import { BUCKETS, corpusEntries, corpusOf, entryText } from "../testing/corpus.ts";
 import { LISTING_MS } from "./limits.ts";
 import { bindingsFor, type Deployed, withWorker } from "./testing/deployed.ts";
 
-const options = { skip: withoutShared || withoutWorkerd, timeout: 300_000 };
+const options = { skip: withoutWorkerd, timeout: 300_000 };
 const WINDOW = { start: "1698462000", end: "1698483600" };
 
 test(
@@ -67,9 +61,7 @@ test(
   "what is pushed gives Loki's answers after the next round, and after a compaction",
   options,
   async () => {
-    const requests = JSON.parse(
-      await readFile(join(SHARED, "golden/answers.json"), "utf8"),
-    ) as Recorded[];
+    const requests = readRecorded("answers.json");
     const s3 = await startS3rver();
     await s3.makeBucket("logs");
     await withWorker({ bindings: bindingsFor(s3, "logs/edge") }, async (worker) => {
@@ -106,17 +98,6 @@ async function entriesOf(worker: Deployed): Promise<string[]> {
 }
 
 async function differences(worker: Deployed, requests: readonly Recorded[]): Promise<string[]> {
-  const same = await comparison();
-  const found: string[] = [];
-  for (const request of requests) {
-    const pairs = Object.entries(request.params).flatMap(([name, values]) =>
-      [values].flat().map((value) => [name, String(value)]),
-    );
-    const response = await worker.ask(`${request.path}?${new URLSearchParams(pairs)}`);
-    const isJson = response.headers.get("content-type")?.includes("json");
-    const body = await (isJson ? response.json() : response.text());
-    const difference = same(request, { status: response.status, body });
-    if (difference !== null) found.push(`${request.id} ${difference}`);
-  }
-  return found;
+  const results = await replay(requests, (path) => worker.ask(path), same);
+  return results.flatMap(({ difference }) => difference ?? []);
 }

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { BUCKETS, corpusEntries, corpusOf, entryText, withoutShared } from "../testing/corpus.ts";
+import { BUCKETS, corpusEntries, corpusOf, entryText } from "../testing/corpus.ts";
 import { fakeLoki, streamsJson } from "../testing/fake-loki.ts";
 import { inFolder } from "../testing/process.ts";
 import * as library from "./library.ts";
@@ -16,9 +16,7 @@ test("it offers what its types say", () => {
 
 const BUCKET = "multi-tenant";
 
-test("openBucket() gives every line of a recorded bucket, and its numbers", {
-  skip: withoutShared,
-}, async () => {
+test("openBucket() gives every line of a recorded bucket, and its numbers", async () => {
   const address = join(BUCKETS, BUCKET);
   await assert.rejects(library.openBucket(address), /2 tenants \(team-a, team-b/);
   const logs = await library.openBucket(address, { tenant: "team-a" });

@@ -1,18 +1,17 @@
-/** Files as people have them (shared/cases): what each line's time is, what is read of packed and foreign ones, what is said. */
+/** Files as people have them: what each line's time is, what is read of packed and foreign ones, what is said. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { SHARED, withoutShared } from "../testing/corpus.ts";
+import { unpack } from "../../fixtures/unpack.ts";
 import { type Finished, inFolder, lokits, program } from "../testing/process.ts";
 import { queryPlainFiles } from "./file-query.ts";
 import { openFiles } from "./plain-files.ts";
 import { queryOfText } from "./search-text.ts";
 import type { UserQuery } from "./user-query.ts";
 
-const CASES = join(SHARED, "cases");
-const FILES = join(CASES, "files");
+const FILES = unpack("files/samples.tar.gz");
 const WORDS = { isFixed: false, ignoresCase: false, wholeWords: false, isInverted: false };
 const ALL: UserQuery = {
   ...{ text: "", start: undefined, end: undefined, at: undefined, step: undefined },
@@ -48,7 +47,7 @@ async function given(
   return { lines, times, troubles };
 }
 
-test("each line has its own time, in whatever form", { skip: withoutShared }, async () => {
+test("each line has its own time, in whatever form", async () => {
   const f = async (name: string, ...times: string[]) =>
     assert.deepEqual((await given(name)).times, times, name);
   const seconds = (...all: string[]) => all.map((second) => `10-28T03:00:${second}`);
@@ -74,9 +73,7 @@ test("each line has its own time, in whatever form", { skip: withoutShared }, as
   );
 });
 
-test("files and their rotated parts are one run; bounds go by the times of lines", {
-  skip: withoutShared,
-}, async () => {
+test("files and their rotated parts are one run; bounds go by the times of lines", async () => {
   const names = ["app.log", "app.log.1", "app.log.2.gz", "other.log"].map(
     (name) => `order/${name}`,
   );
@@ -90,9 +87,7 @@ test("files and their rotated parts are one run; bounds go by the times of lines
   assert.deepEqual(last.times, ["12-18T14:00:00.000", "12-18T14:45:00.000"]);
 });
 
-test("what is packed is read by its content, and a cut file gives its lines", {
-  skip: withoutShared,
-}, async () => {
+test("what is packed is read by its content, and a cut file gives its lines", async () => {
   const line = "2023-10-28T03:00:01Z ERROR boom";
   for (const name of [
     ...[
@@ -117,9 +112,7 @@ test("what is packed is read by its content, and a cut file gives its lines", {
   assert.match(cut.troubles.join(), /compressed\/trunc\.log\.gz is cut short or damaged/);
 });
 
-test("UTF-16 and byte order marks are read, other bytes stay", {
-  skip: withoutShared,
-}, async () => {
+test("UTF-16 and byte order marks are read, other bytes stay", async () => {
   for (const name of ["encodings/powershell.log", "encodings/powershell-be.log"]) {
     const { lines, times } = await given(name, { text: "ERROR" });
     assert.deepEqual(
@@ -144,9 +137,7 @@ test("UTF-16 and byte order marks are read, other bytes stay", {
   assert.match(printed.toString(), /J {3}o {3}s 351/);
 });
 
-test("folders are searched; what cannot be read is named and the rest goes on", {
-  skip: withoutShared,
-}, async () => {
+test("folders are searched; what cannot be read is named and the rest goes on", async () => {
   const { lines } = await given("folders", { text: "ERROR in" });
   assert.deepEqual(lines.toSorted(), ["ERROR in d", "ERROR in sub"]);
   assert.deepEqual((await given("folders/nul.log", { text: "ERROR" })).lines, ["one\0two ERROR"]);
@@ -160,17 +151,14 @@ test("folders are searched; what cannot be read is named and the rest goes on", 
 
 const codeOf = ({ code }: Finished) => code;
 
-test("cases of reading: order, long lines, UTF-16, exit codes", {
-  skip: withoutShared,
-}, async () => {
-  const folder = join(CASES, "reading");
-  const trace = join(folder, "stdin-order/tb.log");
+test("cases of reading: order, long lines, UTF-16, exit codes", async () => {
+  const trace = join(FILES, "formats/traceback.log");
   const text = readFileSync(trace, "utf8");
   const around = await lokits(["query", '|= "Traceback"', trace, "-C", "2", "-q", "-o", "raw"]);
   assert.equal(around.stdout, text.split("\n").slice(0, 5).join("\n").concat("\n"));
   const piped = await lokits(["query", '|~ "."', "--stdin", "-q", "-o", "raw"], { stdin: text });
   assert.equal(piped.stdout, text);
-  const utf16 = join(folder, "file-encodings/utf16.log");
+  const utf16 = join(FILES, "encodings/utf16.log");
   assert.equal(codeOf(await lokits(["query", '|= "error"', utf16, "--fail-on-match"])), 1);
   await inFolder(async (cwd) => {
     writeFileSync(join(cwd, "big.log"), `${"a".repeat(18 << 20)} needle\nshort\n`);

@@ -4,6 +4,7 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { gzipSync, zstdCompressSync } from "node:zlib";
+import { GOLDEN } from "../../fixtures/golden/recordings.ts";
 import {
   ALL,
   BUCKETS,
@@ -11,14 +12,10 @@ import {
   corpusOf,
   nanoseconds,
   printedEntries,
-  SHARED,
-  withoutShared,
 } from "../testing/corpus.ts";
 import { inFolder, lokits } from "../testing/process.ts";
 
-test("query --store gives exactly the lines of every recorded bucket, in order, tenants apart", {
-  skip: withoutShared,
-}, async () => {
+test("query --store gives exactly the lines of every recorded bucket, in order, tenants apart", async () => {
   const buckets = readdirSync(BUCKETS);
   assert.equal(buckets.length, 19);
   for (const bucket of buckets) {
@@ -49,7 +46,7 @@ test("query --store gives exactly the lines of every recorded bucket, in order, 
   }
 });
 
-test("query --store wants to know which of several tenants", { skip: withoutShared }, async () => {
+test("query --store wants to know which of several tenants", async () => {
   const { stderr, code } = await lokits([
     ...ALL,
     "--store",
@@ -59,9 +56,7 @@ test("query --store wants to know which of several tenants", { skip: withoutShar
   assert.match(stderr, /2 tenants \(team-a, team-b/);
 });
 
-test("query --store prints a table for numbers, with bounds and steps of the bucket itself", {
-  skip: withoutShared,
-}, async () => {
+test("query --store prints a table for numbers, with bounds and steps of the bucket itself", async () => {
   const store = ["--store", `file://${join(BUCKETS, "v12-gzip")}`];
   const { stdout, code } = await lokits([
     "query",
@@ -85,9 +80,7 @@ test("query --store prints a table for numbers, with bounds and steps of the buc
   assert.match(lines.stdout, /^\{"metric":\{"app":"auth"\},"values":\[\[1698\d+,"0\.0/);
 });
 
-test("wal-replay gives exactly the lines of every recorded WAL", {
-  skip: withoutShared,
-}, async () => {
+test("wal-replay gives exactly the lines of every recorded WAL", async () => {
   const five = { seed: 5, lines: 900, pods: 1 };
   const wanted: Record<string, string[]> = {
     "291": corpusEntries(five),
@@ -99,7 +92,7 @@ test("wal-replay gives exactly the lines of every recorded WAL", {
     "37": corpusEntries({ ...five, meta: true }),
   };
   for (const [name, entries] of Object.entries(wanted)) {
-    const dir = join(SHARED, "golden/wal", name);
+    const dir = join(GOLDEN, "wal", name);
     const { stdout, code } = await lokits(["wal-replay", dir, "--output", "jsonl"]);
     assert.equal(code, 0);
     assert.deepEqual(printedEntries(stdout), entries, name);
@@ -107,9 +100,9 @@ test("wal-replay gives exactly the lines of every recorded WAL", {
   }
 });
 
-test("wal-replay --store puts a WAL into a bucket", { skip: withoutShared }, async () => {
+test("wal-replay --store puts a WAL into a bucket", async () => {
   await inFolder(async (folder) => {
-    const dir = join(SHARED, "golden/wal/37");
+    const dir = join(GOLDEN, "wal/37");
     const stored = await lokits(["wal-replay", dir, "--store", folder]);
     assert.equal(stored.code, 0, stored.stderr);
     const { stdout } = await lokits([...ALL, "--store", folder]);

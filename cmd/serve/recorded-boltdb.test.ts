@@ -1,21 +1,13 @@
 /** Buckets that Loki wrote with boltdb-shipper (shared/golden/boltdb): every line of them, and the answers that Loki gave. */
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
 import { cp, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { test } from "node:test";
-import {
-  ALL,
-  type CorpusOptions,
-  corpusEntries,
-  printedEntries,
-  SHARED,
-  sharedTool,
-  withoutShared,
-} from "../testing/corpus.ts";
+import { GOLDEN, readRecorded, replay } from "../../fixtures/golden/recordings.ts";
+import { ALL, type CorpusOptions, corpusEntries, printedEntries } from "../testing/corpus.ts";
 import { inFolder, lokits, startServer } from "../testing/process.ts";
 
-const GOLDEN = resolve(SHARED, "golden/boltdb");
+const RECORDED = resolve(GOLDEN, "boltdb");
 const ONE = { seed: 41, lines: 1500, pods: 2 };
 const TENANTS = {
   "team-a": { seed: 41, lines: 800, pods: 1 },
@@ -32,11 +24,9 @@ const BUCKETS: Readonly<Record<string, Readonly<Record<string, CorpusOptions>>>>
 };
 
 for (const [name, tenants] of Object.entries(BUCKETS)) {
-  test(`${name} reads back line for line without a configuration`, {
-    skip: withoutShared,
-  }, async () => {
+  test(`${name} reads back line for line without a configuration`, async () => {
     for (const [tenant, corpus] of Object.entries(tenants)) {
-      const store = `file://${GOLDEN}/buckets/${name}`;
+      const store = `file://${RECORDED}/buckets/${name}`;
       const read = await lokits([...ALL, "--store", store, "--org-id", tenant, "--quiet"]);
       assert.equal(read.code, 0, read.stderr);
       assert.deepEqual(printedEntries(read.stdout), corpusEntries(corpus));
@@ -58,31 +48,37 @@ schema_config: {configs: [${periods.join(", ")}]}
 /** How many of the recorded questions of each group get Loki's answer. */
 async function answered(cwd: string, answers: string): Promise<string> {
   const server = await startServer(["-config.file=loki.yaml"], { cwd });
-  const program = sharedTool("compare.mjs");
-  const args = [program, server.url, join(GOLDEN, `${answers}.answers.json`), "--show", "3"];
-  const { stdout } = spawnSync("node", args, { encoding: "utf8" });
-  await server.stop();
-  return stdout;
+  const results = await replay(readRecorded(`boltdb/${answers}.answers.json`), (path) =>
+    fetch(server.url + path),
+  ).finally(() => server.stop());
+  const scores = [...new Set(results.map(({ group }) => group))].map((name) => {
+    const own = results.filter(({ group }) => group === name);
+    return `${name} ${own.filter(({ difference }) => difference === null).length}/${own.length}`;
+  });
+  const failed = results.flatMap(({ difference }) => difference ?? []);
+  return [
+    ...failed,
+    scores.join("  "),
+    `${results.length - failed.length} passed, ${failed.length} failed`,
+  ].join("\n");
 }
 
-test("a server gives Loki's answers from them", { skip: withoutShared }, async () => {
+test("a server gives Loki's answers from them", async () => {
   for (const [name, answers] of [
     ["boltdb-v11-compacted", "boltdb-v11"],
     ["boltdb-v11-deletes", "boltdb-v11-deletes"],
   ] as const) {
     await inFolder(async (cwd) => {
-      await cp(join(GOLDEN, "buckets", name), join(cwd, "bucket"), { recursive: true });
+      await cp(join(RECORDED, "buckets", name), join(cwd, "bucket"), { recursive: true });
       await writeFile(join(cwd, "loki.yaml"), configOf([BOLTDB]));
       assert.match(await answered(cwd, answers), /\n74 passed, 0 failed/);
     });
   }
 });
 
-test("beside tsdb the answers are Loki's too, but where 2.9 leaves out a line that is due", {
-  skip: withoutShared,
-}, async () => {
+test("beside tsdb the answers are Loki's too, but where 2.9 leaves out a line that is due", async () => {
   await inFolder(async (cwd) => {
-    await cp(join(GOLDEN, "buckets/boltdb-then-tsdb"), join(cwd, "bucket"), { recursive: true });
+    await cp(join(RECORDED, "buckets/boltdb-then-tsdb"), join(cwd, "bucket"), { recursive: true });
     const tsdb = `{from: 2023-10-29, store: tsdb, schema: v12, ${PERIOD}}`;
     await writeFile(join(cwd, "loki.yaml"), configOf([BOLTDB, tsdb]));
     // Of lines that pass the limit Loki 2.9 takes the wrong ones (its heap is not put in order).
@@ -92,12 +88,9 @@ test("beside tsdb the answers are Loki's too, but where 2.9 leaves out a line th
   });
 });
 
-test("after a migration to tsdb the same questions have the same answers, and sizes are known", {
-  skip: withoutShared,
-}, async () => {
+test("after a migration to tsdb the same questions have the same answers, and sizes are known", async () => {
   await inFolder(async (cwd) => {
-    await cp(join(GOLDEN, "buckets/boltdb-v11"), join(cwd, "bucket"), { recursive: true });
-    spawnSync("chmod", ["-R", "u+w", join(cwd, "bucket")]);
+    await cp(join(RECORDED, "buckets/boltdb-v11"), join(cwd, "bucket"), { recursive: true });
     await writeFile(join(cwd, "loki.yaml"), configOf([BOLTDB]));
     const args = ["compact", "migrate", "--index", "tsdb", "--config.file", "loki.yaml", "--quiet"];
     const migrated = await lokits(args, { cwd });

@@ -4,10 +4,11 @@ import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { until } from "../../adapters/bun/testing/until.ts";
+import { GOLDEN } from "../../fixtures/golden/recordings.ts";
 import { startMoto } from "../../scripts/services/moto.ts";
 import { TEST_KEYS } from "../../scripts/services/s3-service.ts";
 import { startS3rver } from "../../scripts/services/s3rver.ts";
-import { corpusEntries, printedEntries, SHARED, withoutShared } from "../testing/corpus.ts";
+import { corpusEntries, printedEntries } from "../testing/corpus.ts";
 import { inFolder, lokits, pushLines, startServer } from "../testing/process.ts";
 import { openS3 } from "../wire/storage/s3.ts";
 
@@ -59,12 +60,12 @@ storage_config:
   await s3.close();
 });
 
-test("a bucket that Loki wrote to S3 is read from S3", { skip: withoutShared }, async () => {
+test("a bucket that Loki wrote to S3 is read from S3", async () => {
   const s3 = await startS3rver();
   await s3.makeBucket("golden");
   const store = `s3://golden?endpoint=${s3.endpoint}&region=us-east-1`;
   const { objects } = await openS3(store);
-  const folder = join(SHARED, "golden/buckets/s3-v12-snappy");
+  const folder = join(GOLDEN, "buckets/s3-v12-snappy");
   for (const name of await readdir(folder, { recursive: true, withFileTypes: true })) {
     if (!name.isFile()) continue;
     const path = join(name.parentPath, name.name);

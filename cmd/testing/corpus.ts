@@ -1,19 +1,7 @@
-/** The recorded lines of shared/golden, made again by its own program; absent where shared/ is not beside the repository. */
-import { spawnSync } from "node:child_process";
-import { existsSync, realpathSync } from "node:fs";
-import { resolve } from "node:path";
+/** The lines of the recorded buckets, in a form that can be compared with the output of commands. */
+import { recordedLines } from "../../fixtures/golden/recordings.ts";
 
-export const SHARED = resolve(import.meta.dirname, "../../../shared");
-
-/** Why a test that needs the recordings is skipped; false when they are there. */
-export const withoutShared = existsSync(resolve(SHARED, "golden"))
-  ? false
-  : "shared/golden is not beside the repository";
-
-/** The path of a program of shared/tools. Called through a link it does not know that it is the program, and prints nothing. */
-export function sharedTool(name: string): string {
-  return realpathSync(resolve(SHARED, "tools", name));
-}
+export { BUCKETS } from "../../fixtures/golden/recordings.ts";
 
 export interface CorpusOptions {
   readonly seed: number;
@@ -21,11 +9,10 @@ export interface CorpusOptions {
   readonly pods: number;
   /** Seconds. */
   readonly span?: number;
-  /** With the structured metadata that push.mjs --meta sends. */
+  /** With the structured metadata `request_id` and `shard`. */
   readonly meta?: boolean;
 }
 
-export const BUCKETS = resolve(SHARED, "golden/buckets");
 /** Arguments that print every line of a bucket, oldest first. */
 export const ALL = ["query", '{app=~".+"}', "--limit", "0", "--forward", "--output", "jsonl"];
 
@@ -36,23 +23,9 @@ export function corpusOf(bucket: string): CorpusOptions {
 }
 
 /** Every entry as one comparable text, sorted: labels by name, nanoseconds, line. */
-export function corpusEntries({ seed, lines, pods, span, meta = false }: CorpusOptions): string[] {
-  const args = ["--seed", String(seed), "--lines", String(lines), "--pods", String(pods)];
-  if (span !== undefined) args.push("--span", String(span));
-  const tool = sharedTool("corpus.mjs");
-  const run = spawnSync("node", [tool, ...args], {
-    encoding: "utf8",
-    maxBuffer: 1 << 28,
-  });
-  return run.stdout
-    .trimEnd()
-    .split("\n")
-    .map((text, index) => {
-      const { labels, ts, line } = JSON.parse(text) as {
-        labels: Record<string, string>;
-        ts: string;
-        line: string;
-      };
+export function corpusEntries({ meta = false, ...options }: CorpusOptions): string[] {
+  return recordedLines(options)
+    .map(({ labels, ts, line }, index) => {
       const own = meta ? { request_id: `r${index % 97}`, shard: String(index % 3) } : {};
       return entryText({ ...labels, ...own }, ts, line);
     })

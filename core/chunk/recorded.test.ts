@@ -3,10 +3,11 @@
  * entries are Loki's. The fixtures hold one stream of every bucket; beside the repository, all of them.
  */
 import assert from "node:assert/strict";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join, relative, sep } from "node:path";
 import { test } from "node:test";
 import { blockOf, fixture, fixtureJson, type GivenRow, rowsOf } from "../../fixtures/chunk/rows.ts";
+import { BUCKETS, recordedLines } from "../../fixtures/golden/recordings.ts";
 import { toHex } from "../bytes/text.ts";
 import { portableCodecs } from "../compress/table.ts";
 import { fingerprint } from "../labels/fingerprint.ts";
@@ -45,28 +46,20 @@ for (const [bucket, name] of Object.entries(recorded.names)) {
   });
 }
 
-const SHARED = join(import.meta.dirname, "../../../shared");
-const BUCKETS = join(SHARED, "golden/buckets");
-
-test(
-  "every chunk of the golden buckets is read, and together they are the corpus",
-  existsSync(BUCKETS) ? {} : { skip: "the golden buckets are not beside the repository" },
-  async () => {
-    const { corpus } = await import(join(SHARED, "tools/corpus.mjs"));
-    const one = [...corpus({ seed: 3, lines: 900, pods: 1 })] as CorpusEntry[];
-    const two = [...corpus({ seed: 4, lines: 2400, pods: 2, span: 259_200 })] as CorpusEntry[];
-    for (const bucket of readdirSync(BUCKETS)) {
-      const tenants = await readBucket(join(BUCKETS, bucket));
-      const shared = bucket.startsWith("multi-tenant");
-      assert.deepEqual([...tenants.keys()].sort(), shared ? ["team-a", "team-b"] : ["fake"]);
-      const withMetadata = bucket.startsWith("v13");
-      const want = (shared ? two : one)
-        .map((entry, index) => entryText(entry, withMetadata ? index : undefined))
-        .sort();
-      for (const entries of tenants.values()) assert.deepEqual(entries.sort(), want, bucket);
-    }
-  },
-);
+test("every chunk of the golden buckets is read, and together they are the corpus", async () => {
+  const one = recordedLines({ seed: 3, lines: 900, pods: 1 });
+  const two = recordedLines({ seed: 4, lines: 2400, pods: 2, span: 259_200 });
+  for (const bucket of readdirSync(BUCKETS)) {
+    const tenants = await readBucket(join(BUCKETS, bucket));
+    const shared = bucket.startsWith("multi-tenant");
+    assert.deepEqual([...tenants.keys()].sort(), shared ? ["team-a", "team-b"] : ["fake"]);
+    const withMetadata = bucket.startsWith("v13");
+    const want = (shared ? two : one)
+      .map((entry, index) => entryText(entry, withMetadata ? index : undefined))
+      .sort();
+    for (const entries of tenants.values()) assert.deepEqual(entries.sort(), want, bucket);
+  }
+});
 
 /** All entries of a bucket as text, by tenant. Objects of encoding none are written again. */
 async function readBucket(root: string): Promise<Map<string, string[]>> {

@@ -3,11 +3,12 @@
  * happens in between, every tenant gets the same answers before, during and after.
  */
 import assert from "node:assert/strict";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { gunzipSync, gzipSync } from "node:zlib";
 import fc from "fast-check";
+import { BUCKETS } from "../../fixtures/golden/recordings.ts";
 import { portableCodecs } from "../compress/table.ts";
 import { IndexReader } from "../index/reader.ts";
 import { tenantMatcher, withoutTenant, withTenant } from "../index/table.ts";
@@ -23,7 +24,6 @@ import type { ObjectInfo, ObjectStore } from "../ports/object-store.ts";
 import { type CompactOptions, compactAll, compactTable } from "./run.ts";
 
 const RECORDED = join(import.meta.dirname, "../../fixtures/index/recorded");
-const GOLDEN = join(import.meta.dirname, "../../../shared/golden/buckets");
 const TABLE = "loki_index_19658";
 const NOW_MS = 1795418191_500;
 
@@ -54,8 +54,7 @@ test("compactTable() makes the files that Loki's compactor made", async () => {
   );
 });
 
-test("compactAll() of the golden bucket gives what Loki's compactor gave", async (t) => {
-  if (!existsSync(GOLDEN)) return t.skip(`no golden data at ${GOLDEN}`);
+test("compactAll() of the golden bucket gives what Loki's compactor gave", async () => {
   const store = new TestStore(bucket("multi-tenant"));
   await compactAll(optionsOf(store));
   // The recording ends before Loki had taken the common files away.
@@ -380,7 +379,7 @@ function recordedTable(): [string, Uint8Array][] {
 }
 
 function bucket(name: string): [string, Uint8Array][] {
-  const root = join(GOLDEN, name);
+  const root = join(BUCKETS, name);
   return readdirSync(join(root, "index"), { recursive: true, encoding: "utf8" })
     .filter((path) => path.endsWith(".gz"))
     .map((path) => [`index/${path}`, new Uint8Array(readFileSync(join(root, "index", path)))]);

@@ -1,13 +1,15 @@
-/** Every key of the specification's tables against the schema: its type, its defaults of both releases and its flag. */
+/** Every key of the specification (fixtures/config/key-tables.md.gz) against the schema: its type, its defaults of both releases and its flag. */
 import assert from "node:assert/strict";
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { gunzipSync } from "node:zlib";
 import { isScalar, KEYS, type Key, keysBelow, keysIn, treeOf } from "./keys.ts";
 import type { ScalarType } from "./row.ts";
 import { SCALARS } from "./scalars.ts";
 
-const SPEC = new URL("../../../shared/spec/config.md", import.meta.url);
-const skip = existsSync(SPEC) ? false : "the specification is not here";
+const SPEC = gunzipSync(
+  readFileSync(new URL("../../fixtures/config/key-tables.md.gz", import.meta.url)),
+).toString();
 
 interface SpecRow {
   readonly key: string;
@@ -207,9 +209,9 @@ function shown({ type, initial }: Key): string {
   return Array.isArray(initial) ? initial.join(" ") : String(initial);
 }
 
-const tables = skip === false ? readTables(readFileSync(SPEC, "utf8")) : new Map();
+const tables = readTables(SPEC);
 
-test("the specification has tables for exactly the sections that are compared", { skip }, () => {
+test("the specification has tables for exactly the sections that are compared", () => {
   for (const [section, list] of tables) {
     assert.equal(list.length, STANDS[section]?.length ?? 0, `tables of ${section}`);
     for (const rows of list) assert.ok(rows.length > 0, `a table of ${section} has no rows`);
@@ -217,7 +219,7 @@ test("the specification has tables for exactly the sections that are compared", 
 });
 
 for (const [section, places] of Object.entries(STANDS)) {
-  test(`keys of ${section} have the specification's types, defaults and flags`, { skip }, () => {
+  test(`keys of ${section} have the specification's types, defaults and flags`, () => {
     const found = places.flatMap((stands, index) =>
       ((tables.get(section)?.[index] ?? []) as SpecRow[]).flatMap((row) =>
         stands.map((stand) => difference(row, stand)).filter((text) => text !== ""),
@@ -227,8 +229,8 @@ for (const [section, places] of Object.entries(STANDS)) {
   });
 }
 
-test("every root key is one, of which those with a row have its default and flag", { skip }, () => {
-  const section = readFileSync(SPEC, "utf8").split("## 5. Root keys")[1]!.split("\n## ")[0]!;
+test("every root key is one, of which those with a row have its default and flag", () => {
+  const section = SPEC.split("## 5. Root keys")[1]!.split("\n## ")[0]!;
   const found: string[] = [];
   let count = 0;
   for (const [, names, type, initial, note] of section.matchAll(
@@ -261,7 +263,7 @@ const TOLD_ELSEWHERE = [
   /^storage_config\.(named_stores|bloom_shipper|object_store|bigtable|cassandra|boltdb|grpc_store|bos)(\.|$)/,
 ];
 
-test("a key that no table has is one of ours and says so", { skip }, () => {
+test("a key that no table has is one of ours and says so", () => {
   const known = new Set<string>();
   for (const [section, places] of Object.entries(STANDS)) {
     places.forEach((stands, index) => {

@@ -4,10 +4,11 @@
  * beside the repository.
  */
 import assert from "node:assert/strict";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
+import { BUCKETS } from "../../fixtures/golden/recordings.ts";
 import { fromHex, toHex } from "../bytes/text.ts";
 import { fingerprint } from "../labels/fingerprint.ts";
 import { labelsOf } from "../labels/labels.ts";
@@ -17,7 +18,6 @@ import { parseFileName, TENANT_LABEL, withoutTenant } from "./table.ts";
 import { IndexWriter } from "./writer.ts";
 
 const FIXTURES = join(import.meta.dirname, "../../fixtures/index");
-const GOLDEN = join(import.meta.dirname, "../../../shared/golden/buckets");
 
 const VECTORS: Record<"v2" | "v3" | "v3-pages", string> = JSON.parse(
   readFileSync(join(FIXTURES, "vectors.json"), "utf8"),
@@ -77,9 +77,8 @@ test("IndexWriter writes recorded files again to the byte", () => {
   for (const file of files) checkRecorded(file);
 });
 
-test("IndexWriter writes every golden index again to the byte", (t) => {
-  if (!existsSync(GOLDEN)) return t.skip(`no golden data at ${GOLDEN}`);
-  const files = indexFiles(GOLDEN);
+test("IndexWriter writes every golden index again to the byte", () => {
+  const files = indexFiles(BUCKETS);
   assert.ok(files.length > 0);
   for (const file of files) checkRecorded(file);
 });

@@ -7,12 +7,11 @@ import { test } from "node:test";
 import {
   type Answer,
   ASKED_AT,
-  comparison,
   jsonOf,
   type Recorded,
   readCorpus,
   recordedGroups,
-  skip,
+  same,
 } from "../../fixtures/logql/recorded.ts";
 import { portableSearch } from "../bytes/search.ts";
 import { parseQuery } from "../logql/syntax/parse.ts";
@@ -32,10 +31,8 @@ for (const [file, withMetadata] of [
 ] as const) {
   for (const [group, requests] of recordedGroups(file)) {
     test(`${file}: the queries of ${group} give Loki's answers`, {
-      skip,
       timeout: 120_000,
     }, async () => {
-      const same = await comparison();
       const scanner = scannerOf(withMetadata);
       const failed: string[] = [];
       for (const request of requests) {

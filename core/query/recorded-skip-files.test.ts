@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { readCorpus, recordedGroups, skip } from "../../fixtures/logql/recorded.ts";
+import { readCorpus, recordedGroups } from "../../fixtures/logql/recorded.ts";
 import {
   assertAnswers,
   bucketOver,
@@ -43,7 +43,6 @@ for (const [file, withMetadata] of [
   ["answers-3x.json", true],
 ] as const) {
   test(`${file}: skip files change no answer, whatever becomes of them`, {
-    skip,
     timeout: 120_000,
   }, async () => {
     const requests = [...recordedGroups(file).values()].flat();

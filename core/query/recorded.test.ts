@@ -7,7 +7,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { readCorpus, recordedGroups, skip } from "../../fixtures/logql/recorded.ts";
+import { readCorpus, recordedGroups } from "../../fixtures/logql/recorded.ts";
 import {
   assertAnswers,
   bucketOver,
@@ -25,7 +25,6 @@ for (const [file, withMetadata] of [
   ["answers-3x.json", true],
 ] as const) {
   test(`${file}: a bucket alone, memory alone, and a rebuilt index give Loki's answers`, {
-    skip,
     timeout: 120_000,
   }, async () => {
     const requests = [...recordedGroups(file).values()].flat();

@@ -1,8 +1,9 @@
 /** Is the index that chunks give the one that was lost? Compared with recorded buckets, and by what queries answer. */
 import assert from "node:assert/strict";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { test } from "node:test";
+import { BUCKETS } from "../../fixtures/golden/recordings.ts";
 import {
   bucketOver,
   copyOf,
@@ -24,9 +25,6 @@ import { MemoryObjectStore } from "../sim/store.ts";
 import { readChunkName } from "./chunk-name.ts";
 import type { Finding } from "./finding.ts";
 import { type RebuildOptions, rebuildIndex } from "./rebuild.ts";
-
-const GOLDEN = join(import.meta.dirname, "../../../shared/golden/buckets");
-const withoutGolden = existsSync(GOLDEN) ? false : `no golden data at ${GOLDEN}`;
 
 async function rebuilt(store: ObjectStore, more: Partial<RebuildOptions> = {}) {
   const findings: Finding[] = [];
@@ -82,7 +80,7 @@ async function refsOf(store: ObjectStore): Promise<string[]> {
 
 function golden(bucket: string): MemoryObjectStore {
   const store = new MemoryObjectStore();
-  const root = join(GOLDEN, bucket);
+  const root = join(BUCKETS, bucket);
   for (const item of readdirSync(root, { recursive: true, withFileTypes: true })) {
     if (!item.isFile()) continue;
     const path = join(item.parentPath, item.name);
@@ -91,10 +89,8 @@ function golden(bucket: string): MemoryObjectStore {
   return store;
 }
 
-test("rebuildIndex() gives back the index that Loki wrote, entries and KiB of every chunk", {
-  skip: withoutGolden,
-}, async () => {
-  const buckets = readdirSync(GOLDEN).filter((bucket) => bucket !== "multi-tenant-compacted");
+test("rebuildIndex() gives back the index that Loki wrote, entries and KiB of every chunk", async () => {
+  const buckets = readdirSync(BUCKETS).filter((bucket) => bucket !== "multi-tenant-compacted");
   assert.equal(buckets.length, 18);
   for (const bucket of buckets) {
     const store = golden(bucket);
@@ -107,9 +103,7 @@ test("rebuildIndex() gives back the index that Loki wrote, entries and KiB of ev
   }
 });
 
-test("rebuildIndex() makes the very bytes that Loki's compactor made", {
-  skip: withoutGolden,
-}, async () => {
+test("rebuildIndex() makes the very bytes that Loki's compactor made", async () => {
   const unpacked = async (store: ObjectStore, key: string) =>
     await portableCodecs.decompress(ENCODINGS.gzip, (await store.get(key))!, { sizeMax: 1 << 24 });
   const store = golden("multi-tenant-compacted");

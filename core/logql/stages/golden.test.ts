@@ -1,8 +1,10 @@
 /** Log queries of the recorded answers, straight through compilePipeline(). */
 import assert from "node:assert/strict";
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
+import { GOLDEN } from "../../../fixtures/golden/recordings.ts";
 import { MENDED } from "../../../fixtures/logql/mended.ts";
 import { portableSearch } from "../../bytes/search.ts";
 import { fingerprint } from "../../labels/fingerprint.ts";
@@ -15,9 +17,7 @@ import { parseQuery } from "../syntax/parse.ts";
 import { compilePipeline } from "./pipeline.ts";
 import { blockOf, type TestEntry } from "./testing/blocks.ts";
 
-const FOLDER = new URL("../../../../shared/golden/", import.meta.url);
 const OPTIONS = {
-  skip: hasGolden() ? false : "shared/golden is not beside the repository",
   /** A busy machine is no failure. */
   timeout: 120_000,
 };
@@ -130,17 +130,14 @@ function difference(given: Streams[] | string, answer: Answer): string {
 }
 
 /** False where the recordings are not at hand. */
-function hasGolden(): boolean {
-  return existsSync(new URL("answers.json", FOLDER));
-}
 
 function readAnswers(name: "answers.json" | "answers-3x.json"): Answer[] {
-  return JSON.parse(readFileSync(new URL(name, FOLDER), "utf8")) as Answer[];
+  return JSON.parse(readFileSync(join(GOLDEN, name), "utf8")) as Answer[];
 }
 
 /** The corpus as one block a stream. With metadata it is the corpus as Loki 3 was given it. */
 function readCorpus(options: { metadata: boolean }): StreamBlock[] {
-  const text = gunzipSync(readFileSync(new URL("corpus.jsonl.gz", FOLDER))).toString();
+  const text = gunzipSync(readFileSync(join(GOLDEN, "corpus.jsonl.gz"))).toString();
   const streams = new Map<string, { labels: Record<string, string>; entries: TestEntry[] }>();
   for (const [index, json] of text.trimEnd().split("\n").entries()) {
     const { labels, ts, line } = JSON.parse(json);

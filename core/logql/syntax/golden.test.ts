@@ -3,8 +3,10 @@
  * answered parse, those that it could not parse are refused in its words.
  */
 import assert from "node:assert/strict";
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
+import { GOLDEN } from "../../../fixtures/golden/recordings.ts";
 import { ParseError } from "./errors.ts";
 import { parseQuery } from "./parse.ts";
 import { prettyExpr } from "./pretty.ts";
@@ -23,10 +25,7 @@ interface Question extends Answer {
   readonly alt?: Answer;
 }
 
-const FOLDER = new URL("../../../../shared/golden/", import.meta.url);
-const skip = existsSync(FOLDER) ? false : "no ../shared/golden beside the repository";
-
-test("parseQuery() agrees with every recorded answer", { skip }, () => {
+test("parseQuery() agrees with every recorded answer", () => {
   const questions = ["answers.json", "answers-3x.json"].flatMap(read);
   const asked = questions.filter(({ params }) => typeof params["query"] === "string");
   assert.ok(asked.length > 300);
@@ -42,7 +41,7 @@ test("parseQuery() agrees with every recorded answer", { skip }, () => {
   }
 });
 
-test("prettyExpr() agrees with every recorded format_query", { skip }, () => {
+test("prettyExpr() agrees with every recorded format_query", () => {
   const formatted = read("answers.json").filter(
     ({ path, status }) => path.endsWith("/format_query") && status === 200,
   );
@@ -54,7 +53,7 @@ test("prettyExpr() agrees with every recorded format_query", { skip }, () => {
 });
 
 function read(name: string): Question[] {
-  return JSON.parse(readFileSync(new URL(name, FOLDER), "utf8"));
+  return JSON.parse(readFileSync(join(GOLDEN, name), "utf8"));
 }
 
 /** The text of a query that does not parse. That a stage cannot be made is found later. */
