@@ -1,5 +1,7 @@
 # Built in the folder that `npm run package -- container` makes, where the executable lies beside this file.
 FROM debian:12-slim AS root
+# For journalctl, with which the agent reads the journal of its node.
+RUN apt-get update && apt-get install -y --no-install-recommends systemd
 COPY lokits LICENSE NOTICES make-root.sh /source/
 RUN sh /source/make-root.sh /image
 

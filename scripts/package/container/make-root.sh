@@ -1,5 +1,5 @@
 #!/bin/sh
-# Fills a folder with all files of the image: the executable and the C library, no shell.
+# Fills a folder with all files of the image: the executable, journalctl and their libraries, no shell.
 # Time zones and the certificates of authorities are inside the executable.
 set -eu
 source=$(dirname "$0")
@@ -9,6 +9,10 @@ install -D -m 755 "$source/lokits" "$root/usr/bin/lokits"
 install -D -m 644 -t "$root/usr/share/doc/lokits" "$source/LICENSE" "$source/NOTICES"
 # Fails here, and not in a container, for the executable of another processor.
 libraries=$(ldd "$root/usr/bin/lokits")
+if journalctl=$(command -v journalctl); then
+  install -m 755 "$journalctl" "$root/usr/bin/journalctl"
+  libraries="$libraries $(ldd "$journalctl")"
+fi
 for library in $(echo "$libraries" | grep -o '/[^ ]*'); do
   install -D -m 755 "$library" "$root$library"
 done
