@@ -1,4 +1,5 @@
 /** Worker threads that run parts of queries on all cores of the machine. */
+
 import { basename } from "node:path";
 import { mainFile, Threads } from "../../../adapters/bun/threads.ts";
 import type { PartTools } from "../../../core/query/exchange/part-source.ts";
@@ -6,6 +7,7 @@ import { doPart } from "../../../core/query/exchange/run-task.ts";
 import { sharedTask } from "../../../core/query/exchange/shared-task.ts";
 import type { PartResult, PartTask, PartWorkers } from "../../../core/query/exchange/tasks.ts";
 import { programState } from "../../common/program-state.ts";
+import { cpuLimit } from "../cgroup.ts";
 import { memoryLimit } from "../memory.ts";
 
 /** Fewer bytes of lines than this are read sooner than a thread is told of them. */
@@ -46,7 +48,12 @@ export function partWorkers(tools: PartTools): PartWorkers {
   const here = (task: PartTask, signal = never) => doPart(task, tools, signal);
   const hasThreads = IS_PROGRAM && memoryLimit() >= THREADS_BYTES_MIN;
   const threads = hasThreads
-    ? new Threads<PartTask, PartResult>({ movesWith, sentAs: sharedTask, niceness: QUERY_NICENESS })
+    ? new Threads<PartTask, PartResult>({
+        width: cpuLimit(),
+        movesWith,
+        sentAs: sharedTask,
+        niceness: QUERY_NICENESS,
+      })
     : undefined;
   if (threads === undefined || threads.width === 1) return { width: 1, run: here };
   const idle = new Threads<PartTask, PartResult>({
