@@ -78,3 +78,10 @@ test("detectLevel() says the same whether it parses a line or sees no need to", 
     }
   }
 });
+
+test("withServiceName() leaves derived streams alone", () => {
+  for (const name of ["__aggregated_metric__", "__pattern__"]) {
+    const set = { labels: [[name, "shop"]] as const, text: `{${name}="shop"}` };
+    assert.equal(withServiceName(set, ["app"]), set);
+  }
+});

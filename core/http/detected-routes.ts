@@ -1,4 +1,5 @@
 /** What Grafana asks to offer labels and fields: `detected_labels`, `detected_fields` and a field's values (spec http-api §4.7). */
+
 import { portableSearch } from "../bytes/search.ts";
 import { compareText } from "../bytes/text.ts";
 import { Pacer } from "../concurrency/pacer.ts";
@@ -6,6 +7,7 @@ import { jsonText } from "../golang/json-text.ts";
 import { parseLogQuery, parseSelector } from "../logql/syntax/parse.ts";
 import type { Labels } from "../model/labels.ts";
 import { NS_PER_MS } from "../model/time.ts";
+import { offeredValue } from "../patterns/field-type.ts";
 import { type DetectedField, FieldDetector } from "../patterns/fields.ts";
 import type { RangeRequest } from "../ports/query-service.ts";
 import { type AskContext, type Asking, ask } from "./asking.ts";
@@ -85,7 +87,8 @@ export function detectedRoutes(context: AskContext): Route[] {
     const asking = await ask(context, call);
     const limit = fieldLimit(asking.form);
     const { fields, warnings } = await detect(asking, Number.POSITIVE_INFINITY);
-    const found = [...(fields.get(call.params["name"]!)?.values ?? [])].sort(compareText);
+    const offered = Array.from(fields.get(call.params["name"]!)?.values ?? [], offeredValue);
+    const found = [...new Set(offered)].sort(compareText);
     const list = found.slice(0, limit).map(jsonText).join(",");
     return listed(found.length === 0 ? "{}" : `{"values":[${list}],"limit":${limit}}`, warnings);
   }

@@ -1,7 +1,7 @@
 /** Types of detected fields (spec http-api §4.7). */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type FieldType, joinTypes, typeOfValue } from "./field-type.ts";
+import { type FieldType, joinTypes, offeredValue, typeOfValue } from "./field-type.ts";
 
 test("typeOfValue() gives the narrowest type", () => {
   const given = (text: string, want: FieldType) => assert.equal(typeOfValue(text), want, text);
@@ -34,4 +34,9 @@ test("joinTypes() gives the type that both fit", () => {
   given("int", "string", "string");
   given("duration", "bytes", "string");
   given("duration", "int", "string");
+});
+
+test("offeredValue() normalises sizes and nothing else", () => {
+  assert.deepEqual(["0KB", "1KB", "2KB"].map(offeredValue), ["0B", "1.0kB", "2.0kB"]);
+  for (const text of ["1000", "5m", "12e", "DB"]) assert.equal(offeredValue(text), text);
 });

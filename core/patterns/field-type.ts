@@ -1,5 +1,5 @@
 /** What kind of value a field has, from its texts: so that Grafana offers `>` for numbers, and units. */
-import { parseByteSize } from "../golang/bytes-size.ts";
+import { parseByteSize, printByteSize } from "../golang/bytes-size.ts";
 import { goDurationSeconds } from "../golang/duration.ts";
 import { parseGoFloat } from "../golang/float.ts";
 
@@ -20,6 +20,12 @@ export function typeOfValue(text: string): FieldType {
   if (parseGoFloat(text) !== undefined) return "float";
   if (goDurationSeconds(text) !== undefined) return "duration";
   return parseByteSize(text) === undefined ? "string" : "bytes";
+}
+
+/** A value as Loki offers it: sizes are in one notation, so `1KB` is `1.0kB`. */
+export function offeredValue(text: string): string {
+  const isSize = text.endsWith("B") && typeOfValue(text) === "bytes";
+  return isSize ? printByteSize(parseByteSize(text)!) : text;
 }
 
 /** The type that values of both types fit. */
