@@ -3,7 +3,9 @@
  * may be away for a while, so keys that cannot be renewed are believed on for a day; what its tokens say of
  * their own end still counts.
  */
+
 import { createRemoteJWKSet, customFetch, errors, type JWTVerifyGetKey } from "jose";
+import type { Fetch } from "../../core/remote/transport.ts";
 import { fetchSmall } from "./small-answer.ts";
 
 const FETCH_TIMEOUT_MS = 5_000;
@@ -15,6 +17,7 @@ const COOLDOWN_MS = 30_000;
 const STALE_MAX_MS = 24 * 60 * 60_000;
 
 export interface RemoteKeysOptions {
+  readonly fetch?: Fetch | undefined;
   readonly nowMs: () => number;
   /** Told when keys could not be renewed and those from before are believed on. */
   readonly stale: (error: unknown) => void;
@@ -36,7 +39,8 @@ export class RemoteKeys {
       cacheMaxAge: Number.POSITIVE_INFINITY,
     };
     this.#set = createRemoteJWKSet(new URL(url), {
-      ...{ timeoutDuration: FETCH_TIMEOUT_MS, [customFetch]: fetchSmall },
+      timeoutDuration: FETCH_TIMEOUT_MS,
+      [customFetch]: (address, init) => fetchSmall(address, init, options.fetch),
       ...never,
     });
   }

@@ -2,9 +2,11 @@
  * Tokens that an identity provider has signed, verified with the package jose, which has the algorithms and
  * the keys' formats; only this folder imports it, and only when tokens are configured.
  */
+
 import { createLocalJWKSet, errors, importSPKI, type JWTVerifyGetKey, jwtVerify } from "jose";
 import { Unavailable } from "../../core/model/errors.ts";
 import type { TokenVerdict, TokenVerifier } from "../../core/ports/sign-in.ts";
+import type { Fetch } from "../../core/remote/transport.ts";
 import { RemoteKeys } from "./remote-keys.ts";
 import { fetchSmall } from "./small-answer.ts";
 
@@ -24,6 +26,7 @@ export interface VerifyOptions {
   readonly audience: readonly string[];
   readonly algorithms: readonly string[];
   readonly clockSkewMs: number;
+  readonly fetch?: Fetch;
   readonly nowMs: () => number;
   /** Told when keys of a URL could not be renewed and those from before are believed on. */
   readonly stale: (error: unknown) => void;
@@ -59,8 +62,8 @@ export function joseVerifier(options: VerifyOptions): TokenVerifier {
 
 type KeyGetter = () => Promise<JWTVerifyGetKey>;
 
-function keysOf({ keys, issuer, nowMs, stale }: VerifyOptions): KeyGetter {
-  const remoteKeys = (url: string) => new RemoteKeys(url, { nowMs, stale }).keyOf;
+function keysOf({ keys, issuer, nowMs, stale, fetch }: VerifyOptions): KeyGetter {
+  const remoteKeys = (url: string) => new RemoteKeys(url, { nowMs, stale, fetch }).keyOf;
   switch (keys.kind) {
     case "url": {
       const set = remoteKeys(keys.url);
@@ -78,17 +81,17 @@ function keysOf({ keys, issuer, nowMs, stale }: VerifyOptions): KeyGetter {
           importSPKI(text, alg);
     }
     case "discovery":
-      return discovered(issuer, remoteKeys);
+      return discovered(issuer, remoteKeys, fetch);
   }
 }
 
 type ByUrl = (url: string) => JWTVerifyGetKey;
 
 /** Found once, with the first token; a failure is tried again with the next one. */
-function discovered(issuer: string, byUrl: ByUrl): KeyGetter {
+function discovered(issuer: string, byUrl: ByUrl, fetch?: Fetch): KeyGetter {
   let found: Promise<JWTVerifyGetKey> | undefined;
   return async () => {
-    found ??= discover(issuer, byUrl);
+    found ??= discover(issuer, byUrl, fetch);
     try {
       return await found;
     } catch (error) {
@@ -98,12 +101,16 @@ function discovered(issuer: string, byUrl: ByUrl): KeyGetter {
   };
 }
 
-async function discover(issuer: string, byUrl: ByUrl): Promise<JWTVerifyGetKey> {
+async function discover(issuer: string, byUrl: ByUrl, fetch?: Fetch): Promise<JWTVerifyGetKey> {
   const url = `${issuer.replace(/\/$/, "")}/.well-known/openid-configuration`;
-  const response = await fetchSmall(url, {
-    signal: AbortSignal.timeout(FETCH_TIMEOUT_MS),
-    redirect: "error",
-  });
+  const response = await fetchSmall(
+    url,
+    {
+      signal: AbortSignal.timeout(FETCH_TIMEOUT_MS),
+      redirect: "error",
+    },
+    fetch,
+  );
   if (!response.ok) throw new Unavailable(`${url} answers ${response.status}`);
   const { issuer: named, jwks_uri: keys } = (await response.json()) as Record<string, unknown>;
   if (named !== issuer) throw new Unavailable(`${url} is of another issuer`);

@@ -1,6 +1,8 @@
 /** Consul's key-value store by its HTTP API: two requests, for which no client is worth its weight. */
+
 import { Unavailable } from "../../core/model/errors.ts";
 import type { KeyValue } from "../../core/ports/key-value.ts";
+import type { Fetch } from "../../core/remote/transport.ts";
 
 export interface ConsulOptions {
   /** `consul:8500`, or with a scheme. */
@@ -9,11 +11,18 @@ export interface ConsulOptions {
   readonly token: string;
   readonly timeoutMs: number;
   readonly isConsistent: boolean;
+  readonly fetch?: Fetch;
 }
 
 type Entries = readonly { readonly Value: string | null; readonly ModifyIndex: number }[];
 
-export function consulKeyValue({ host, token, timeoutMs, isConsistent }: ConsulOptions): KeyValue {
+export function consulKeyValue({
+  host,
+  token,
+  timeoutMs,
+  isConsistent,
+  fetch = globalThis.fetch,
+}: ConsulOptions): KeyValue {
   const base = host.includes("://") ? host : `http://${host}`;
   const call = async (key: string, query: string, init?: RequestInit): Promise<unknown> => {
     const path = key.replace(/^\//, "").split("/").map(encodeURIComponent).join("/");
@@ -22,7 +31,8 @@ export function consulKeyValue({ host, token, timeoutMs, isConsistent }: ConsulO
     try {
       const answer = await fetch(`${base}/v1/kv/${path}${query}`, { ...init, headers, signal });
       const text = await answer.text();
-      if (answer.status === 404 && init === undefined) return [];
+      // Consul's own 404 has no body, unlike that of a proxy.
+      if (answer.status === 404 && text === "" && init === undefined) return [];
       if (!answer.ok) throw new Error(`${answer.status} ${text.slice(0, 200).trim()}`);
       return JSON.parse(text);
     } catch (cause) {
@@ -31,7 +41,12 @@ export function consulKeyValue({ host, token, timeoutMs, isConsistent }: ConsulO
   };
   return {
     get: async (key) => {
-      const [entry] = (await call(key, isConsistent ? "?consistent" : "")) as Entries;
+      const entries = await call(key, isConsistent ? "?consistent" : "").catch((error: Error) => {
+        // Any server can answer a stale read. It is the last resort, since it may be behind an earlier answer.
+        if (isConsistent || !/no cluster leader/i.test(error.message)) throw error;
+        return call(key, "?stale");
+      });
+      const [entry] = entries as Entries;
       return {
         bytes: Buffer.from(entry?.Value ?? "", "base64"),
         version: BigInt(entry?.ModifyIndex ?? 0),

@@ -76,17 +76,20 @@ test("etcd does too, with a password and an endpoint that is closed", {
   await inFolder(async (folder) => {
     const etcd = await startEtcd(folder);
     const user = { name: "root", password: "secret" };
+    const dialer = new GrpcDialer({ receiveBytesMax: 1 << 20, sendBytesMax: 1 << 20 });
+    const peers = [dialer.connect(etcd.address), dialer.connect(etcd.address)] as const;
+    // A user does no harm while authentication is off.
+    assert.equal((await etcdKeyValue({ peers, ...user, timeoutMs }).get(key)).version, 0n);
     const steps = { "user/add": user, "user/grant": { user: "root", role: "root" }, enable: {} };
     for (const [path, body] of Object.entries(steps))
       await fetch(`http://${etcd.address}/v3/auth/${path}`, {
         method: "POST",
         body: JSON.stringify(body),
       });
-    const dialer = new GrpcDialer({ receiveBytesMax: 1 << 20, sendBytesMax: 1 << 20 });
-    const peers = [dialer.connect(etcd.address), dialer.connect(etcd.address)] as const;
     const stranger = etcdKeyValue({ peers, ...user, password: "wrong", timeoutMs });
     await assert.rejects(stranger.get(key), /etcd: .*invalid user ID or password/);
     peers[0].close();
+    for (const _ of peers) await assert.rejects(stranger.get(key), /invalid user ID or password/);
     await keepsRings(etcdKeyValue({ peers, ...user, timeoutMs }), etcd);
     peers[1].close();
   });

@@ -3,10 +3,12 @@
  * in the same order. A server that is waited for and says nothing for its time loses the connection.
  */
 import { connect, type Socket } from "node:net";
+import { type ConnectionOptions, connect as connectTls } from "node:tls";
 
 export interface ServerOptions {
   readonly host: string;
   readonly port: number;
+  readonly tls?: ConnectionOptions | undefined;
   readonly timeoutMs: number;
   /** So many failures in a row, and the server is left alone for a while. */
   readonly failuresMax: number;
@@ -23,6 +25,16 @@ interface Waiting {
 
 const LINE_END = "\r\n";
 const STEPS = 4;
+
+export function connectMemcached({
+  host,
+  port,
+  tls,
+}: Pick<ServerOptions, "host" | "port" | "tls">): Socket {
+  return (
+    tls === undefined ? connect({ host, port }) : connectTls({ ...tls, host, port })
+  ).setNoDelay();
+}
 
 export class ServerConnection {
   readonly #options: ServerOptions;
@@ -117,8 +129,7 @@ export class ServerConnection {
 
   #open(): Socket {
     if (this.#socket !== undefined) return this.#socket;
-    const { host, port } = this.#options;
-    const socket = connect({ host, port, noDelay: true });
+    const socket = connectMemcached(this.#options);
     this.#socket = socket;
     socket.on("data", (bytes: Buffer) => {
       this.#take(bytes);

@@ -9,7 +9,7 @@ import { type AwsCredentials, staticCredentials } from "../../core/remote/s3-cre
 import type { StaticKeys } from "../../core/remote/s3-url.ts";
 import type { Transport } from "../../core/remote/transport.ts";
 import { trustSystemAuthorities } from "./authorities.ts";
-import { fetchBy } from "./network.ts";
+import { systemFetch } from "./network.ts";
 import { proxyOf } from "./proxy.ts";
 
 type Env = Readonly<Record<string, string | undefined>>;
@@ -50,7 +50,7 @@ export function azureCredentials(
   const world = {
     clock,
     env,
-    fetch: fetchBy,
+    fetch: systemFetch,
     readFile: (path: string) => readFile(path, "utf8"),
     metadataUrl: host.replace(/\/$/, ""),
   };

@@ -12,6 +12,12 @@ export async function fetchBy(url: string, options: FetchOptions): Promise<Respo
   return await (await import("../../adapters/node/fetch.ts")).nodeFetch(url, options);
 }
 
+/** The runtime's own `fetch`, which follows the proxy variables, with the system's authorities. */
+export async function systemFetch(url: string, init: RequestInit): Promise<Response> {
+  const ca = await trustSystemAuthorities(url);
+  return await fetch(url, { ...init, ...(ca && { tls: { ca } }) });
+}
+
 /** One that is still connecting: handlers that are set at once miss no event. */
 export async function openWebSocket(url: string, options: SocketOptions): Promise<WebSocket> {
   const trusting = await withAuthorities(url, options);

@@ -145,7 +145,7 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     ...each(
       CACHES,
       ".memcached_client",
-      "addresses circuit_breaker_consecutive_failures circuit_breaker_timeout host max_item_size service timeout update_interval",
+      "addresses circuit_breaker_consecutive_failures circuit_breaker_timeout host max_item_size service timeout update_interval tls_enabled tls_ca_path tls_cert_path tls_key_path tls_server_name tls_insecure_skip_verify",
     ),
   },
   "cmd/wire/query/reading-parts.ts": { querier: "query_ingesters_within" },

@@ -22,9 +22,15 @@ export const CLIENT_KEYS = [
 export const MEMCACHED_KEYS = [
   "default_validity",
   ...["memcached.batch_size", "memcached.expiration"],
-  ...["addresses", "host", "service", "timeout", "max_item_size", "update_interval"].map(
-    (key) => `memcached_client.${key}`,
-  ),
+  ...[
+    "addresses",
+    "host",
+    "service",
+    "timeout",
+    "max_item_size",
+    "update_interval",
+    ...TLS_KEYS,
+  ].map((key) => `memcached_client.${key}`),
   ...["consecutive_failures", "timeout"].map((key) => `memcached_client.circuit_breaker_${key}`),
 ];
 

@@ -48,6 +48,7 @@ export function ownQuerier(fetch: Fetch): Queriers {
 export function httpQueriers(
   base: string,
   credentials = (): Record<string, string> => ({}),
+  send: (url: string, init: RequestInit) => Promise<Response> = fetch,
 ): Queriers {
   return {
     ask: async (_, { method = "GET", url = "", headers = [], body }, signal) => {
@@ -61,7 +62,7 @@ export function httpQueriers(
         ...(hasBody && { body: body as Uint8Array<ArrayBuffer> }),
       };
       try {
-        return await messageOfResponse(await fetch(base.replace(/\/$/, "") + url, request));
+        return await messageOfResponse(await send(base.replace(/\/$/, "") + url, request));
       } catch (cause) {
         signal.throwIfAborted();
         throw new Unavailable("no querier answers at frontend.downstream_url", { cause });

@@ -5,9 +5,10 @@
  *   dnssrv+_svc._tcp.n   every address of every host that the service has
  *   dnssrvnoa+…          the hosts themselves
  */
+import type { Journal } from "../ports/journal.ts";
 import type { Resolver } from "../ports/resolver.ts";
 
-/** `host:port` of each, once. Rejects when one of them cannot be found. */
+/** `host:port` of each, once. Rejects when none can be found. */
 export async function findMembers(
   entry: string,
   resolver: Resolver,
@@ -20,12 +21,58 @@ export async function findMembers(
   }
   const records = await resolver.services(name.replace(/:\d+$/, ""));
   if (scheme === "dnssrvnoa") return records.map(({ host, port }) => joined(host, port));
-  const found = await Promise.all(
+  const found = await Promise.allSettled(
     records.map(async ({ host, port }) =>
       (await resolver.addresses(host)).map((address) => joined(address, port)),
     ),
   );
-  return [...new Set(found.flat())];
+  // A pod that is going away may lose its address before its SRV record.
+  const addresses = found.flatMap((each) => (each.status === "fulfilled" ? each.value : []));
+  if (addresses.length === 0 && found[0]?.status === "rejected") throw found[0].reason;
+  return [...new Set(addresses)];
+}
+
+/** The entries of a comma-separated list. gRPC's `dns:///` means the same as no scheme. */
+export function splitEntries(names: string): string[] {
+  return names
+    .split(",")
+    .map((name) => name.trim().replace(/^dns:\/\/\//, ""))
+    .filter((name) => name !== "");
+}
+
+/**
+ * A look-up of a list, to be repeated. Each entry is resolved alone, and one that fails keeps its last addresses and is
+ * logged once. The look-up rejects only when no address is known at all.
+ */
+export function memberLookup(
+  names: string,
+  { resolver, port, journal }: { resolver: Resolver; port: number; journal: Journal },
+): () => Promise<readonly string[]> {
+  const entries = splitEntries(names).map((name) => ({
+    name,
+    addresses: [] as readonly string[],
+    isLogged: false,
+  }));
+  return async () => {
+    const failures = new Map<(typeof entries)[number], unknown>();
+    await Promise.all(
+      entries.map(async (entry) => {
+        try {
+          entry.addresses = await findMembers(entry.name, resolver, port);
+          entry.isLogged = false;
+        } catch (error) {
+          failures.set(entry, error);
+        }
+      }),
+    );
+    const addresses = [...new Set(entries.flatMap((entry) => entry.addresses))];
+    for (const [entry, err] of failures) {
+      if (addresses.length === 0) throw err;
+      if (!entry.isLogged) journal.log("warn", "name not resolved", { name: entry.name, err });
+      entry.isLogged = true;
+    }
+    return addresses;
+  };
 }
 
 function splitHost(name: string, portWhenLeftOut: number): { host: string; port: number } {

@@ -26,28 +26,36 @@ const TOKEN = message({ token: [2, string] });
 
 export function etcdKeyValue({ peers, name, password, timeoutMs }: EtcdOptions): KeyValue {
   let at = 0;
-  let metadata: { readonly token: string } | undefined;
+  let metadata: { readonly token?: string } | undefined;
+
+  const signIn = async (peer: RpcPeer) => {
+    try {
+      const user = USER.encode({ name, password });
+      return TOKEN.decode(await peer.unary("/etcdserverpb.Auth/Authenticate", user, { timeoutMs }));
+    } catch (error) {
+      // Clients get their users before authentication is turned on.
+      if ((error as Error).message.includes("authentication is not enabled")) return {};
+      throw error;
+    }
+  };
 
   /** Asks the member that answered last, then the others, then that one again: its token may have run out. */
   const call = async (method: string, request: Uint8Array): Promise<Uint8Array> => {
+    const reasons = new Set<string>();
     for (let tries = 0; ; tries++) {
       const peer = peers[at]!;
       try {
-        if (name !== "" && metadata === undefined) {
-          const user = USER.encode({ name, password });
-          metadata = TOKEN.decode(
-            await peer.unary("/etcdserverpb.Auth/Authenticate", user, { timeoutMs }),
-          );
-        }
+        if (name !== "") metadata ??= await signIn(peer);
         return await peer.unary(`/etcdserverpb.KV/${method}`, request, {
           timeoutMs,
           metadata: { ...metadata },
         });
       } catch (cause) {
+        reasons.add((cause as Error).message);
         metadata = undefined;
         at = (at + 1) % peers.length;
         if (tries === peers.length)
-          throw new Unavailable(`etcd: ${(cause as Error).message}`, { cause });
+          throw new Unavailable(`etcd: ${[...reasons].join("; ")}`, { cause });
       }
     }
   };

@@ -36,11 +36,11 @@ export async function startDaemon(
 }
 
 /** With items as large as the chart allows them. */
-export function startMemcached(address: string): Promise<Daemon> {
+export function startMemcached(address: string, more: readonly string[] = []): Promise<Daemon> {
   const [host, port] = address.split(":") as [string, string];
   const user = process.getuid?.() === 0 ? ["-u", "root"] : [];
   return startDaemon(
-    ["memcached", "-l", host, "-p", port, "-U", "0", "-m", "256", "-I", "32m", ...user],
+    ["memcached", "-l", host, "-p", port, "-U", "0", "-m", "256", "-I", "32m", ...user, ...more],
     address,
   );
 }

@@ -1,4 +1,5 @@
 /** Reads the credentials of the `auth` block: users, tokens, certificates and their files. */
+
 import type { KeySource } from "../../../adapters/jose/verify.ts";
 import type { User } from "../../../core/auth/basic.ts";
 import { CERTIFICATE_MARKS, type KnownCertificate } from "../../../core/auth/certificates.ts";
@@ -18,6 +19,7 @@ import type { Item } from "../../../core/config/value.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { Journal } from "../../../core/ports/journal.ts";
 import type { TokenVerifier } from "../../../core/ports/sign-in.ts";
+import { systemFetch } from "../../common/network.ts";
 
 export interface SignInFilesParts {
   readonly clock: Clock;
@@ -140,6 +142,7 @@ async function openVerifier(
 ): Promise<TokenVerifier> {
   const { joseVerifier } = await import("../../../adapters/jose/verify.ts");
   return joseVerifier({
+    fetch: systemFetch,
     keys,
     issuer: config.text("auth.jwt.issuer"),
     audience: config.list("auth.jwt.audience"),

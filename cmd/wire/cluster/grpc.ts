@@ -10,6 +10,7 @@ import type { Meter } from "../../../core/ports/meter.ts";
 import type { RpcDialer, RpcHandlers, RpcListener } from "../../../core/ports/rpc.ts";
 import { answering } from "../../../core/rpc/call.ts";
 import { HEALTH } from "../../../core/rpc/methods.ts";
+import { trustSystemAuthorities } from "../../common/authorities.ts";
 import { clusterAuth, hasGrpcMtls } from "../auth/cluster-auth.ts";
 import { runtime } from "../runtime.ts";
 import { withKeysInError } from "../telemetry/error-keys.ts";
@@ -101,6 +102,7 @@ export async function grpcDialer(config: Config, client: string): Promise<RpcDia
 /** Undefined where the block does not ask for TLS. */
 export async function clientTls(config: Config, client: string) {
   if (!config.bool(`${client}.tls_enabled`)) return undefined;
+  if (config.text(`${client}.tls_ca_path`) === "") await trustSystemAuthorities();
   const read = async (key: string) => {
     const file = config.text(`${client}.${key}`);
     return file === "" ? undefined : await readFile(file);

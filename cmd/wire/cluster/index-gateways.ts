@@ -7,7 +7,7 @@ import { IndexGatewaysSource } from "../../../core/roles/index-gateway/index-gat
 import { PeerPool } from "../../../core/rpc/peer-pool.ts";
 import type { Buckets } from "../../../core/store/objects/buckets.ts";
 import type { AppSettings } from "../config.ts";
-import { addressesOf } from "../names.ts";
+import { addressLookup } from "../names.ts";
 import { runtime } from "../runtime.ts";
 import type { Cluster } from "./cluster.ts";
 import { grpcDialer } from "./grpc.ts";
@@ -64,9 +64,10 @@ async function gatewaysOf(
   const names = config.text(`${client}.server_address`);
   if (names === "") return undefined;
   let known: readonly string[] = [];
+  const lookup = addressLookup(names, journal);
   const look = async () => {
     try {
-      known = await addressesOf(names);
+      known = await lookup();
     } catch (err) {
       journal.log("warn", "index gateways not found", { names, err });
     }

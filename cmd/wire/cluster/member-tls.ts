@@ -1,8 +1,10 @@
 /** Certificates for conversations between members of memberlist, shown by both sides. */
+
 import { readFile } from "node:fs/promises";
 import type { TcpTransportOptions } from "../../../adapters/memberlist/tcp.ts";
 import type { Config } from "../../../core/config/config.ts";
 import { tlsCiphers, tlsVersionMin } from "../../../core/config/tls.ts";
+import { trustSystemAuthorities } from "../../common/authorities.ts";
 
 export async function readMemberTls(config: Config): Promise<TcpTransportOptions["tls"]> {
   if (!config.bool("memberlist.tls_enabled")) return undefined;
@@ -14,6 +16,7 @@ export async function readMemberTls(config: Config): Promise<TcpTransportOptions
   const [cert, key, ca] = await Promise.all(
     ["tls_cert_path", "tls_key_path", "tls_ca_path"].map(file),
   );
+  if (ca === undefined) await trustSystemAuthorities();
   const versions = { minVersion: tlsVersionMin(text("tls_min_version")) ?? "TLSv1.2" } as const;
   const ciphers = tlsCiphers(text("tls_cipher_suites"))?.join(":");
   const both = {

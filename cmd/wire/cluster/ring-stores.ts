@@ -1,5 +1,6 @@
 /** Where the rings of a cluster are kept: each in memberlist, Consul or etcd, as its `kvstore` says. */
 
+import { readFileSync } from "node:fs";
 import { consulKeyValue } from "../../../adapters/key-value/consul.ts";
 import type { Config } from "../../../core/config/config.ts";
 import type { KeyValue } from "../../../core/ports/key-value.ts";
@@ -8,6 +9,8 @@ import { DeferredRingStore } from "../../../core/ring/deferred-store.ts";
 import { etcdKeyValue } from "../../../core/ring/etcd.ts";
 import { ServerRingStore } from "../../../core/ring/server-store.ts";
 import { ringHome, ringKey } from "../../../core/settings/ring-settings.ts";
+import { trustSystemAuthorities } from "../../common/authorities.ts";
+import { systemFetch } from "../../common/network.ts";
 import { runtime } from "../runtime.ts";
 import { type Gossip, type GossipTold, openGossip } from "./gossip.ts";
 import { clientTls } from "./grpc.ts";
@@ -38,8 +41,7 @@ export async function openRingStores(
       gossip ??= await openGossip(config, told);
       stores.set(ringKey(config, name), gossip.rings);
     } else {
-      const server =
-        store === "etcd" ? await etcdOf(config, block, ending.signal) : consulOf(config, block);
+      const server = await openKeyValue(config, block, ending.signal, store);
       stores.set(ringKey(config, name), new ServerRingStore({ ...told, server, clock, random }));
     }
   }
@@ -68,10 +70,28 @@ export async function openRingStores(
   return { store, gossip, close };
 }
 
+/** The Consul or etcd of a `kvstore` block. The signal closes its connections. */
+export async function openKeyValue(
+  config: Config,
+  block: string,
+  signal: AbortSignal,
+  store: string,
+): Promise<KeyValue> {
+  return store === "etcd" ? await etcdOf(config, block, signal) : consulOf(config, block);
+}
+
+/** As Consul's own clients find it. */
+function consulToken(
+  { CONSUL_HTTP_TOKEN_FILE: file, CONSUL_HTTP_TOKEN: token } = process.env,
+): string {
+  return (file && readFileSync(file, "utf8").trim()) || token || "";
+}
+
 function consulOf(config: Config, block: string): KeyValue {
   return consulKeyValue({
     host: config.text(`${block}.consul.host`),
-    token: config.text(`${block}.consul.acl_token`),
+    token: config.text(`${block}.consul.acl_token`) || consulToken(),
+    fetch: systemFetch,
     timeoutMs: config.ms(`${block}.consul.http_client_timeout`),
     isConsistent: config.bool(`${block}.consul.consistent_reads`),
   });
@@ -80,7 +100,9 @@ function consulOf(config: Config, block: string): KeyValue {
 async function etcdOf(config: Config, block: string, signal: AbortSignal): Promise<KeyValue> {
   const { GrpcDialer } = await import("../../../adapters/grpc/dialer.ts");
   const tls = await clientTls(config, `${block}.etcd`);
-  const peers = config.list(`${block}.etcd.endpoints`).map((url) => {
+  const endpoints = config.list(`${block}.etcd.endpoints`);
+  if (tls === undefined) for (const url of endpoints) await trustSystemAuthorities(url);
+  const peers = endpoints.map((url) => {
     const manner = { ...MESSAGE_BYTES, tls: url.startsWith("https://") ? (tls ?? {}) : tls };
     const peer = new GrpcDialer(manner).connect(url.replaceAll(/^https?:\/\/|\/$/g, ""));
     signal.addEventListener("abort", () => peer.close(), { once: true });

@@ -8,6 +8,7 @@ import type { Meter } from "../../../core/ports/meter.ts";
 import { CompactorClient } from "../../../core/roles/compactor/compactor-client.ts";
 import { compactorByHttp, compactorByRpc } from "../../../core/roles/compactor/compactor-ways.ts";
 import type { Metrics } from "../../../core/telemetry/metrics.ts";
+import { systemFetch } from "../../common/network.ts";
 import { clusterAuth } from "../auth/cluster-auth.ts";
 import { grpcDialer } from "../cluster/grpc.ts";
 import type { AppSettings } from "../config.ts";
@@ -29,7 +30,7 @@ async function wayToCompactor(config: Config, signal: AbortSignal) {
   const { headers } = await clusterAuth(config);
   const fetchAsMember = (request: Request) => {
     for (const [name, value] of Object.entries(headers())) request.headers.set(name, value);
-    return fetch(request);
+    return systemFetch(request.url, { headers: request.headers, signal: request.signal });
   };
   if (address === "") return url === "" ? undefined : compactorByHttp(url, fetchAsMember);
   const peer = (await grpcDialer(config, "compactor_grpc_client")).connect(address);

@@ -19,12 +19,13 @@ import { PeerPool } from "../../../core/rpc/peer-pool.ts";
 import type { Part } from "../../../core/service/part.ts";
 import { frontendQueue, querierQueue } from "../../../core/settings/queue-config.ts";
 import type { Metrics } from "../../../core/telemetry/metrics.ts";
+import { systemFetch } from "../../common/network.ts";
 import { clusterAuth } from "../auth/cluster-auth.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { grpcDialer } from "../cluster/grpc.ts";
 import { firstAddress, joinHost } from "../cluster/member-address.ts";
 import type { Deletes } from "../compactor/deletes.ts";
-import { addressesOf } from "../names.ts";
+import { addressLookup } from "../names.ts";
 import { runtime } from "../runtime.ts";
 
 interface Told {
@@ -43,8 +44,8 @@ async function poolOf(config: Config, client: string, signal: AbortSignal, check
 
 const RING_LOOK_MS = 3000;
 
-function schedulersOf(addresses: string | "ring", { rings }: Cluster) {
-  if (addresses !== "ring") return () => addressesOf(addresses);
+function schedulersOf(addresses: string | "ring", { rings }: Cluster, journal: Journal) {
+  if (addresses !== "ring") return addressLookup(addresses, journal);
   const ring = rings.ring("query-scheduler");
   // Loki's schedulers work only while they are among the owners of token 0, and its queriers come to no others.
   return async () =>
@@ -68,7 +69,7 @@ export async function openFrontendQueue(
   const queue = frontendQueue(config);
   if (queue.kind === "http") {
     return {
-      queriers: httpQueriers(queue.url, (await clusterAuth(config)).headers),
+      queriers: httpQueriers(queue.url, (await clusterAuth(config)).headers, systemFetch),
       handlers: {},
       unready: () => undefined,
     };
@@ -88,7 +89,7 @@ export async function openFrontendQueue(
   const port = config.number("frontend.port") || config.number("server.grpc_listen_port");
   const queriers = new ScheduledQueriers({
     ...{ clock, random, journal, ownAddress: joinHost(host, port) },
-    addresses: schedulersOf(queue.addresses, cluster),
+    addresses: schedulersOf(queue.addresses, cluster, journal),
     lookupMs:
       queue.addresses === "ring" ? RING_LOOK_MS : config.ms("frontend.scheduler_dns_lookup_period"),
     concurrency: config.number("frontend.scheduler_worker_concurrency"),
@@ -175,7 +176,9 @@ async function startWorker(
   const worker = new QuerierWorker({
     ...{ queue: queue.kind, clock, random, journal, fetch },
     addresses:
-      queue.kind === "scheduler" ? schedulersOf(addresses, cluster) : () => addressesOf(addresses),
+      queue.kind === "scheduler"
+        ? schedulersOf(addresses, cluster, journal)
+        : addressLookup(addresses, journal),
     lookupMs: config.ms("frontend_worker.dns_lookup_duration"),
     concurrency: config.number("querier.max_concurrent"),
     id: config.text("frontend_worker.id") || hostname(),

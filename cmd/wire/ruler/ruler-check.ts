@@ -31,7 +31,7 @@ export async function checkRuler(config: Config): Promise<string[]> {
   const { rulerSettings, tenantRuling } = await import("../../../core/ruler/settings.ts");
   try {
     rulerSettings(config);
-    tenantRuling(config);
+    const { writeTargets } = tenantRuling(config);
     if (
       config.text("ruler.evaluation.mode") === "remote" &&
       config.text("ruler.evaluation.query_frontend.address") === ""
@@ -40,7 +40,12 @@ export async function checkRuler(config: Config): Promise<string[]> {
         "ruler.evaluation.mode is remote, and ruler.evaluation.query_frontend.address is not set",
       );
     }
-    return [];
+    const { keysWithoutEffect } = await import("../../../core/ruler/send/write-keys.ts");
+    return writeTargets.flatMap(({ name, endpoint }) =>
+      keysWithoutEffect(endpoint.http).map(
+        (key) => `ruler.remote_write.clients.${name}.${key} has no effect`,
+      ),
+    );
   } catch (error) {
     if (!(error instanceof BadRequest)) throw error;
     const text = `invalid ruler config: ${error.message}`;

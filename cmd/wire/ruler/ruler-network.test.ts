@@ -1,6 +1,7 @@
 /** From the configuration to requests that servers of this test get. */
+
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
@@ -9,8 +10,12 @@ import { TestCertificates, WITHOUT_OPENSSL } from "../../../adapters/bun/testing
 import { deliver } from "../../../core/ruler/send/endpoint.ts";
 import { tenantRuling } from "../../../core/ruler/settings.ts";
 import { configOf } from "../../../fixtures/ruler/world.ts";
+import { isolateAwsEnvironment } from "../../../scripts/services/aws-environment.ts";
+import { startTokenServer, stsResponse } from "../../../scripts/services/token-server.ts";
+import { HttpClient } from "../../common/http-client.ts";
 import { withHook } from "../../rules/testing/peers.ts";
 import { inFolder } from "../../testing/process.ts";
+import { checkRuler } from "./ruler-check.ts";
 import { rulerNetwork } from "./ruler-network.ts";
 
 /** To the one target that the block names. */
@@ -107,3 +112,123 @@ test(
       }
     }),
 );
+
+const write = (client: object) => post({ remote_write: { enabled: true, client } });
+
+test("sigv4 signs with the keys of the default chain or of a role, in the region of the environment", async () => {
+  await using server = await startTokenServer(({ fields }) =>
+    fields["Action"] === "AssumeRole"
+      ? stsResponse("AssumeRole", "ROLE")
+      : {
+          AccessKeyId: "POD",
+          SecretAccessKey: "s",
+          Token: "t",
+          Expiration: "2999-01-01T00:00:00Z",
+        },
+  );
+  const { url, requests } = server;
+  const restore = isolateAwsEnvironment();
+  Object.assign(process.env, {
+    AWS_REGION: "eu-west-3",
+    AWS_CONTAINER_CREDENTIALS_FULL_URI: url,
+    AWS_ENDPOINT_URL_STS: url,
+  });
+  try {
+    for (const [sigv4, credential] of [
+      [{}, /=POD.\d+.eu-west-3.aps/],
+      [{ access_key: "KEY", secret_key: "s" }, /=KEY.\d+.eu-west-3.aps/],
+      [{ region: "us-west-2", role_arn: "arn:aws:iam::1:role/r" }, /=ROLE.\d+.us-west-2.aps/],
+    ] as const) {
+      assert.equal(await write({ url, sigv4 }), undefined);
+      assert.match(String(requests.at(-1)!.headers["authorization"]), credential);
+    }
+  } finally {
+    restore();
+  }
+});
+
+test("azuread gets a token for Azure Monitor in each of its ways", async () => {
+  await using server = await startTokenServer(() => ({ access_token: "t" }));
+  const { url, requests } = server;
+  const variables = ["AZURE_POD_IDENTITY_AUTHORITY_HOST", "AZURE_AUTHORITY_HOST"];
+  for (const name of variables) process.env[name] = url;
+  const who = { client_id: "c", tenant_id: "t" };
+  try {
+    for (const [azuread, asked] of [
+      [{ managed_identity: { client_id: "" } }, /^.metadata.*monitor.azure.com/],
+      [{ sdk: {} }, /monitor.azure.com/],
+      [
+        { cloud: "AzureChina", oauth: { ...who, client_secret: "s" } },
+        /monitor.azure.cn.*client_secret=s/,
+      ],
+      [
+        { workload_identity: { ...who, token_file_path: import.meta.filename } },
+        /^.t.oauth2.*client_assertion=/,
+      ],
+    ] as const) {
+      assert.equal(await write({ url, azuread }), undefined);
+      const [token, written] = requests.splice(0);
+      assert.match(token!.path + token!.body, asked);
+      assert.equal(written!.headers["authorization"], "Bearer t");
+    }
+  } finally {
+    for (const name of variables) delete process.env[name];
+  }
+});
+
+test("http_headers are sent", () =>
+  inFolder(async (folder) => {
+    await using server = await startTokenServer(() => ({}));
+    writeFileSync(join(folder, "key"), "c\n");
+    await write({
+      url: server.url,
+      http_headers: { "X-Key": { values: ["a"], secrets: ["b"], files: [join(folder, "key")] } },
+    });
+    assert.equal(server.requests[0]!.headers["x-key"], "a, b, c");
+  }));
+
+test("oauth2 falls back to the secret in the form, remembers that, and replaces a refused token", async () => {
+  let issued = 0;
+  await using server = await startTokenServer(({ fields, headers }) => {
+    if (fields["client_secret"] === "s") return { access_token: `t${++issued}` };
+    return new Response("", { status: headers["authorization"] === "Bearer t2" ? 200 : 401 });
+  });
+  const client = new HttpClient({
+    "oauth2.client_id": "c",
+    "oauth2.client_secret": "s",
+    "oauth2.token_url": `${server.url}/token`,
+  });
+  for (const status of [401, 200, 200])
+    assert.equal((await client.fetch(server.url, {})).status, status);
+  assert.equal(server.requests.map(({ path }) => path).join(" "), "/token /token / /token / /");
+});
+
+test("a setting of a client that would not be honoured is reported at start", () =>
+  inFolder(async (directory) => {
+    mkdirSync(join(directory, "fake"));
+    writeFileSync(join(directory, "fake/rules.yaml"), "groups: []");
+    const check = async (client: object) => {
+      const remote_write = { enabled: true, client: { url: "http://127.0.0.1:1", ...client } };
+      const storage = { type: "local", local: { directory } };
+      return await checkRuler((await configOf({ remote_write, storage })).config);
+    };
+    await assert.rejects(
+      check({ basic_aut: { username: "u" } }),
+      /did you mean basic_auth.username/,
+    );
+    await assert.rejects(check({ google_iam: {} }), /google_iam is unknown or not supported/);
+    await assert.rejects(check({ azuread: {} }), /exactly one of/);
+    await assert.rejects(
+      check({ oauth2: { client_secret: "s" } }),
+      /needs client_id and token_url/,
+    );
+    await assert.rejects(check({ sigv4: {}, bearer_token: "t" }), /at most one of/);
+    assert.match(
+      String(await check({ tls_config: { min_version: "TLS13" } })),
+      /min_version has no effect/,
+    );
+    assert.deepEqual(
+      await check({ sigv4: null, basic_auth: null, queue_config: { capacity: 1 } }),
+      [],
+    );
+  }));

@@ -20,7 +20,7 @@ import { FolderRules } from "../../../core/ruler/store/folder.ts";
 import { grpcDialer } from "../cluster/grpc.ts";
 import type { Rings } from "../cluster/rings.ts";
 import type { AppSettings } from "../config.ts";
-import { addressesOf } from "../names.ts";
+import { addressLookup } from "../names.ts";
 import { runtime } from "../runtime.ts";
 import type { RulePlace } from "./rule-place.ts";
 import { rulerNetwork } from "./ruler-network.ts";
@@ -101,7 +101,7 @@ async function queriesOf(
             signal,
             peers: await poolOf(config, "ruler.evaluation.query_frontend", world),
           },
-          frontends: () => addressesOf(config.text("ruler.evaluation.query_frontend.address")),
+          frontends: addressLookup(config.text("ruler.evaluation.query_frontend.address"), journal),
         });
   const tellsStats = config.bool("ruler.query_stats_enabled");
   return async (user, request) => {

@@ -1,4 +1,6 @@
 /** A cache as Loki's blocks describe it: memcached, or memory of this process. */
+import { readFileSync } from "node:fs";
+import type { ConnectionOptions } from "node:tls";
 import { MemcachedCache } from "../../../adapters/memcached/cache.ts";
 import { MemoryCache } from "../../../core/cache/cache.ts";
 import { EmbeddedCache } from "../../../core/cache/embedded-cache.ts";
@@ -7,12 +9,13 @@ import type { Cache } from "../../../core/ports/cache.ts";
 import type { Journal } from "../../../core/ports/journal.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import { cachedObjects } from "../../../core/store/objects/cached-objects.ts";
+import { trustSystemAuthorities } from "../../common/authorities.ts";
 import { memoryLimit } from "../memory.ts";
-import { addressesOf } from "../names.ts";
+import { addressLookup } from "../names.ts";
 import { runtime } from "../runtime.ts";
 import { type ConfiguredStore, throughCalls } from "./store-config.ts";
 
-const MEMCACHED_PORT = 11211;
+export const MEMCACHED_PORT = 11211;
 /** Bytes that may wait for one server. */
 const WAITING_BYTES_MAX = 32 << 20;
 /** memcached takes more seconds than these for a date. */
@@ -111,10 +114,13 @@ function cacheOf(config: Config, block: string, { journal, signal }: CacheTold):
     });
   }
   let servers: readonly string[] = [];
+  const tls = memcachedTls(config, block);
+  const lookup = addressLookup(names, journal, MEMCACHED_PORT);
   const look = async () => {
+    if (tls !== undefined) await trustSystemAuthorities();
     for (let failures = 0; !signal.aborted; ) {
       try {
-        servers = await addressesOf(names, MEMCACHED_PORT);
+        servers = await lookup();
         failures = 0;
       } catch (err) {
         if (failures++ === 0) journal.log("warn", "memcached not found", { names, err });
@@ -127,6 +133,7 @@ function cacheOf(config: Config, block: string, { journal, signal }: CacheTold):
     config.ms(`${block}.memcached.expiration`) || config.ms(`${block}.default_validity`);
   const cache = new MemcachedCache({
     servers: () => servers,
+    tls,
     expirationSeconds: Math.min(EXPIRATION_MAX, Math.ceil(keptMs / 1000)),
     timeoutMs: ms("timeout"),
     itemBytesMax: number("max_item_size"),
@@ -140,9 +147,26 @@ function cacheOf(config: Config, block: string, { journal, signal }: CacheTold):
 }
 
 /** Addresses, or the service of a host. */
-function serverNames(config: Config, block: string): string {
+export function serverNames(config: Config, block: string): string {
   const [addresses, host, service] = ["addresses", "host", "service"].map((key) =>
     config.text(`${block}.memcached_client.${key}`),
   );
   return addresses || (host === "" ? "" : `dnssrv+_${service}._tcp.${host}`);
+}
+
+/** Throws when a file cannot be read. */
+export function memcachedTls(config: Config, block: string): ConnectionOptions | undefined {
+  const client = `${block}.memcached_client`;
+  if (!config.bool(`${client}.tls_enabled`)) return undefined;
+  const read = (key: string) => {
+    const path = config.text(`${client}.${key}`);
+    return path === "" ? undefined : readFileSync(path);
+  };
+  return {
+    ca: read("tls_ca_path"),
+    cert: read("tls_cert_path"),
+    key: read("tls_key_path"),
+    servername: config.text(`${client}.tls_server_name`) || undefined,
+    rejectUnauthorized: !config.bool(`${client}.tls_insecure_skip_verify`),
+  };
 }

@@ -2,7 +2,7 @@
 
 import { nativeDigests } from "../../../adapters/bun/digests.ts";
 import type { RemoteWorld } from "../../../core/remote/open.ts";
-import { fetchBy } from "../../common/network.ts";
+import { systemFetch } from "../../common/network.ts";
 import { runtime } from "../runtime.ts";
 import { observed } from "../telemetry/observed.ts";
 import type { Told } from "./remote-opener.ts";
@@ -12,7 +12,7 @@ export function remoteWorld(kind: Parameters<typeof observed>[0], told: Told) {
   return {
     clock,
     random,
-    fetch: fetchBy,
+    fetch: systemFetch,
     digests: nativeDigests,
     ...observed(kind, told),
     ...(told.triesMax !== undefined && { triesMax: told.triesMax }),

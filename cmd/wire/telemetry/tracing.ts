@@ -1,6 +1,8 @@
 /** The OpenTelemetry tracer, when traces are collected: a URL in the configuration or in OpenTelemetry's own variables. */
+
 import type { OtelTracer } from "../../../adapters/otel/tracer.ts";
 import type { Config } from "../../../core/config/config.ts";
+import { trustSystemAuthorities } from "../../common/authorities.ts";
 import { VERSION } from "../../common/version.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -14,6 +16,7 @@ export async function openTracer(
   const named = env["OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"] ?? env["OTEL_EXPORTER_OTLP_ENDPOINT"];
   if (!config.bool("tracing.enabled") || (url === "" && (named ?? "") === "")) return undefined;
   const { otelTracer } = await import("../../../adapters/otel/tracer.ts");
+  await trustSystemAuthorities(url || named);
   return otelTracer({
     url: url === "" ? undefined : url,
     serviceName: env["OTEL_SERVICE_NAME"] ?? `lokits-${config.text("target")}`,

@@ -38,11 +38,12 @@ export interface Pod extends KubernetesObject {
   };
 }
 
-/** A target for each port of each container, and one for a container without; none for a pod that has no address. */
+/** A target for each port of each container, and one for a container without; none for a pod that has no address yet. */
 export function podTargets(pod: Pod, node?: KubernetesObject): Map<string, string>[] {
   const { metadata, spec = {}, status = {} } = pod;
   const { podIP: ip = "", containerStatuses = [], initContainerStatuses = [] } = status;
-  if (ip === "") return [];
+  // A pod that has ended may have lost its address, and still has its logs.
+  if (ip === "" && status.phase !== "Failed" && status.phase !== "Succeeded") return [];
   const owner = metadata.ownerReferences?.find(({ controller }) => controller);
   const ready = status.conditions?.find(({ type }) => type === "Ready")?.status ?? "unknown";
   const common = [

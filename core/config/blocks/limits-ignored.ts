@@ -13,7 +13,6 @@ export const BLOOMS = [
 ];
 
 const ONE_QUEUE = "samples wait on the disk and are sent in one line, also after a restart";
-const KEYS_ALONE = "sigv4 signs with access_key and secret_key";
 const NO_SHARDS = "shards are as many as tsdb_max_bytes_per_shard makes them";
 const NO_PIECES = "lokits does not cut these questions into pieces";
 const NO_PATTERN_STORE = "patterns are found when they are asked for, and not stored";
@@ -29,8 +28,6 @@ const WITHOUT_EFFECT: Readonly<Record<string, string>> = {
   ruler_remote_write_queue_min_shards: ONE_QUEUE,
   ruler_remote_write_queue_max_shards: ONE_QUEUE,
   ruler_enable_wal_replay: ONE_QUEUE,
-  "ruler_remote_write_sigv4_config.profile": KEYS_ALONE,
-  "ruler_remote_write_sigv4_config.role_arn": KEYS_ALONE,
   enforce_metric_name: "logs have no metric name",
   policy_override_limits: "limits are those of a tenant, whatever the policy of a stream",
   cardinality_limit: "it is a limit of Loki's indexes before tsdb; see max_query_series",

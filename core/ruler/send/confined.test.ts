@@ -1,7 +1,10 @@
 /** The transport is in memory: no request leaves the process, and no file is read. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { World } from "../../../fixtures/ruler/world.ts";
+import type { Item } from "../../config/value.ts";
+import { confined } from "./confined.ts";
 
 const url = "http://own.test/write";
 
@@ -12,6 +15,7 @@ async function given(client: object, allowed_targets = ["own.test"]): Promise<st
     url: "http://prometheus.test/write",
     basic_auth: { username: "u", password: "secret-password" },
     headers: { "X-Key": "secret-header" },
+    http_headers: { "X-Other": { secrets: ["secret-header"] } },
   };
   await world.start({
     ruler: {
@@ -43,10 +47,35 @@ test("a tenant's own target gets the tenant's sign-in, and never the operator's"
 });
 
 test("a tenant cannot have the ruler's files or its keys of AWS sent", async () => {
-  for (const own of [{ bearer_token_file: "token" }, { sigv4: { region: "r" } }])
+  for (const own of [
+    { bearer_token_file: "token" },
+    { sigv4: { region: "r" } },
+    { http_headers: { A: { files: ["token"] } } },
+  ])
     assert.deepEqual(await given({ url, ...own }), ["own.test:9093"]);
 });
 
 test("without a list the overrides are the operator's, and lie over its sign-in", async () => {
   assert.deepEqual(await given({ url }, []), ["own.test:9093 file", "own.test password header"]);
+});
+
+test("the cloud identity of the ruler never reaches a tenant's own target", () => {
+  const confine = (operator: Item, own: Item) => {
+    const operators = [
+      { endpoint: { url: "http://prometheus.test", http: operator, timeoutMs: 1 } },
+    ];
+    const target = { endpoint: { url, http: { ...operator, ...own }, timeoutMs: 1 } };
+    return confined(target, { operators, allowed: ["own.test"] }).endpoint.http;
+  };
+  for (const key of [
+    "sigv4",
+    "sigv4.region",
+    "sigv4.role_arn",
+    "azuread.sdk",
+    "azuread.managed_identity",
+    "azuread.cloud",
+  ]) {
+    assert.deepEqual(confine({ [key]: "x" }, {}), {});
+    assert.throws(() => confine({}, { [key]: "x" }), /needs its own|no identity/);
+  }
 });

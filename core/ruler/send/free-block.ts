@@ -7,6 +7,9 @@ import { msOf } from "../../model/time.ts";
 
 const RELABEL_TEXTS = ["separator", "regex", "target_label", "replacement", "action"];
 
+/** Blocks that say something even when they are empty. Such a one has the value true at its own path. */
+const SWITCHES = ["sigv4", "azuread", "managed_identity", "workload_identity", "sdk", "google_iam"];
+
 export class FreeBlock {
   /** For messages. */
   readonly path: string;
@@ -70,13 +73,21 @@ export class FreeBlock {
   }
 }
 
+/** Whether flattened values have anything at or below a path. */
+export function hasBlock(values: Item, path: string): boolean {
+  return Object.keys(values).some((key) => key === path || key.startsWith(`${path}.`));
+}
+
 export function isBlock(value: Value | undefined): value is Item {
   return typeof value === "object" && !Array.isArray(value);
 }
 
 function flat(block: Item, prefix: string): [string, Value][] {
   return Object.entries(block).flatMap(([key, value]): [string, Value][] => {
-    if (isBlock(value) && key !== "endpoint_params") return flat(value, `${prefix}${key}.`);
+    if (isBlock(value) && key !== "endpoint_params") {
+      const inside = flat(value, `${prefix}${key}.`);
+      return inside.length === 0 && SWITCHES.includes(key) ? [[prefix + key, true]] : inside;
+    }
     // A user such as 123456 is a text.
     return value === "" ? [] : [[prefix + key, typeof value === "number" ? `${value}` : value]];
   });

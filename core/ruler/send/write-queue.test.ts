@@ -76,3 +76,13 @@ test("a tenant may have remote write turned off", async () => {
   await world.until(2.5);
   assert.deepEqual([world.posts, world.counted("evaluations_total")], [[], 2]);
 });
+
+test("samples wait while the receiver refuses the credentials", async () => {
+  const world = new World().rules(RECORD);
+  await world.start({ ruler });
+  for (const [index, status] of [401, 403, 200].entries()) {
+    world.answer = () => status;
+    await world.until(index + 1.5);
+  }
+  assert.deepEqual(times(world), [1, 2, 3]);
+});

@@ -99,7 +99,7 @@ export class WriteQueue {
         mayPass: false,
       }));
       const about = { ...this.#labels, count: first.samples, err: failure?.text };
-      if (failure?.mayPass && (failure.status !== 429 || retriesTooMany)) {
+      if (failure !== undefined && isRetried(failure, retriesTooMany)) {
         if (this.#closing.signal.aborted) break;
         if (backoffMs === 0) journal.log("warn", "Failed to send batch, retrying", about);
         meter.count(`${METRIC}_retried_total`, first.samples, this.#labels);
@@ -142,4 +142,9 @@ export class WriteQueue {
       this.#parts,
     );
   }
+}
+
+/** A refused sign-in says nothing against the samples: they wait on disk until the credentials are right. */
+function isRetried({ status, mayPass }: Failure, retriesTooMany: boolean): boolean {
+  return status === 429 ? retriesTooMany : mayPass || status === 401 || status === 403;
 }

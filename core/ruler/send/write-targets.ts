@@ -1,10 +1,12 @@
 /** Who gets a tenant's samples: the clients of `ruler.remote_write`, with the tenant's limits over them. */
+
 import type { RelabelRule } from "../../agent/relabel.ts";
 import type { Config } from "../../config/config.ts";
 import type { Item } from "../../config/value.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { type Endpoint, endpointOf } from "./endpoint.ts";
 import { FreeBlock, isBlock } from "./free-block.ts";
+import { checkWriteKeys } from "./write-keys.ts";
 
 export interface WriteTarget {
   /** What waits on the disk is for the client of this name, whatever its address is by then. */
@@ -35,6 +37,8 @@ const OLDER: Readonly<Record<string, string>> = {
   "sigv4.region": "ruler_remote_write_sigv4_config.region",
   "sigv4.access_key": "ruler_remote_write_sigv4_config.access_key",
   "sigv4.secret_key": "ruler_remote_write_sigv4_config.secret_key",
+  "sigv4.profile": "ruler_remote_write_sigv4_config.profile",
+  "sigv4.role_arn": "ruler_remote_write_sigv4_config.role_arn",
 };
 
 /** Throws BadRequest. */
@@ -63,6 +67,7 @@ export function writeTargets(config: Config): WriteTarget[] {
   const own = blockAt("limits_config.ruler_remote_write_config");
   return Object.entries(clients).map(([name, client]) => {
     const block = new FreeBlock(`ruler.remote_write.clients.${name}`, client, older, own[name]);
+    checkWriteKeys(block);
     const timeoutMs = block.ms("remote_timeout") || 30_000;
     return {
       name,

@@ -3,8 +3,8 @@ import type { ClientConfig } from "../../../../core/agent/config/client.ts";
 import type { Answer, Post } from "../../../../core/agent/sender.ts";
 import { BATCH_HEADER } from "../../../../core/distributor/known-batches.ts";
 import { connectionFailure } from "../../../client/response.ts";
+import { HttpClient } from "../../../common/http-client.ts";
 import { VERSION } from "../../../common/version.ts";
-import { HttpClient } from "../http-client.ts";
 
 /** How long servers that take something are waited for at a stop. */
 export const FINISH_MS = 5000;

@@ -7,7 +7,7 @@ import https from "node:https";
 import { json, text } from "node:stream/consumers";
 import { textOf } from "../../../../core/agent/config/raw.ts";
 import type { Item } from "../../../../core/config/value.ts";
-import { HttpClient } from "../http-client.ts";
+import { HttpClient } from "../../../common/http-client.ts";
 
 const LIST_MS = 30_000;
 

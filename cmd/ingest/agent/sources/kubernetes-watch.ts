@@ -2,14 +2,18 @@
  * Objects of Kubernetes as they are now: listed in pages, then watched from the version of the list on. A watch that ends
  * goes on from its last version; when the server has forgotten that one (410), they are listed again.
  */
+
 import type { KubernetesObject } from "../../../../core/agent/sources/pod-labels.ts";
-import type { HttpClient } from "../http-client.ts";
+import type { HttpClient } from "../../../common/http-client.ts";
+import { RetryLater } from "./source.ts";
 
 const PAGE = 500;
 /** The server ends a watch then. One that is still there a while later has lost its connection. */
 const WATCH_SECONDS = 240;
 const ANSWER_MS = 60_000;
 const EVENT_CHARS_MAX = 16 << 20;
+/** A deleted pod may still write, and a short-lived one may not have been read yet. */
+const LINGER_MS = 5000;
 const GONE = 410;
 
 interface List<T> {
@@ -40,7 +44,10 @@ export class KubernetesWatch<T extends KubernetesObject> {
     const objects = new Map<string, T>();
     let page: List<T> = {};
     do {
-      const query = { limit: `${PAGE}`, continue: page.metadata?.continue ?? "" };
+      const next = page.metadata?.continue ?? "";
+      // Version 0 is served from the API server's cache and spares etcd. A later list must not go back in time.
+      const resourceVersion = this.version === 0 && next === "" ? "0" : "";
+      const query = { limit: `${PAGE}`, continue: next, resourceVersion };
       page = (await (await this.#ask(query, ANSWER_MS, signal)).json()) as List<T>;
       for (const item of page.items ?? []) objects.set(keyOf(item), item);
     } while (page.metadata?.continue);
@@ -78,10 +85,18 @@ export class KubernetesWatch<T extends KubernetesObject> {
     }
     this.#resourceVersion = object.metadata.resourceVersion;
     if (type === "BOOKMARK") return true;
-    if (type === "DELETED") this.objects.delete(keyOf(object));
-    else this.objects.set(keyOf(object), object);
+    const key = keyOf(object);
+    this.objects.set(key, object);
     this.version++;
+    if (type === "DELETED") setTimeout(() => this.#forget(key, object), LINGER_MS).unref();
     return true;
+  }
+
+  /** Unless another object has taken its name. */
+  #forget(key: string, object: T): void {
+    if (this.objects.get(key) !== object) return;
+    this.objects.delete(key);
+    this.version++;
   }
 
   async #ask(query: Record<string, string>, ms: number, signal: AbortSignal): Promise<Response> {
@@ -94,7 +109,8 @@ export class KubernetesWatch<T extends KubernetesObject> {
     if (answer.ok) return answer;
     if (answer.status === GONE) this.#resourceVersion = undefined;
     const status = (await answer.json().catch(() => undefined)) as { message?: string } | undefined;
-    throw new Error(
+    throw new RetryLater(
+      1000 * (Number(answer.headers.get("retry-after")) || 0),
       `${url.pathname} answers ${answer.status}: ${status?.message ?? answer.statusText}`,
     );
   }

@@ -7,7 +7,7 @@ import { WITHOUT_OPENSSL } from "../../../../adapters/bun/testing/certificates.t
 import { until } from "../../../../adapters/bun/testing/until.ts";
 import type { Pod } from "../../../../core/agent/sources/pod-labels.ts";
 import { labelsOf, printLabels } from "../../../../core/labels/labels.ts";
-import { HttpClient } from "../http-client.ts";
+import { HttpClient } from "../../../common/http-client.ts";
 import { certificatesIn, given, type World } from "../testing/given.ts";
 import { KubernetesApi } from "../testing/kubernetes-api.ts";
 import { accessOf } from "./kubernetes-access.ts";
@@ -104,10 +104,11 @@ users: [{name: u, user: {tokenFile: token}}]`,
       await run(
         async ({ agent }) => {
           await until("a watch", () => api.isWatched);
+          assert.equal(api.asked[0]!.searchParams.get("resourceVersion"), "0");
           const first = pod("a");
           api.tell("ADDED", first);
-          await came("of a");
           api.tell("DELETED", first);
+          await came("of a");
           await until("it is gone", () => agent.targets().length === 0);
           api.tell("BOOKMARK", { metadata: { resourceVersion: "600" } });
           writeFileSync(join(folder, "token"), (api.token = "second"));
@@ -117,7 +118,7 @@ users: [{name: u, user: {tokenFile: token}}]`,
             api.asked.at(-1)!.href,
             /namespaces\/shop\/pods\?fieldSelector=spec.nodeName.*resourceVersion=600/,
           );
-          api.pods = [first, pod("b")];
+          api.pods = [first, { ...pod("b"), status: { phase: "Failed" } }];
           api.tell("ERROR", { kind: "Status", code: 410 });
           await came("of a", "of b");
         },

@@ -7,7 +7,7 @@ import {
 } from "../../../../core/agent/sources/pod-labels.ts";
 import type { Discovery } from "../../../../core/agent/target-table.ts";
 import type { Item } from "../../../../core/config/value.ts";
-import { HttpClient } from "../http-client.ts";
+import { HttpClient } from "../../../common/http-client.ts";
 import { accessOf } from "./kubernetes-access.ts";
 import { KubernetesWatch } from "./kubernetes-watch.ts";
 import { type JobSourceParts, keepAt } from "./source.ts";

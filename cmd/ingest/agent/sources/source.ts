@@ -47,6 +47,18 @@ export function ended(signal: AbortSignal): Promise<unknown> {
 
 const WAIT_MS = { first: 250, most: 30_000 };
 
+const RETRY_AFTER_MS_MAX = 5 * 60_000;
+
+/** A failure after which the server wants to be left alone for a while. */
+export class RetryLater extends Error {
+  readonly afterMs: number;
+
+  constructor(afterMs: number, message: string) {
+    super(message);
+    this.afterMs = Math.min(afterMs, RETRY_AFTER_MS_MAX);
+  }
+}
+
 /** Does the work again whenever it ends, after waits that grow while it ends soon; just once for a run that ends. */
 export async function keepAt(
   work: () => Promise<void>,
@@ -55,9 +67,14 @@ export async function keepAt(
 ): Promise<void> {
   for (let waitMs = WAIT_MS.first; !signal.aborted; waitMs = Math.min(2 * waitMs, WAIT_MS.most)) {
     const startMs = clock.ticksMs();
-    await work().catch((error) => signal.aborted || failed(reasonOf(error)));
+    let askedMs = 0;
+    await work().catch((error) => {
+      if (error instanceof RetryLater) askedMs = error.afterMs;
+      if (!signal.aborted) failed(reasonOf(error));
+    });
     if (isOnce) return;
     if (clock.ticksMs() - startMs > WAIT_MS.most) waitMs = WAIT_MS.first;
-    await clock.sleep(waitMs, signal);
+    // With jitter, or the agents of all nodes would return at the same moment.
+    await clock.sleep(askedMs + waitMs * (0.5 + Math.random() / 2), signal);
   }
 }

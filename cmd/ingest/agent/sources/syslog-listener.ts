@@ -5,7 +5,7 @@ import { type AddressInfo, createServer, isIPv6, type Socket } from "node:net";
 import { createServer as createTlsServer, type TlsOptions } from "node:tls";
 import { msOf, textOf } from "../../../../core/agent/config/raw.ts";
 import type { Item } from "../../../../core/config/value.ts";
-import { secretOf } from "../http-client.ts";
+import { secretOf } from "../../../common/http-client.ts";
 
 export interface SyslogListener {
   readonly address: AddressInfo;

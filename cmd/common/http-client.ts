@@ -1,12 +1,17 @@
 /** Requests as Prometheus' `http_config` wants them: sign-in, certificates, proxy. Files of secrets are read anew each time. */
+
 import { readFileSync } from "node:fs";
 import { unescape as decoded } from "node:querystring";
-import { textOf } from "../../../core/agent/config/raw.ts";
-import { decodeTextFile } from "../../../core/config/decode-text-file.ts";
-import type { Item } from "../../../core/config/value.ts";
-import type { Transport } from "../../../core/remote/transport.ts";
-import { fetchBy } from "../../common/network.ts";
-import { proxyOf } from "../../common/proxy.ts";
+import { systemClock } from "../../adapters/bun/clock.ts";
+import { TOKEN_TIMEOUT_MS, tokenOf } from "../../adapters/fetch/token.ts";
+import { textOf } from "../../core/agent/config/raw.ts";
+import { unlessAborted } from "../../core/concurrency/unless-aborted.ts";
+import { decodeTextFile } from "../../core/config/decode-text-file.ts";
+import type { Item } from "../../core/config/value.ts";
+import { type Issued, Renewed } from "../../core/remote/renewed.ts";
+import type { Transport } from "../../core/remote/transport.ts";
+import { fetchBy } from "./network.ts";
+import { proxyOf } from "./proxy.ts";
 
 /** As the process found it: `fetch` is to see no proxy that nobody chose. */
 const ENVIRONMENT = { ...process.env };
@@ -30,7 +35,9 @@ function basic(user: string, password: string): string {
 export class HttpClient {
   readonly #http: Item;
   readonly #prefix: string;
-  #token: { readonly text: string; readonly endMs: number } | undefined;
+  readonly #token = new Renewed(systemClock, () => this.#issueToken());
+  /** Whether the token service wants the secret in the form and not in the header. */
+  #isSecretInForm = false;
 
   /** `prefix` stands before the keys, such as `oauth2.` for whoever gives out tokens. Throws when files are not there. */
   constructor(http: Item, prefix = "") {
@@ -60,7 +67,9 @@ export class HttpClient {
     const headers = new Headers(init.headers);
     if (authorization !== undefined) headers.set("Authorization", authorization);
     const request = { redirect: "manual" as const, ...init, ...this.#transport(url), headers };
-    return await fetchBy(url, request);
+    const response = await fetchBy(url, request);
+    if (response.status === 401 && authorization !== undefined) this.#token.expired(authorization);
+    return response;
   }
 
   tls() {
@@ -97,14 +106,31 @@ export class HttpClient {
     if (credentials !== "") return `${this.#text("authorization.type") || "Bearer"} ${credentials}`;
     const bearer = this.#secret("bearer_token");
     if (bearer !== "") return `Bearer ${bearer}`;
-    return this.#text("oauth2.client_id") === ""
-      ? undefined
-      : `Bearer ${await this.#oauth(signal)}`;
+    if (this.#text("oauth2.client_id") === "") return undefined;
+    const token = await (signal ? unlessAborted(signal, this.#token.get()) : this.#token.get());
+    signal?.throwIfAborted();
+    return token;
   }
 
-  /** Client credentials, RFC 6749 §4.4. */
-  async #oauth(signal: AbortSignal | null): Promise<string> {
-    if (this.#token !== undefined && Date.now() < this.#token.endMs) return this.#token.text;
+  /** Client credentials, RFC 6749 §4.4. Both ways to send the secret are tried, the one that worked last first. */
+  async #issueToken(): Promise<Issued<string>> {
+    let answer = await this.#requestToken(this.#isSecretInForm);
+    if (!answer.ok) {
+      await answer.body?.cancel();
+      answer = await this.#requestToken(!this.#isSecretInForm);
+      if (answer.ok) this.#isSecretInForm = !this.#isSecretInForm;
+    }
+    if (!answer.ok)
+      throw new Error(
+        `oauth2: cannot fetch token: ${answer.status} from ${this.#text("oauth2.token_url")}`,
+      );
+    const { token, lifeMs } = tokenOf((await answer.json()) as Record<string, unknown>);
+    return { value: `Bearer ${token}`, lifeMs };
+  }
+
+  async #requestToken(isSecretInForm: boolean): Promise<Response> {
+    const id = this.#text("oauth2.client_id");
+    const secret = this.#secret("oauth2.client_secret");
     const url = this.#text("oauth2.token_url");
     const scopes = this.#http["oauth2.scopes"];
     const more = this.#http["oauth2.endpoint_params"];
@@ -112,21 +138,16 @@ export class HttpClient {
       grant_type: "client_credentials",
       ...(Array.isArray(scopes) && { scope: scopes.join(" ") }),
       ...(typeof more === "object" && (more as Record<string, string>)),
+      ...(isSecretInForm && { client_id: id, client_secret: secret }),
     });
-    const who = `${encodeURIComponent(this.#text("oauth2.client_id"))}:${encodeURIComponent(this.#secret("oauth2.client_secret"))}`;
-    const answer = await new HttpClient(this.#http, "oauth2.").fetch(url, {
+    return await new HttpClient(this.#http, "oauth2.").fetch(url, {
       method: "POST",
       body: form,
-      signal,
-      headers: { Authorization: `Basic ${Buffer.from(who).toString("base64")}` },
+      signal: AbortSignal.timeout(TOKEN_TIMEOUT_MS),
+      headers: isSecretInForm
+        ? {}
+        : { Authorization: basic(encodeURIComponent(id), encodeURIComponent(secret)) },
     });
-    if (!answer.ok) throw new Error(`oauth2: cannot fetch token: ${answer.status} from ${url}`);
-    const { access_token: text, expires_in: seconds = 3600 } = (await answer.json()) as {
-      access_token: string;
-      expires_in?: number;
-    };
-    this.#token = { text, endMs: Date.now() + 1000 * Math.max(0, seconds - 10) };
-    return text;
   }
 
   #pem(name: "ca" | "cert" | "key", key: string): Partial<Record<typeof name, string>> {
