@@ -19,7 +19,7 @@ import { Network } from "./cluster/network.ts";
 import { startTopology } from "./cluster/topology.ts";
 
 const CALM_MS = 10_000;
-/** In line 0 Loki names a column that is left over from the query before (spec logql-parse-errors). */
+/** In line 0 Loki names a column that is left over from the query before. */
 const STALE_COLUMN = /text "parse error[^:]*(:.*)", want "parse error at line 0, col \d+\1"/;
 
 const { values } = parseArgs({

@@ -1,6 +1,6 @@
 /**
  * Statuses of calls as gRPC's trailers have them: code and text, and `grpc-status-details-bin` with both again and
- * what else there is to say. Loki's distributor knows a refusal only by those details (spec grpc-flows §2).
+ * what else there is to say. Loki's distributor knows a refusal only by those details.
  */
 import { Metadata } from "@grpc/grpc-js";
 import { ProtoReader, ProtoWriter } from "../../core/bytes/proto.ts";

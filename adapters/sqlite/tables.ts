@@ -1,5 +1,5 @@
 /**
- * The tables of delete requests: Loki 3.x's (spec tsdb-index §14.2), so that its file can be taken
+ * The tables of delete requests: Loki 3.x's, so that its file can be taken
  * over, and one of our own with the parts and their receipts. Times are milliseconds.
  */
 // Typed SQL over Bun's SQLite: https://orm.drizzle.team. Nothing else here writes SQL for rows.

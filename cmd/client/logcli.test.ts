@@ -1,5 +1,5 @@
 /**
- * logcli's commands, flags and forms of output (shared/spec/logcli.md). The examples marked (obs) there
+ * logcli's commands, flags and forms of output. Some examples
  * were printed by logcli 2.9.1 and stand here as they are.
  */
 import assert from "node:assert/strict";

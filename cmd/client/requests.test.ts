@@ -1,4 +1,4 @@
-/** What logcli's commands ask a server: the requests of shared/spec/logcli.md §2 and §4, and how often. */
+/** What logcli's commands ask a server, and how often. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Asked, fakeLoki, streamsJson } from "../testing/fake-loki.ts";

@@ -1,4 +1,4 @@
-/** The tools for buckets from outside, on copies of the recorded buckets of shared/golden. */
+/** The tools for buckets from outside, on copies of the recorded buckets of fixtures/golden. */
 import assert from "node:assert/strict";
 import { cp, mkdir, readdir, readFile, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-/** Fetches lines of a server page by page, as logcli does with `--batch` (spec logcli §4). */
+/** Fetches lines of a server page by page, as logcli does with `--batch`. */
 import { byName, compareLabels, printLabels } from "../../core/labels/labels.ts";
 import { Shown } from "../../core/model/shown.ts";
 import type { Client } from "../client/client.ts";

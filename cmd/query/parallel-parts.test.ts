@@ -1,4 +1,4 @@
-/** Downloads in parts: shared/spec/logcli.md §5. */
+/** Downloads in parts. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { readdirSync } from "node:fs";

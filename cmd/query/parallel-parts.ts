@@ -1,5 +1,5 @@
 /**
- * Downloads a wide range in parts, several at a time (`--parallel-duration`, spec logcli §5): each part is a file that gets its name when
+ * Downloads a wide range in parts, several at a time (`--parallel-duration`): each part is a file that gets its name when
  * it is whole, so a run that was cut short goes on where it stopped.
  */
 import { createReadStream, existsSync, rmSync } from "node:fs";

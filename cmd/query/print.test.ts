@@ -126,7 +126,7 @@ test("a reader that has gone ends a command quietly; a full disk is an error", a
 });
 
 test("labels without a value are printed as the server sent them", async () => {
-  // `logfmt x="y"` gives an empty label to lines without it (spec logql §8.4), and answers have it.
+  // `logfmt x="y"` gives an empty label to lines without it, and answers have it.
   await fakeLoki(
     () => streamsJson([{ a: "b", x: "" }, [T0 + 1n, "one"]], [{ a: "b" }, [T0, "two"]]),
     async (addr) => {

@@ -1,4 +1,4 @@
-/** `query` from outside: the recorded buckets of shared/golden, files and standard input, forms and exit codes. */
+/** `query` from outside: the recorded buckets of fixtures/golden, files and standard input, forms and exit codes. */
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";

@@ -96,7 +96,7 @@ test("loki-logback-appender, as JSON and as protobuf", {
   });
 });
 
-test("nginx before it, as the chart of the seed sets it up", {
+test("nginx before it, as the loki-distributed chart sets it up", {
   skip: without("nginx"),
 }, async () => {
   await given(async ({ url }, folder) => {

@@ -1,4 +1,4 @@
-/** What `lokits serve` says about its command line and configuration: Loki's words and exit codes (spec config §1). */
+/** What `lokits serve` says about its command line and configuration: Loki's words and exit codes. */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";

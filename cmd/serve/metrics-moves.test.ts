@@ -1,5 +1,5 @@
 /**
- * What moves in `/metrics`, and by how much, when one thing is done to a server (spec http-api §8). Of each step
+ * What moves in `/metrics`, and by how much, when one thing is done to a server. Of each step
  * every series that moved is told: what moves without a reason is as wrong as what does not move.
  */
 import assert from "node:assert/strict";

@@ -1,4 +1,4 @@
-/** `/metrics` as Prometheus and Loki's dashboards see it, after a push, a flush, a query and a tail (spec http-api §8). */
+/** `/metrics` as Prometheus and Loki's dashboards see it, after a push, a flush, a query and a tail. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";

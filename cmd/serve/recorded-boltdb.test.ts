@@ -1,4 +1,4 @@
-/** Buckets that Loki wrote with boltdb-shipper (shared/golden/boltdb): every line of them, and the answers that Loki gave. */
+/** Buckets that Loki wrote with boltdb-shipper (fixtures/golden/boltdb): every line of them, and the answers that Loki gave. */
 import assert from "node:assert/strict";
 import { cp, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";

@@ -1,4 +1,4 @@
-/** The whole path over S3: the seed's kind of configuration, a server we did not write, and the bucket without our server. */
+/** The whole path over S3: a Helm chart's configuration, a server we did not write, and the bucket without our server. */
 import assert from "node:assert/strict";
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-/** The configuration that somebody brings along: the seed's, unchanged, started whole and verified part by part. */
+/** The configuration that somebody brings along: a Helm chart's, unchanged, started whole and verified part by part. */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -21,13 +21,13 @@ const TARGETS: readonly (readonly string[])[] = [
 const BACKEND = ["backend", "-legacy-read-mode=false"];
 
 for (const [target, ...flags] of [...TARGETS, BACKEND]) {
-  test(`the seed's configuration verifies with -target=${target}`, async () => {
+  test(`the chart's configuration verifies with -target=${target}`, async () => {
     const args = [`-config.file=${SEED}`, `-target=${target}`, ...flags, "-verify-config"];
     checkWarnings((await loadSettings(args)).warnings);
   });
 }
 
-test("lokits serve -verify-config says that the seed's configuration is valid", async () => {
+test("lokits serve -verify-config says that the chart's configuration is valid", async () => {
   const { code, stderr } = await lokits(["serve", `-config.file=${SEED}`, "-verify-config"]);
   assert.equal(code, 0, stderr);
   const lines = stderr.trimEnd().split("\n");
@@ -46,7 +46,7 @@ function checkWarnings(warnings: readonly string[]): void {
   assert.equal(others.length, 2);
 }
 
-test("the seed's configuration starts as -target=all on a test server of S3, takes lines and finds them", async (t) => {
+test("the chart's configuration starts as -target=all on a test server of S3, takes lines and finds them", async (t) => {
   const s3 = await startMoto();
   if (s3 === undefined) return t.skip("moto (PyPI) is not installed");
   process.env["AWS_ACCESS_KEY_ID"] = TEST_KEYS.accessKeyId;

@@ -1,4 +1,4 @@
-/** `tail`: shared/spec/logcli.md §6 against a server that does what a test says. */
+/** `tail` against a server that does what a test says. */
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
 import { resolve } from "node:path";

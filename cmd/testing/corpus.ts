@@ -16,7 +16,7 @@ export interface CorpusOptions {
 /** Arguments that print every line of a bucket, oldest first. */
 export const ALL = ["query", '{app=~".+"}', "--limit", "0", "--forward", "--output", "jsonl"];
 
-/** What a recorded bucket holds, by its name (shared/golden/README.md). */
+/** What a recorded bucket holds, by its name (fixtures/golden/README.md). */
 export function corpusOf(bucket: string): CorpusOptions {
   if (bucket.startsWith("multi-tenant")) return { seed: 4, lines: 2400, pods: 2, span: 259_200 };
   return { seed: 3, lines: 900, pods: 1, meta: bucket.startsWith("v13") };

@@ -1,4 +1,4 @@
-/** What has to differ between the members of a cluster on one machine: names, addresses, folders (spec one-machine). */
+/** What has to differ between the members of a cluster on one machine: names, addresses, folders. */
 
 export type Settings = Readonly<Record<string, unknown>>;
 

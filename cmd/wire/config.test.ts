@@ -71,7 +71,7 @@ test("without a file everything is in one folder of this machine", async () => {
   assert.deepEqual([allowStructuredMetadata, rejectOldSamples, volumeEnabled], [true, false, true]);
 });
 
-test("the seed's configuration is checked without opening its store", async () => {
+test("the chart's configuration is checked without opening its store", async () => {
   const settings = await loadSettings([
     `-config.file=${fixture("seed-rendered.yaml")}`,
     "-verify-config",

@@ -1,4 +1,4 @@
-/** Are varints, checksums and hashes what the formats say? Vectors are from spec chunk-format and the algorithms' own pages. */
+/** Are varints, checksums and hashes what the formats say? Vectors are from Loki's chunks and the algorithms' own pages. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Corrupt } from "../model/errors.ts";

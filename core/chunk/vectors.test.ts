@@ -1,4 +1,4 @@
-/** The vectors of spec chunk-format §12, both ways: read, and where the bytes follow from the rows, written. */
+/** The vectors of fixtures/chunk, both ways: read, and where the bytes follow from the rows, written. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { blockOf, fixtureJson, type GivenRow, rowsOf } from "../../fixtures/chunk/rows.ts";
@@ -142,7 +142,7 @@ test("an ordered head of old goes on as the chunk's own kind", async () => {
 });
 
 test("empty lines and times before 1970 are read as Loki left them, and kept when we write", async () => {
-  // Loki lost an entry in each of these (§12.4, §12.5). An acknowledged line is not to be lost.
+  // Loki lost an entry in each of these. An acknowledged line is not to be lost.
   assert.deepEqual(await readRows(fromHex(vectors.emptyLine)), [
     [[1n, "aaaaaaaa"]],
     [[2n, "bbbbbbbb"]],

@@ -34,7 +34,7 @@ test("zstd is refused for writing", () => {
   assert.throws(() => portableCodecs.compress(ENCODINGS.zstd, new Uint8Array(1)), Unavailable);
 });
 
-/** Spec chunk-format §12.2: the symbols of the chunk, as Loki's zstd and lz4 wrote them. */
+/** The symbols of the chunk, as Loki's zstd and lz4 wrote them. */
 const SYMBOLS = "\x07traceID\x03abc\x04user\x03bob";
 const RECORDED = {
   zstd: "28b52ffd0400a90000077472616365494403616263047573657203626f62c2c4f3c9",

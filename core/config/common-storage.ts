@@ -1,4 +1,4 @@
-/** `common.storage`: one place for chunks, index and rules (spec config §2, rule 8). */
+/** `common.storage`: one place for chunks, index and rules. */
 import type { Config } from "./config.ts";
 import { KEYS, keysBelow } from "./keys.ts";
 import type { Item, Value } from "./value.ts";

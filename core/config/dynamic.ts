@@ -1,5 +1,5 @@
 /**
- * Values that follow from others: `common` above all (spec config §2). They stand below what the file and
+ * Values that follow from others: `common` above all. They stand below what the file and
  * the flags set and above the defaults, so an explicit key always wins.
  */
 

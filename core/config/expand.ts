@@ -1,5 +1,5 @@
 /**
- * `-config.expand-env`: variables in the text of the file, as a shell would put them in (spec config §3).
+ * `-config.expand-env`: variables in the text of the file, as a shell would put them in.
  * The whole text is expanded before it is read as YAML, comments too; but nothing in a comment is a mistake.
  *
  * `${VAR:text}` is the form that Loki's documentation taught for a default until 2021: the value, or the text

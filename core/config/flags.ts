@@ -56,7 +56,7 @@ export interface ReadFlags<Name extends string = ProcessFlag> {
   readonly process: Readonly<Partial<Record<Name, string>>>;
 }
 
-/** The compactor's flags have an older name each (spec config §7). */
+/** The compactor's flags have an older name each. */
 const OLD_COMPACTOR = /^boltdb\.shipper\.compactor\./;
 
 /** Throws ConfigError of kind "flag", in the words of Go's flag package. */

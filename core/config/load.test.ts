@@ -341,7 +341,7 @@ function fixture(name: string): string {
   return readFileSync(new URL(`../../fixtures/config/${name}`, import.meta.url), "utf8");
 }
 
-test("the seed's configuration is valid, with Loki's two warnings and ours of what has no effect", async () => {
+test("the chart's configuration is valid, with Loki's two warnings and ours of what has no effect", async () => {
   const { config, verify, warnings } = await load(fixture("seed-rendered.yaml"), "-verify-config");
   assert.ok(verify);
   // Keys that say it themselves, and a line for each block of a part that lokits does not have.
@@ -354,7 +354,7 @@ test("the seed's configuration is valid, with Loki's two warnings and ours of wh
   assert.equal(config.bytes("ingester.wal.replay_memory_ceiling"), 800 * 2 ** 20);
 });
 
-test("the seed's configuration is valid for each of its roles", async () => {
+test("the chart's configuration is valid for each of its roles", async () => {
   const roles = [
     "distributor",
     "ingester",

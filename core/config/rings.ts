@@ -1,4 +1,4 @@
-/** Rings, and how the settings of one become the settings of all (spec config §2, rule 5). */
+/** Rings, and how the settings of one become the settings of all. */
 import type { Config } from "./config.ts";
 import { KEYS, keysBelow } from "./keys.ts";
 import type { Value } from "./value.ts";

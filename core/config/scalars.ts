@@ -1,4 +1,4 @@
-/** How the text of each type of key is read and printed. Error words are Go's and Loki's (spec config §4). */
+/** How the text of each type of key is read and printed. Error words are Go's and Loki's. */
 import {
   parseGoDuration,
   parsePromDuration,

@@ -1,4 +1,4 @@
-/** The names of `-target`, and the page of `-list-targets`: each above those that it stands for (spec cluster §1). */
+/** The names of `-target`, and the page of `-list-targets`: each above those that it stands for. */
 
 const TARGETS: Readonly<Record<string, readonly string[]>> = {
   all: [

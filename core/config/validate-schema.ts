@@ -1,4 +1,4 @@
-/** What must hold for `schema_config` (spec config §6.8). */
+/** What must hold for `schema_config`. */
 
 import { quote } from "../golang/quote.ts";
 import { DAY_MS } from "../model/schema.ts";

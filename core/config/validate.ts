@@ -1,4 +1,4 @@
-/** What must hold between values. Texts are Loki's where it has them (spec config §6 and §8). */
+/** What must hold between values. Texts are Loki's where it has them. */
 
 import { quote } from "../golang/quote.ts";
 import { ENCODINGS } from "../ports/codecs.ts";

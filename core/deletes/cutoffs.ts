@@ -1,6 +1,6 @@
 /**
  * Until when a stream is kept: of the rules whose matchers all match the one with the highest priority,
- * of equal ones the shortest; without any the period of the tenant (spec tsdb-index §13). A period of 0
+ * of equal ones the shortest; without any the period of the tenant. A period of 0
  * or less keeps for ever.
  */
 import { type CompiledMatcher, compileMatcher, matchesAll } from "../labels/matcher.ts";

@@ -1,4 +1,4 @@
-/** New delete requests: the table of spec http-api §5, and how they are split. */
+/** New delete requests: which are refused, and how they are split. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Tenant } from "../model/tenant.ts";

@@ -1,6 +1,5 @@
 /**
- * A new delete request: what was asked, held against Loki's rules and refused in its words (spec
- * http-api §5), then split in time so that one part is no more than a run's work.
+ * A new delete request: what was asked, held against Loki's rules and refused in its words, then split in time so that one part is no more than a run's work.
  */
 import { fnv1 } from "../bytes/fnv1.ts";
 import { portableSearch } from "../bytes/search.ts";
@@ -51,7 +50,7 @@ export function newRequest(params: DeleteParams, given: NewRequest): DeleteReque
   }));
 }
 
-/** FNV-1 over tenant, moment and query (spec tsdb-index §14.1): eight hex digits. */
+/** FNV-1 over tenant, moment and query: eight hex digits. */
 export function requestId(tenant: string, now: bigint, query: string): string {
   const out = new ByteWriter(256);
   out.text(tenant);

@@ -1,5 +1,5 @@
 /**
- * Reads `logproto.PushRequest` (spec wire §2.1) into columns. Lines are not touched: a row has the
+ * Reads `logproto.PushRequest` into columns. Lines are not touched: a row has the
  * offsets of its line in the body. One loop over one array, since this is what promtail and its like
  * send all day.
  */

@@ -1,6 +1,6 @@
 /**
- * Takes a push apart, refuses what must be refused, and hands the rest on: the walk of spec http-api
- * §3.2 from the body to the ingester.
+ * Takes a push apart, refuses what must be refused, and hands the rest on: the way
+ * from the body to the ingester.
  */
 
 import { returnBuffer } from "../bytes/spare.ts";

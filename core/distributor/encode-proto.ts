@@ -1,4 +1,4 @@
-/** Writes streams as `logproto.PushRequest` (spec wire §2.1), which decode-proto.ts reads. */
+/** Writes streams as `logproto.PushRequest`, which decode-proto.ts reads. */
 import { viewOf } from "../bytes/copy.ts";
 import { lanesOf } from "../bytes/lanes.ts";
 import { ByteWriter } from "../bytes/writer.ts";

@@ -1,4 +1,4 @@
-/** Many refusals of one push as one text: equal ones are counted (spec http-api §3.2). */
+/** Many refusals of one push as one text: equal ones are counted. */
 
 /** Different texts that an answer has room for. */
 const TEXTS_MAX = 100;

@@ -1,4 +1,4 @@
-/** From the body of a push over OTLP/HTTP to streams (spec http-api §3.6). */
+/** From the body of a push over OTLP/HTTP to streams. */
 import type { Steps } from "../concurrency/steps.ts";
 import { BadRequest } from "../model/errors.ts";
 import type { Codecs } from "../ports/codecs.ts";

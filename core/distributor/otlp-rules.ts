@@ -1,6 +1,6 @@
 /**
  * Where attributes of OpenTelemetry go: into labels, into structured metadata, or nowhere
- * (`limits_config.otlp_config`, spec http-api §3.6).
+ * (`limits_config.otlp_config`).
  */
 import type { OtlpAction, OtlpConfig, OtlpRule } from "../model/limits.ts";
 import { compileRegex, type Regex } from "../regex/regex.ts";

@@ -1,4 +1,4 @@
-/** OpenTelemetry's logs from bytes to streams: the wire format by hand, the mapping of spec http-api §3.6. */
+/** OpenTelemetry's logs from bytes to streams: the wire format by hand, and Loki's mapping. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

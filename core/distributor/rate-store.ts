@@ -1,6 +1,6 @@
 /**
  * What a distributor knows of the rates of streams: it asks the ingesters again and again, and of what they say
- * keeps an average in which the newest counts 0.4 (spec http-api §3.5).
+ * keeps an average in which the newest counts 0.4.
  */
 import type { Tenant } from "../model/tenant.ts";
 import type { Clock } from "../ports/clock.ts";

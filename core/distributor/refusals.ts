@@ -1,5 +1,5 @@
 /**
- * The errors with which a distributor refuses streams and lines, in the words of Loki 2.9.1 (spec http-api §3.3); of
+ * The errors with which a distributor refuses streams and lines, in the words of Loki 2.9.1; of
  * structured metadata in those of 3.x.
  */
 import type { Tenant } from "../model/tenant.ts";

@@ -1,6 +1,5 @@
 /**
- * Hands each stream to the ingesters that the ring names for it, and answers as soon as a quorum of each stream's has it
- * (spec wire §4.1). The others go on by themselves; an ingester that comes back meanwhile still gets its lines.
+ * Hands each stream to the ingesters that the ring names for it, and answers as soon as a quorum of each stream's has it. The others go on by themselves; an ingester that comes back meanwhile still gets its lines.
  */
 
 import { lineBytes } from "../model/block.ts";

@@ -1,4 +1,4 @@
-/** Streams that come too fast become several: how many, in which order, by which rates (spec http-api §3.5). */
+/** Streams that come too fast become several: how many, in which order, by which rates. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { TEST_CODECS } from "../../fixtures/http/fakes.ts";

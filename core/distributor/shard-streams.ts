@@ -1,6 +1,6 @@
 /**
  * Divides streams that come faster than a rate into several, told apart by the label `__stream_shard__`; it is a
- * label like any other (spec http-api §3.5).
+ * label like any other.
  */
 import { fingerprint } from "../labels/fingerprint.ts";
 import { labelsOf, printLabels } from "../labels/labels.ts";

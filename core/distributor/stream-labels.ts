@@ -1,4 +1,4 @@
-/** What the labels of a pushed stream must be (spec http-api §3.2, step 4). */
+/** What the labels of a pushed stream must be. */
 import { utf8 } from "../bytes/text.ts";
 import { labelValue } from "../labels/labels.ts";
 import type { Labels } from "../model/labels.ts";

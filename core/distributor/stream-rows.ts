@@ -1,6 +1,5 @@
 /**
- * What the entries of a pushed stream must be, and which of them go on (spec http-api §3.2, steps 3, 5
- * and 6). Times are compared by their 32-bit lanes; only what is refused gets a BigInt and a text.
+ * What the entries of a pushed stream must be, and which of them go on. Times are compared by their 32-bit lanes; only what is refused gets a BigInt and a text.
  */
 import { utf8 } from "../bytes/text.ts";
 import { metadataBytes } from "../chunk/metadata-bytes.ts";

@@ -1,4 +1,4 @@
-/** Values are from spec logql 1, 9.1 and 16.4, logql-parse-errors 8, and of printing from humanize 1.0.1, which Loki has. */
+/** Values are from Loki, and of printing from humanize 1.0.1, which Loki has. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { byteSizeError, parseByteSize, printBinarySize, printByteSize } from "./bytes-size.ts";

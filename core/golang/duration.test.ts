@@ -1,4 +1,4 @@
-/** Values and texts are from spec logql 4.2 and 9.1, logql-parse-errors 4, and the documentation of Go's time package. */
+/** Values and texts are from Loki, and the documentation of Go's time package. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";

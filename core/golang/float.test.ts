@@ -1,4 +1,4 @@
-/** Values are from spec logql 4.2, 9.1 and 10.2, and the documentation of Go's strconv and fmt. */
+/** Values are from Loki, and the documentation of Go's strconv and fmt. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";

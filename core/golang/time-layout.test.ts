@@ -1,4 +1,4 @@
-/** Values are from the documentation of Go's package time and spec logql 10.2 and 10.3. */
+/** Values are from the documentation of Go's package time and Loki. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";

@@ -1,7 +1,7 @@
 /**
  * Values that all members share, on top of gossip: each change is told as the part that changed, and whoever learns
  * something from it tells it on. Nobody is asked first; what two members change at once is put together by the value's own
- * rules (spec wire §6).
+ * rules.
  */
 
 import { crc32 } from "../bytes/crc32.ts";

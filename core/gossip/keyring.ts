@@ -1,5 +1,5 @@
 /**
- * AES-GCM as memberlist uses it (spec wire §8.3):
+ * AES-GCM as memberlist uses it:
  *
  *   version u8 | nonce 12 | ciphertext | tag 16
  *

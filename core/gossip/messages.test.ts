@@ -1,4 +1,4 @@
-/** Messages of memberlist, byte for byte as Go's members write them (spec wire §9). */
+/** Messages of memberlist, byte for byte as Go's members write them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fromHex, toHex, utf8 } from "../bytes/text.ts";

@@ -1,5 +1,5 @@
 /**
- * What members of memberlist say to each other, and the bytes of it: a type, then MessagePack (spec wire §8.1, §8.2).
+ * What members of memberlist say to each other, and the bytes of it: a type, then MessagePack.
  * How messages are wrapped for the way is in packet.ts, what they mean in step.ts.
  */
 import { ByteWriter } from "../bytes/writer.ts";

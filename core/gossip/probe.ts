@@ -1,5 +1,5 @@
 /**
- * Looking after the others, one a turn (spec wire §8.6): a ping; without an answer three others are asked to try; without
+ * Looking after the others, one a turn: a ping; without an answer three others are asked to try; without
  * theirs the member is suspected.
  */
 

@@ -1,5 +1,5 @@
 /**
- * What is said of members, and whom to believe (spec wire §8.5). The higher incarnation is right; among equal ones
+ * What is said of members, and whom to believe. The higher incarnation is right; among equal ones
  * alive < suspect < dead. A member that hears it is suspected or dead says otherwise with an incarnation of its own
  * making, which only it may raise.
  */

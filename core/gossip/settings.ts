@@ -25,7 +25,7 @@ export interface GossipSettings {
   readonly packetSizeMax: number;
 }
 
-/** Loki's: packets go over TCP (spec wire §6, §8.5). */
+/** Loki's: packets go over TCP. */
 export const DSKIT_GOSSIP: GossipSettings = {
   probeIntervalMs: 5000,
   probeTimeoutMs: 2000,

@@ -1,4 +1,4 @@
-/** How long a suspect has to say that it lives: the shorter the more others suspect it too (spec wire §8.5). */
+/** How long a suspect has to say that it lives: the shorter the more others suspect it too. */
 import type { GossipSettings } from "./settings.ts";
 
 export interface Suspicion {

@@ -1,4 +1,4 @@
-/** What operators and their tools ask of every process (spec http-api §6). */
+/** What operators and their tools ask of every process. */
 
 import { contentTypeOf, formatFor } from "../telemetry/exposition.ts";
 import { levelNamed } from "../telemetry/journal.ts";

@@ -1,4 +1,4 @@
-/** What operators ask of a process: its state, its ingester, its rings, its metrics (spec http-api §6, §8). */
+/** What operators ask of a process: its state, its ingester, its rings, its metrics. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { appOf, ask, TEXT } from "../../fixtures/http/asking.ts";

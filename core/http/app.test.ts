@@ -1,4 +1,4 @@
-/** Routes, methods, content types and newlines of the API (spec http-api §1, §2, §4, §6). */
+/** Routes, methods, content types and newlines of the API. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { appOf, ask, DATA, TEXT } from "../../fixtures/http/asking.ts";

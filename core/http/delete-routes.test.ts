@@ -1,4 +1,4 @@
-/** The delete API (spec http-api §5): codes, texts, and what a list shows. */
+/** The delete API: codes, texts, and what a list shows. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ask, DATA, TEXT } from "../../fixtures/http/asking.ts";

@@ -1,4 +1,4 @@
-/** The delete API (spec http-api §5): there when retention is on, and for tenants whose deletion_mode is not disabled. */
+/** The delete API: there when retention is on, and for tenants whose deletion_mode is not disabled. */
 
 import { grouped } from "../deletes/grouped.ts";
 import { newRequest } from "../deletes/request.ts";

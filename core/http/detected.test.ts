@@ -1,4 +1,4 @@
-/** Detected labels and fields, through a whole server in memory (spec http-api §4.7, query-evaluation §10). */
+/** Detected labels and fields, through a whole server in memory. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Served, type TestLine } from "../../fixtures/http/served.ts";

@@ -1,4 +1,4 @@
-/** The limits that a tenant may see: for Logs Drilldown as JSON, for people as YAML (spec http-api §4.7). */
+/** The limits that a tenant may see: for Logs Drilldown as JSON, for people as YAML. */
 import { writeYaml } from "../config/write-yaml.ts";
 import { textResponse } from "./errors.ts";
 import { JSON_TYPE, jsonResponse } from "./responses.ts";

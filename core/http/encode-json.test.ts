@@ -1,4 +1,4 @@
-/** Answers as JSON: shapes of spec query-evaluation §9, escapes and numbers of §8. */
+/** Answers as JSON: shapes, escapes and numbers. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";

@@ -1,5 +1,5 @@
 /**
- * Answers of queries as Loki's JSON (spec query-evaluation §8, §9), in pieces: an answer of many lines
+ * Answers of queries as Loki's JSON, in pieces: an answer of many lines
  * is never one string of its whole size.
  */
 import { formatFloat } from "../golang/float.ts";

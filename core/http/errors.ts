@@ -21,7 +21,7 @@ export interface Answer {
 
 /**
  * What failed behind the query frontend. The answer is that of the cause, but for the newline at its
- * end (spec logql-parse-errors §1).
+ * end.
  */
 export class BehindFrontend extends Error {
   override readonly name = "BehindFrontend";

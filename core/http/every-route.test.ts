@@ -1,4 +1,4 @@
-/** Every route × method × tenant mode: who gets in, and what stops the others (spec http-api §1, §1.1, §2). */
+/** Every route × method × tenant mode: who gets in, and what stops the others. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { everyApp, everyRoute } from "../../fixtures/http/routes.ts";

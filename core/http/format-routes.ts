@@ -1,4 +1,4 @@
-/** `format_query`: a query laid out for people (spec http-api §4.8). Its errors are JSON too. */
+/** `format_query`: a query laid out for people. Its errors are JSON too. */
 
 import { jsonText } from "../golang/json-text.ts";
 import { parseQuery } from "../logql/syntax/parse.ts";

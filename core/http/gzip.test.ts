@@ -1,4 +1,4 @@
-/** Compressed answers (spec cluster §frontend: `compress_responses`, from 1400 bytes). */
+/** Compressed answers (`compress_responses`, from 1400 bytes). */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";

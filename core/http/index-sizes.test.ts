@@ -1,4 +1,4 @@
-/** Sizes of what is in memory only: statistics, volumes and the limit on bytes (spec http-api §4.5, §4.6, §4.10). */
+/** Sizes of what is in memory only: statistics, volumes and the limit on bytes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Served } from "../../fixtures/http/served.ts";

@@ -1,4 +1,4 @@
-/** Flushing and stopping an ingester by hand (spec http-api §6.2). */
+/** Flushing and stopping an ingester by hand. */
 import { BadRequest } from "../model/errors.ts";
 import { textResponse } from "./errors.ts";
 import { type BodyDoor, readForm } from "./form.ts";

@@ -1,4 +1,4 @@
-/** The shapes of the old `/api/prom` endpoints (spec http-api §4.11). */
+/** The shapes of the old `/api/prom` endpoints. */
 
 import { jsonText } from "../golang/json-text.ts";
 import { printLabels } from "../labels/labels.ts";

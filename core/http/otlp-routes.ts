@@ -1,5 +1,5 @@
 /**
- * `POST /otlp/v1/logs`: logs of OpenTelemetry over HTTP (spec http-api §3.6). Errors are `google.rpc.Status` in
+ * `POST /otlp/v1/logs`: logs of OpenTelemetry over HTTP. Errors are `google.rpc.Status` in
  * protobuf; what is our fault is 503, which exporters try again. Where some records were refused, the answer is
  * the protocol's `partial_success`: senders count those and keep quiet about the others.
  */

@@ -1,4 +1,4 @@
-/** Parameters: forms, defaults, and the texts recorded in answers.json (group misc) and spec logql-parse-errors §8. */
+/** Parameters: forms, defaults, and the texts recorded in answers.json (group misc). */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BadRequest } from "../model/errors.ts";

@@ -1,5 +1,5 @@
 /**
- * Loki's parameters: their forms, defaults and the words that refuse them (spec query-evaluation §1).
+ * Loki's parameters: their forms, defaults and the words that refuse them.
  * Times become Unix nanoseconds within 64 bits.
  */
 
@@ -86,7 +86,7 @@ function rangeWith(
   const interval = secondsOrDuration(form.get("interval")) ?? 0n;
   if (interval < 0n) throw new BadRequest("interval must be >= 0");
   const stepMs = Number(step / NS_PER_MS);
-  // Loki divides by zero here and answers 500 (spec query-evaluation §1).
+  // Loki divides by zero here and answers 500.
   if (stepMs === 0) throw stepNotPositive();
   return {
     kind: "range",

@@ -1,4 +1,4 @@
-/** `/patterns`: what lines look alike, and how many there were (spec http-api §4.7). */
+/** `/patterns`: what lines look alike, and how many there were. */
 
 import { jsonText } from "../golang/json-text.ts";
 import { parseSelector } from "../logql/syntax/parse.ts";

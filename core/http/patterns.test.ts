@@ -1,4 +1,4 @@
-/** Patterns over HTTP, from a push to the filter that finds the lines again (spec http-api §4.7). */
+/** Patterns over HTTP, from a push to the filter that finds the lines again. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Served, START, type TestLine } from "../../fixtures/http/served.ts";

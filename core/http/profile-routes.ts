@@ -1,5 +1,5 @@
 /**
- * `/debug/pprof/*` and `/debug/fgprof` at Go's paths (spec http-api §2). Where time goes and what memory holds
+ * `/debug/pprof/*` and `/debug/fgprof` at Go's paths. Where time goes and what memory holds
  * are told in pprof's format; what only Go has is refused with a text that says so.
  */
 

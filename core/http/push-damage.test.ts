@@ -164,7 +164,7 @@ for (const [name, form] of Object.entries(FORMS)) {
         const { status, text } = await push(form, bytes);
         const where = `byte ${at} ^ ${bits}: ${status} ${text}`;
         assert.ok([204, 400, 413].includes(status), where);
-        // Only what tells of one stream that it refuses has taken the others (spec §3.2, step 11).
+        // Only what tells of one stream that it refuses has taken the others.
         if (status !== 204 && !/stream '|required per stream/.test(text))
           assert.deepEqual(lines(), [], where);
       }

@@ -1,6 +1,6 @@
 /**
  * Every limit of taking lines in: a push just under it, one at it, one over it, over HTTP into an ingester; the
- * status, Loki's words, and the metrics that count what was thrown away (spec http-api §3.3 to §3.5).
+ * status, Loki's words, and the metrics that count what was thrown away.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

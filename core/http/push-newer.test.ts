@@ -1,6 +1,6 @@
 /**
  * Limits of taking lines in that only Loki 3.x has: policies of streams, labels that are enforced, fields that are
- * looked for, streams by time; the words are 3.x's (spec config §6.7, http-api §3.3, logql §15).
+ * looked for, streams by time; the words are 3.x's.
  */
 
 import assert from "node:assert/strict";

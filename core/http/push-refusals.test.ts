@@ -1,6 +1,6 @@
 /**
  * Pushes of which something is refused: in which order things are looked at, how many refusals become one text, what
- * is stored all the same, and what is counted for whom (spec http-api §3.2 to §3.4).
+ * is stored all the same, and what is counted for whom.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

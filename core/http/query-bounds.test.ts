@@ -1,7 +1,7 @@
 /**
  * Limits of asking that do more than refuse by a number: what may be looked back to, what operators block, how long
  * a query may take, how many follow at once; what holds for several tenants asked as one, and that a limit that
- * changes while we run holds from the next request on (spec http-api §4.9, §4.10, config §6.7).
+ * changes while we run holds from the next request on.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

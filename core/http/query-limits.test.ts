@@ -1,7 +1,7 @@
 /**
  * Every limit of asking: a request just under it, one at it, one over it, over HTTP into a querier; the status and
- * Loki's words (spec http-api §4.10, logql-parse-errors §8). What its frontend refuses ends without a newline, what
- * is refused behind it with one (§1).
+ * Loki's words. What its frontend refuses ends without a newline, what
+ * is refused behind it with one.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

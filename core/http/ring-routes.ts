@@ -1,4 +1,4 @@
-/** Rings as pages for people and as JSON for programs (spec http-api §6.2). */
+/** Rings as pages for people and as JSON for programs. */
 import { shareOf } from "../ring/ownership.ts";
 import { urlOf } from "./address.ts";
 import { type BodyDoor, readForm } from "./form.ts";

@@ -1,4 +1,4 @@
-/** Rules and alerts: Loki's API for groups, under its two prefixes, and Prometheus' for their state (spec http-api §7). */
+/** Rules and alerts: Loki's API for groups, under its two prefixes, and Prometheus' for their state. */
 import { quote } from "../golang/quote.ts";
 import { BadRequest } from "../model/errors.ts";
 import type { Tenant } from "../model/tenant.ts";

@@ -1,4 +1,4 @@
-/** `index/shards`: into how many pieces a query may be cut so that each weighs as much as asked (spec http-api §4.7). */
+/** `index/shards`: into how many pieces a query may be cut so that each weighs as much as asked. */
 import { parseByteSize } from "../golang/bytes-size.ts";
 import { parseQuery } from "../logql/syntax/parse.ts";
 import { selectorsOf } from "../logql/syntax/visit.ts";

@@ -1,4 +1,4 @@
-/** The plan of shards and the pages of limits (spec http-api §2, §4.7). */
+/** The plan of shards and the pages of limits. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { appOf, ask, TEXT } from "../../fixtures/http/asking.ts";

@@ -1,4 +1,4 @@
-/** `tail`: a query that goes on, over a WebSocket (spec http-api §4.9). */
+/** `tail`: a query that goes on, over a WebSocket. */
 import { quote } from "../golang/quote.ts";
 import { BadRequest, LimitExceeded } from "../model/errors.ts";
 import type { Tenant } from "../model/tenant.ts";

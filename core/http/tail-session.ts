@@ -1,5 +1,5 @@
 /**
- * One tail: entries from the querier out to a WebSocket (spec query-evaluation §11). Reading never
+ * One tail: entries from the querier out to a WebSocket. Reading never
  * waits for the client; what a slow one cannot take is dropped, and the next frame says so.
  */
 

@@ -1,4 +1,4 @@
-/** Whose request it is: the header `X-Scope-OrgID` (spec http-api §1.1). */
+/** Whose request it is: the header `X-Scope-OrgID`. */
 import { BadRequest } from "../model/errors.ts";
 import { checkTenant, literalTenant, SINGLE_TENANT, type Tenant } from "../model/tenant.ts";
 

@@ -1,4 +1,4 @@
-/** Several tenants asked as one, through a whole server in memory (spec http-api §1.1). */
+/** Several tenants asked as one, through a whole server in memory. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Served, type ServedOptions } from "../../fixtures/http/served.ts";

@@ -32,7 +32,7 @@ const A_CHUNKS = [
 const B_CHUNKS = [ref(1700000002000, 1700000003000, 5, 0, 1)];
 const PAGES = Array.from({ length: 18 }, (_, i) => ref(1000 + 10 * i, 1015 + 10 * i, i, i, 2));
 
-test("IndexReader reads the vectors of spec §15", () => {
+test("IndexReader reads the vectors of Loki", () => {
   for (const version of [2, 3] as const) {
     const reader = IndexReader.open(fromHex(VECTORS[`v${version}`]));
     assert.equal(reader.version, version);
@@ -50,7 +50,7 @@ test("IndexReader reads the vectors of spec §15", () => {
   assert.deepEqual([...pages.wholeSeries()][0]?.chunks, PAGES);
 });
 
-test("IndexWriter writes the vectors of spec §15", () => {
+test("IndexWriter writes the vectors of Loki", () => {
   const given = (name: keyof typeof VECTORS, write: (writer: IndexWriter) => void) => {
     const writer = new IndexWriter({ version: name === "v2" ? 2 : 3 });
     write(writer);

@@ -1,4 +1,4 @@
-/** Tables, names and keys, by spec §7 and §8. */
+/** Tables, names and keys. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { labelsOf } from "../labels/labels.ts";

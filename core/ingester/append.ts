@@ -1,6 +1,6 @@
 /**
  * Appends the rows of a push to a stream, one after the other: drops a repeat of the last entry, refuses
- * what is over the rate or too old, and puts the rest into the open chunk (spec chunk-format §9.3).
+ * what is over the rate or too old, and puts the rest into the open chunk.
  */
 
 import { lanesOf } from "../bytes/lanes.ts";

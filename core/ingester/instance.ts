@@ -7,7 +7,7 @@ import type { Tenant } from "../model/tenant.ts";
 import { LabelIndex } from "./label-index.ts";
 import { Stream } from "./stream.ts";
 
-/** Fingerprints up to this are kept for streams whose own fingerprint was taken (spec chunk-format §8.1). */
+/** Fingerprints up to this are kept for streams whose own fingerprint was taken. */
 const MAPPED_MAX = 1n << 20n;
 
 export class Instance {

@@ -1,4 +1,4 @@
-/** Why nobody can count on an ingester yet, in the words of Loki's `/ready` (spec http-api §6.1). */
+/** Why nobody can count on an ingester yet, in the words of Loki's `/ready`. */
 import { printGoDuration } from "../golang/duration.ts";
 import { NS_PER_MS } from "../model/time.ts";
 import type { Clock } from "../ports/clock.ts";

@@ -1,4 +1,4 @@
-/** The errors with which an ingester refuses lines, in Loki's words (spec http-api §3.3, §3.4). */
+/** The errors with which an ingester refuses lines, in Loki's words. */
 import { BadRequest, LimitExceeded } from "../model/errors.ts";
 import type { Tenant } from "../model/tenant.ts";
 import { printGoTime, printSeconds, unitHint } from "../model/time.ts";

@@ -1,4 +1,4 @@
-/** What Loki's `ingester` block sets, in milliseconds and bytes. Defaults are Loki 2.9.1's (spec config §6.5). */
+/** What Loki's `ingester` block sets, in milliseconds and bytes. Defaults are Loki 2.9.1's. */
 import type { EncodingName } from "../ports/codecs.ts";
 
 export interface IngesterSettings {

@@ -1,4 +1,4 @@
-/** Hashes of label sets (spec chunk-format §8) and of streams on the ring (spec wire §4.1). */
+/** Hashes of label sets and of streams on the ring. */
 import { fnv1 } from "../bytes/fnv1.ts";
 import { utf8 } from "../bytes/text.ts";
 import { ByteWriter } from "../bytes/writer.ts";

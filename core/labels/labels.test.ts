@@ -1,4 +1,4 @@
-/** Label sets: the vectors of spec chunk-format §8 and §12.6, and Loki's printed form. */
+/** Label sets: the vectors of Loki, and Loki's printed form. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fingerprint, streamToken } from "./fingerprint.ts";
@@ -15,7 +15,7 @@ test("fingerprint() gives Loki's numbers and leaves __name__ out", () => {
   given({ app: "a", env: 'pröd<&>"\\' }, "c3a8d9abf646ef12");
 });
 
-test("streamToken() gives the ring tokens of spec wire §4.1", () => {
+test("streamToken() gives the ring tokens of Loki", () => {
   assert.equal(streamToken("fake", '{foo="bar"}'), 1716197110);
   assert.equal(streamToken("", ""), 2166136261);
 });

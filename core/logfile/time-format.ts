@@ -1,5 +1,5 @@
 /**
- * Times in a form that somebody named: as promtail calls it (spec promtail §6), as a layout of Go's such as
+ * Times in a form that somebody named: as promtail calls it, as a layout of Go's such as
  * `2006-01-02 15:04:05.000`, or as `strftime` has it: `%Y-%m-%d %H:%M:%S`.
  */
 import { parseTimeAhead } from "../golang/time-parse.ts";

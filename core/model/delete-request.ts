@@ -1,6 +1,5 @@
 /**
- * A wish to delete lines: what a tenant asked for through the delete API (spec http-api §5, tsdb-index
- * §14). One wish may be split in time; its parts share an id and are done one by one.
+ * A wish to delete lines: what a tenant asked for through the delete API. One wish may be split in time; its parts share an id and are done one by one.
  */
 import type { Tenant } from "./tenant.ts";
 

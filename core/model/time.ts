@@ -8,7 +8,7 @@ export function msOf(ns: bigint): number {
   return Number(ns >= 0n ? ns / NS_PER_MS : (ns - NS_PER_MS + 1n) / NS_PER_MS);
 }
 
-/** Milliseconds, rounded up: the last moment of a stored chunk (spec chunk-format §6). */
+/** Milliseconds, rounded up: the last moment of a stored chunk. */
 export function msCeilOf(ns: bigint): number {
   return -msOf(-ns);
 }

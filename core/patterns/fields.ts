@@ -1,5 +1,5 @@
 /**
- * Which fields the lines of an answer have (spec http-api §4.7): those of their structured metadata,
+ * Which fields the lines of an answer have: those of their structured metadata,
  * those that the query's own stages made, and those that `json` or `logfmt` would make. Fields are found by the very stages that a query would use, so a filter on a
  * field that is named here finds the lines that it was named for.
  */

@@ -3,7 +3,7 @@
  * (core/compress). An answer may come at once or as a promise; callers await only promises.
  */
 
-/** Encoding byte of a chunk (spec chunk-format §2). */
+/** Encoding byte of a chunk. */
 export const ENCODINGS = {
   none: 0,
   gzip: 1,

@@ -1,6 +1,6 @@
 /**
  * A ring: the instances of a role, such as the ingesters, and the tokens by which they share the work. Everybody who
- * sees the same ring finds the same instances for a token (spec cluster §2).
+ * sees the same ring finds the same instances for a token.
  *
  *   const { instances, errorsMax } = ring.replicas(tokenOf(tenant, labelText), "write");
  */

@@ -1,6 +1,6 @@
 /**
  * How fast streams come, as ingesters see it: what a distributor asks each second to know which streams to
- * divide (spec http-api §3.5).
+ * divide.
  */
 import type { Tenant } from "../model/tenant.ts";
 

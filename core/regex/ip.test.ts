@@ -1,4 +1,4 @@
-/** Cases are from spec logql 7.3, 16.1 and 16.4; addresses from RFC 4291. */
+/** Cases are from Loki; addresses from RFC 4291. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BadRequest } from "../model/errors.ts";

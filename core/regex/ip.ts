@@ -1,4 +1,4 @@
-/** The ip() filter (spec logql 7.3): finds addresses in text and asks whether they are in a set. */
+/** The ip() filter: finds addresses in text and asks whether they are in a set. */
 import { hexValue, isDigit } from "../bytes/ascii.ts";
 import { quote } from "../golang/quote.ts";
 import { BadRequest } from "../model/errors.ts";

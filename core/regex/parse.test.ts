@@ -1,6 +1,6 @@
 /**
- * Trees are those of Go's regexp/syntax for the same patterns (its documented flags and spec logql 7.2);
- * error texts are from spec logql-parse-errors 5.
+ * Trees are those of Go's regexp/syntax for the same patterns (its documented flags and Loki);
+ * error texts are from Loki.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

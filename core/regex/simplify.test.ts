@@ -1,4 +1,4 @@
-/** Every row is from spec logql 7.2, 9.2 and 16.1; `failed.*(card|expired)` is as Loki 2.9.1 and 3.7.6 answered. */
+/** Every row is from Loki; `failed.*(card|expired)` is as Loki 2.9.1 and 3.7.6 answered. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BadRequest } from "../model/errors.ts";

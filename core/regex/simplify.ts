@@ -1,5 +1,5 @@
 /**
- * Loki's rewriting of patterns to searches for text (spec logql 7.2 and 9.2). It is more than a speed-up:
+ * Loki's rewriting of patterns to searches for text. It is more than a speed-up:
  * `foo|.*` comes to mean "contains foo", `failed.*(card|expired)` "contains failedcard or
  * failedexpired", and on a label `foo.*` is no longer anchored. Users see these answers from Loki, so
  * they get the same from us.

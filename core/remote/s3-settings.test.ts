@@ -6,7 +6,7 @@ import { readS3Settings, type S3Options } from "./s3-settings.ts";
 const KEYS = { accessKeyId: "KEY", secretAccessKey: "SECRET" };
 const given = (options: S3Options, region?: string) => readS3Settings(options, region);
 
-test("readS3Settings() takes the seed's block: AWS, keys from elsewhere", () => {
+test("readS3Settings() takes the chart's block: AWS, keys from elsewhere", () => {
   const settings = given({
     region: "ap-northeast-2",
     bucketnames: "my-logs",

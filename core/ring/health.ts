@@ -1,4 +1,4 @@
-/** In which states an instance counts as healthy, and for which a lookup takes one more (spec wire §5.4). */
+/** In which states an instance counts as healthy, and for which a lookup takes one more. */
 import type { InstanceState, RingInstance, RingOperation } from "../ports/ring.ts";
 
 const HEALTHY: Readonly<Record<RingOperation, ReadonlySet<InstanceState>>> = {

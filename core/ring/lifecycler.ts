@@ -1,5 +1,5 @@
 /**
- * This process as a member of a ring: it joins with tokens, gives signs of life, and leaves (spec wire §5.3).
+ * This process as a member of a ring: it joins with tokens, gives signs of life, and leaves.
  *
  *   absent ─→ PENDING ─→ ACTIVE ─→ LEAVING ─→ absent
  *                 └─→ JOINING ─↗     (only to look whether somebody took the same tokens)

@@ -1,5 +1,5 @@
 /**
- * How two descriptions of a ring become one, in whatever order they come (spec wire §5.5): of each instance the newer one
+ * How two descriptions of a ring become one, in whatever order they come: of each instance the newer one
  * holds, and among equally old ones the news that it has left. A token belongs to one instance.
  */
 import type { RingDesc, ToldInstance } from "./desc.ts";

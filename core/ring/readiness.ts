@@ -1,4 +1,4 @@
-/** Why a ring is no place to send work to yet, in the words of Loki's `/ready` (spec cluster §2). */
+/** Why a ring is no place to send work to yet, in the words of Loki's `/ready`. */
 import type { Clock } from "../ports/clock.ts";
 import type { RingMembers } from "../ports/ring.ts";
 import { isAlive } from "./health.ts";

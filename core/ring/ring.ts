@@ -1,4 +1,4 @@
-/** A ring as the store has it: lookups of tokens, quorums, and who is healthy (spec wire §5.4). */
+/** A ring as the store has it: lookups of tokens, quorums, and who is healthy. */
 import { Unavailable } from "../model/errors.ts";
 import type { Clock } from "../ports/clock.ts";
 import type {

@@ -1,4 +1,4 @@
-/** Where a stream lies on the ring: FNV-1 over its tenant and its labels, without anything between them (spec wire §4.1). */
+/** Where a stream lies on the ring: FNV-1 over its tenant and its labels, without anything between them. */
 import { fnv1 } from "../bytes/fnv1.ts";
 import { utf8 } from "../bytes/text.ts";
 

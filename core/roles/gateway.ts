@@ -1,5 +1,5 @@
 /**
- * One door for a cluster: which role answers a path. The routes are those of the chart's nginx (spec cluster §11), and those of
+ * One door for a cluster: which role answers a path. The routes are those of the chart's nginx, and those of
  * newer charts for what an older one leaves unanswered; fixtures/gateway/nginx.conf has the same for nginx.
  */
 export type Upstream = "distributor" | "querier" | "query-frontend" | "ruler" | "compactor";

@@ -1,5 +1,5 @@
 /**
- * What ingesters are told and asked (spec wire §2.1, §2.2). Times are Unix nanoseconds; `from` and `through` are
+ * What ingesters are told and asked. Times are Unix nanoseconds; `from` and `through` are
  * milliseconds. Fields that only Loki 3.x has are absent between older roles.
  */
 import { mapOf, message, repeated } from "./message.ts";

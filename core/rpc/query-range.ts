@@ -1,5 +1,5 @@
 /**
- * Queries and answers between frontend and querier where `frontend.encoding` is protobuf (spec wire §2.10): Loki 3.x
+ * Queries and answers between frontend and querier where `frontend.encoding` is protobuf: Loki 3.x
  * then sends these in place of HTTP requests and answers.
  */
 import { SHARDS_REQUEST, SHARDS_RESPONSE } from "./index-gateway.ts";

@@ -1,6 +1,6 @@
 /**
- * How queries get from frontends to queriers: through schedulers (spec wire §2.7, §2.8), or from the frontend itself
- * where there is none (§2.9).
+ * How queries get from frontends to queriers: through schedulers, or from the frontend itself
+ * where there is none.
  */
 import { HTTP_REQUEST, HTTP_RESPONSE } from "./httpgrpc.ts";
 import { message, repeated } from "./message.ts";

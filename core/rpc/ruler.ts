@@ -1,4 +1,4 @@
-/** What rulers tell each other of their groups (spec wire §2.15, §2.16). */
+/** What rulers tell each other of their groups. */
 import { message, repeated } from "./message.ts";
 import { bytes, double, int, nanoseconds, string, uint } from "./scalars.ts";
 

@@ -1,5 +1,5 @@
 /**
- * Our errors as statuses of calls and back (spec wire §4). What a user did wrong has its HTTP status as its code, and
+ * Our errors as statuses of calls and back. What a user did wrong has its HTTP status as its code, and
  * the same again as an HTTP answer among the details: without those Loki makes a 500 of it.
  */
 import { utf8 } from "../bytes/text.ts";

@@ -1,4 +1,4 @@
-/** `evaluation.mode: remote`: rules ask a frontend, by `httpgrpc.HTTP/Handle` with a form (spec grpc-flows). */
+/** `evaluation.mode: remote`: rules ask a frontend, by `httpgrpc.HTTP/Handle` with a form. */
 import { utf8 } from "../bytes/text.ts";
 import { askQuery } from "../frontend/ask-query.ts";
 import { QuerierApi } from "../frontend/querier-api.ts";

@@ -35,7 +35,7 @@ export function sharesOf(group: StoredGroup, isByRule: boolean): Share[] {
   );
 }
 
-/** The token of a group is Loki's (spec cluster §9). */
+/** The token of a group is Loki's. */
 function shareOf(names: readonly string[], group: StoredGroup): Share {
   const bytes = Uint8Array.from(names.flatMap((name) => [0xff, ...utf8(name)])).subarray(1);
   return { id: JSON.stringify(names), token: fnv1a(bytes), group };

@@ -1,4 +1,4 @@
-/** How frontends and queriers of this configuration find each other (spec cluster §6). */
+/** How frontends and queriers of this configuration find each other. */
 import type { Config } from "../config/config.ts";
 
 export type QueueConfig =

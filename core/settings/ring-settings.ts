@@ -15,7 +15,7 @@ const PATHS: Readonly<Record<RingName, string>> = {
   ruler: "ruler.ring",
 };
 
-/** After how many heartbeat timeouts the others take a silent member out; ingesters are only asked to (spec cluster §2). */
+/** After how many heartbeat timeouts the others take a silent member out; ingesters are only asked to. */
 const FORGET_TIMEOUTS: Readonly<Record<Exclude<RingName, "ingester">, number>> = {
   distributor: 10,
   "query-scheduler": 10,

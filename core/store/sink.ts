@@ -17,7 +17,7 @@ export interface ChunkPlace {
 export interface StoredChunk extends ChunkPlace {
   readonly tenant: Tenant;
   readonly labels: Labels;
-  /** The whole object as spec chunk-format §6 draws it. */
+  /** The whole object in Loki's chunk format. */
   readonly object: Uint8Array;
   /** Those that its blocks have already. */
   readonly filters?: Filters;

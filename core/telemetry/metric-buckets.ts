@@ -1,4 +1,4 @@
-/** Bounds of Loki's histograms, by metric name (spec http-api §8). Dashboards take quantiles of them. */
+/** Bounds of Loki's histograms, by metric name. Dashboards take quantiles of them. */
 
 /** `loki_request_duration_seconds` and every other duration of ours, seconds. */
 const DURATION_BUCKETS: readonly number[] = [

@@ -1,6 +1,6 @@
 /**
  * Metrics of what Loki's processes are to each other, and of what one process does without: they are printed as
- * zero, so that dashboards and alerts that ask for them have an answer (spec http-api §8).
+ * zero, so that dashboards and alerts that ask for them have an answer.
  */
 import type { FamilyInfo } from "./metric-family.ts";
 

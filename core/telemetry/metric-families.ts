@@ -1,5 +1,5 @@
 /**
- * The metrics that Loki's dashboards and alerts ask for (spec http-api §8), with what each is for. Those with
+ * The metrics that Loki's dashboards and alerts ask for, with what each is for. Those with
  * `initial` series are printed from the start: a rate of a counter that is not there yet is not zero.
  */
 import { ALONE } from "./metric-families-alone.ts";

@@ -35,9 +35,9 @@ export interface CheckpointChunk {
   readonly lastUpdated: bigint;
   readonly closed: boolean;
   readonly synced: boolean;
-  /** The chunk without its head, its table of symbols not compressed (spec chunk-format §1.6). */
+  /** The chunk without its head, its table of symbols not compressed. */
   readonly data: Uint8Array;
-  /** The head block (spec chunk-format §3). */
+  /** The head block. */
   readonly head: Uint8Array;
 }
 

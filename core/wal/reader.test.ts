@@ -1,6 +1,6 @@
 /**
  * What a replay promises: everything sound comes back in order, everything else is told with its
- * place. The damages are those of spec wal §4.1, where Loki loses what follows; here it does not.
+ * place. The damages are those where Loki loses what follows; here it does not.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,4 @@
-/** Are records the bytes of spec wal §2 and §3, and does everything come back, to the last nanosecond? */
+/** Are records the bytes of Loki, and does everything come back, to the last nanosecond? */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fromHex, fromUtf8, toHex, utf8 } from "../bytes/text.ts";

@@ -1,6 +1,6 @@
 /**
  * Three questions to the framing: are the bytes those of the format, does everything come back, and
- * what does damage cost. The expected bytes and the table of damage are those of spec wal §1 and §4.1.
+ * what does damage cost. The expected bytes and the table of damage are those of Loki.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,4 @@
-/** An account in moto: a role with the seed's policy, and STS behind a listener that tells what it was asked. */
+/** An account in moto: a role with a minimal policy, and STS behind a listener that tells what it was asked. */
 import { createServer, type IncomingMessage } from "node:http";
 import type { S3Service } from "./s3-service.ts";
 
@@ -7,7 +7,7 @@ export const ROLE_ARN = "arn:aws:iam::123456789012:role/AWS-Loki-Role";
 const IAM =
   "AWS4-HMAC-SHA256 Credential=x/20231101/us-east-1/iam/aws4_request, SignedHeaders=host, Signature=x";
 
-/** The policy of the seed, for one bucket, and its role. */
+/** A minimal policy for one bucket, and its role. */
 export async function makeRole(moto: S3Service, bucket: string): Promise<void> {
   const anyone = { Effect: "Allow", Action: "sts:AssumeRoleWithWebIdentity", Principal: "*" };
   const policy = {

@@ -1,4 +1,4 @@
-/** The seed's way in, for both adapters: a role and a token file (IRSA), and the four rights of its policy. */
+/** Access as on EKS, for both adapters: a role and a token file (IRSA), and the four rights of its policy. */
 
 import assert from "node:assert/strict";
 import { mkdtemp, writeFile } from "node:fs/promises";
@@ -26,7 +26,7 @@ export function webIdentityTests(
   name: string,
   make: (settings: S3Settings, place: WebIdentityPlace) => ObjectStore,
 ): void {
-  test(`${name}: with a role, a token file and the seed's four rights all works`, async (t) => {
+  test(`${name}: with a role, a token file and four rights all works`, async (t) => {
     const moto = await startMoto();
     if (moto === undefined) return t.skip("moto is not installed (.ci/run does it)");
     const sts = await listenToSts(moto);

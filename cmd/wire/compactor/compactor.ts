@@ -91,7 +91,7 @@ export function startCompactor(settings: AppSettings, parts: CompactorParts): Co
   return compactor;
 }
 
-/** Of the compactors of a cluster that live the one works that has the first token (spec cluster §8). */
+/** Of the compactors of a cluster that live the one works that has the first token. */
 function leads(rings: Rings): boolean {
   const living = rings.ring("compactor").healthy("write");
   const firsts = living.map(({ tokens }) => tokens[0] ?? Number.POSITIVE_INFINITY);

@@ -1,5 +1,5 @@
 /**
- * The file that makes the next stop flush (spec wal §6): set through `/ingester/prepare_shutdown`, found by
+ * The file that makes the next stop flush: set through `/ingester/prepare_shutdown`, found by
  * whichever process stops next, and gone once that has flushed.
  */
 import { mkdir, open, rm, stat } from "node:fs/promises";

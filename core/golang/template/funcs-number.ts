@@ -1,4 +1,4 @@
-/** Loki's template functions over numbers, and those that make numbers of text (spec logql 10.3). */
+/** Loki's template functions over numbers, and those that make numbers of text. */
 import { byteSizeError, parseByteSize } from "../bytes-size.ts";
 import { goDurationError, goDurationSeconds } from "../duration.ts";
 import { GoError } from "../go-error.ts";

@@ -1,4 +1,4 @@
-/** Loki's template functions over text (spec logql 10.3). Offsets and lengths are bytes unless said otherwise. */
+/** Loki's template functions over text. Offsets and lengths are bytes unless said otherwise. */
 
 import { lineLevel } from "../../model/line-level.ts";
 import { GoError } from "../go-error.ts";

@@ -1,4 +1,4 @@
-/** Loki's template functions over time (spec logql 10.3). The server's own zone is UTC. */
+/** Loki's template functions over time. The server's own zone is UTC. */
 import { SECOND_NS, secondsOf } from "../civil.ts";
 import { GoError } from "../go-error.ts";
 import { parseDecimal } from "../integer.ts";

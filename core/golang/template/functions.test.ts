@@ -1,4 +1,4 @@
-/** Every row of the function map of spec logql 10.3, in its words, and the rows of 16.5. */
+/** Every template function of Loki, with its results. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { run } from "./testing/run-template.ts";

@@ -1,4 +1,4 @@
-/** The language of spec logql 10.2, Go's messages, and the bounds that Go does not have. */
+/** The template language, Go's messages, and the bounds that Go does not have. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";

@@ -1,4 +1,4 @@
-/** Templates of line_format and label_format: `{{.level | ToUpper}}: {{.msg}}` (spec logql 10). */
+/** Templates of line_format and label_format: `{{.level | ToUpper}}: {{.msg}}`. */
 import { compileRegex, type Regex } from "../../regex/regex.ts";
 import { fieldsOf } from "./fields.ts";
 import { hasFunction } from "./funcs.ts";

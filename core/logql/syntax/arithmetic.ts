@@ -1,4 +1,4 @@
-/** Arithmetic and comparison of two numbers, as Loki does them (spec query-evaluation §6.1). */
+/** Arithmetic and comparison of two numbers, as Loki does them. */
 import type { BinaryOp } from "./ast.ts";
 
 export type SetOp = "and" | "or" | "unless";

@@ -1,4 +1,4 @@
-/** What Loki refuses in a query that its grammar lets pass, in its words (spec logql-parse-errors §5). */
+/** What Loki refuses in a query that its grammar lets pass, in its words. */
 import { compileMatcher } from "../../labels/matcher.ts";
 import { ALL_LABEL, type Matcher } from "../../model/matcher.ts";
 import type {

@@ -1,4 +1,4 @@
-/** Chains without parentheses made into trees (spec logql §3.1, §3.3). No recursion: chains may be long. */
+/** Chains without parentheses made into trees. No recursion: chains may be long. */
 import { calculate, isSetOp } from "./arithmetic.ts";
 import type { BinaryOp, Expr, MetricExpr, VectorMatching } from "./ast.ts";
 import type { LabelFilter } from "./ast-stages.ts";

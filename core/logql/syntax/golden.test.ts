@@ -1,5 +1,5 @@
 /**
- * Every query that was put to Loki 2.9.1 and 3.7.6 (../shared/golden, see its README): those that it
+ * Every query that was put to Loki 2.9.1 and 3.7.6 (fixtures/golden, see its README): those that it
  * answered parse, those that it could not parse are refused in its words.
  */
 import assert from "node:assert/strict";

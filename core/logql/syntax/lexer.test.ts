@@ -1,4 +1,4 @@
-/** Expected tokens are from spec logql §2; the errors are in fixtures/logql-parse/lexical-errors.test. */
+/** Expected tokens are from Loki; the errors are in fixtures/logql-parse/lexical-errors.test. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { lex } from "./lexer.ts";

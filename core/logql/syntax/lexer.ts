@@ -1,6 +1,6 @@
 /**
  * Loki's lexer: text/scanner's tokens, and on top of them words, pairs of characters, durations, sizes,
- * ranges and flags (spec logql §2). The token ends where the scanner's next character stands.
+ * ranges and flags. The token ends where the scanner's next character stands.
  */
 
 import { parsePromDuration } from "../../golang/duration.ts";

@@ -1,5 +1,5 @@
 /**
- * Tree → text over several lines, as `format_query` answers (spec logql §4.4). What takes at most 100 bytes
+ * Tree → text over several lines, as `format_query` answers. What takes at most 100 bytes
  * stays on one line; anything longer is broken into its parts, each indented one level deeper.
  */
 import { utf8 } from "../../bytes/text.ts";

@@ -1,5 +1,5 @@
 /**
- * Tree → query text, as Loki prints it (spec logql §4): parsing the text gives the same tree again. Where
+ * Tree → query text, as Loki prints it: parsing the text gives the same tree again. Where
  * 2.9.1 prints less than the tree says (sizes to two digits, `by ()`) it is said in full, as in 3.x.
  */
 import { printByteSize } from "../../golang/bytes-size.ts";

@@ -1,7 +1,6 @@
 /**
  * Loki's words for a query that does not parse: `syntax error: unexpected X, expecting A or B`. They come
- * from its LALR(1) parser: which token it stops at, and which others that state would have read (spec
- * logql-parse-errors §3). A second parser over a table of the same kind finds both. It reads the query as
+ * from its LALR(1) parser: which token it stops at, and which others that state would have read. A second parser over a table of the same kind finds both. It reads the query as
  * Loki 2.9.1 would; where that stops at something that is fine with us, as we do.
  */
 import { checkMatcher } from "./check-text.ts";

@@ -1,6 +1,6 @@
 /**
  * The tokens of LogQL and the words among them. A kind is an index into TOKEN_NAMES. The order is that in
- * which Loki declares its tokens: its messages list alternatives so (spec logql-parse-errors §3). What
+ * which Loki declares its tokens: its messages list alternatives so. What
  * Loki 2.9.1 does not have stands behind.
  */
 
@@ -12,7 +12,7 @@ export interface Token {
   readonly text: string;
   /** Where it starts in the query, in UTF-16 units. */
   readonly offset: number;
-  /** As Loki counts: lines and columns from 1, in code points; line 0 after a look-ahead (spec §2). */
+  /** As Loki counts: lines and columns from 1, in code points; line 0 after a look-ahead. */
   readonly line: number;
   readonly column: number;
 }

@@ -1,4 +1,4 @@
-/** What the literals of LogQL stand for (spec logql §2.5-2.7). */
+/** What the literals of LogQL stand for. */
 import { escapeByte, rawBytes, rawText } from "../../bytes/raw-text.ts";
 import { parseByteSize } from "../../golang/bytes-size.ts";
 import { parseGoDuration, parsePromDuration } from "../../golang/duration.ts";

@@ -1,4 +1,4 @@
-/** What a word of a query is: reserved, a function, one of our stages, or a name. That may depend on what follows it (spec logql §2.3). */
+/** What a word of a query is: reserved, a function, one of our stages, or a name. That may depend on what follows it. */
 import type { TextScanner } from "./scanner.ts";
 import {
   FUNCTIONS,

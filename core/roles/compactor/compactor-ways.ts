@@ -1,4 +1,4 @@
-/** The two ways to ask a compactor, Loki's or ours: by gRPC, and by the routes that users have too (spec grpc-flows §3). */
+/** The two ways to ask a compactor, Loki's or ours: by gRPC, and by the routes that users have too. */
 import type { Fetch } from "../../frontend/http-messages.ts";
 import type { DeleteRequest } from "../../model/delete-request.ts";
 import { Unavailable } from "../../model/errors.ts";

@@ -1,4 +1,4 @@
-/** Lines as they come in at the ingesters of a ring, each once although several tell of it (spec grpc-flows §4). */
+/** Lines as they come in at the ingesters of a ring, each once although several tell of it. */
 
 import { fromUtf8 } from "../../bytes/text.ts";
 import { pairsOf, textsOf } from "../../chunk/same-entry.ts";

@@ -1,4 +1,4 @@
-/** An ingester as Loki's distributors and queriers call it (spec grpc-flows §6). */
+/** An ingester as Loki's distributors and queriers call it. */
 import type { Ingester } from "../../ingester/ingester.ts";
 import type { RpcHandlers } from "../../ports/rpc.ts";
 import type { StreamRateSource } from "../../ports/stream-rates.ts";

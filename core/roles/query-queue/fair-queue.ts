@@ -1,6 +1,5 @@
 /**
- * Requests that wait for a querier, tenant by tenant: whoever sends many waits behind their own, not before others
- * (spec cluster §6). Within a tenant parts of it may be told apart by a path, and take turns likewise.
+ * Requests that wait for a querier, tenant by tenant: whoever sends many waits behind their own, not before others. Within a tenant parts of it may be told apart by a path, and take turns likewise.
  */
 import { fnv1 } from "../../bytes/fnv1.ts";
 import { utf8 } from "../../bytes/text.ts";

@@ -1,6 +1,6 @@
 /**
  * A querier's connections to its queue: it takes queries from schedulers, or from frontends where there are none, and
- * answers them as its HTTP API would (spec grpc-flows §3).
+ * answers them as its HTTP API would.
  */
 import { utf8 } from "../../bytes/text.ts";
 import { Outbox } from "../../concurrency/outbox.ts";

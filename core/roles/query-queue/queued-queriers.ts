@@ -1,4 +1,4 @@
-/** Queriers that come to the frontend itself for their queries, where there is no scheduler (spec grpc-flows §3). */
+/** Queriers that come to the frontend itself for their queries, where there is no scheduler. */
 
 import type { HttpRequestDraft, HttpResponseMessage } from "../../frontend/http-messages.ts";
 import { type Queriers, queueIsFull, queuePathOf } from "../../frontend/queriers.ts";

@@ -1,4 +1,4 @@
-/** One `FrontendLoop` of a frontend: the scheduler answers each message, in order (spec wire §4.3). */
+/** One `FrontendLoop` of a frontend: the scheduler answers each message, in order. */
 import { Outbox } from "../../concurrency/outbox.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { RpcPeer } from "../../ports/rpc.ts";

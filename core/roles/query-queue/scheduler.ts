@@ -1,6 +1,6 @@
 /**
  * The scheduler: frontends put queries in, queriers take them out, and answers go straight back to the frontend that
- * asked (spec grpc-flows §3).
+ * asked.
  */
 
 import { utf8 } from "../../bytes/text.ts";

@@ -1,5 +1,5 @@
 /**
- * The log of a Loki ingester's index head (spec tsdb-index §9.3): which chunks it had flushed and not
+ * The log of a Loki ingester's index head: which chunks it had flushed and not
  * yet built an index file for. Read when lokits takes a Loki's place; nobody here writes it.
  */
 import { ByteCursor } from "../../bytes/cursor.ts";

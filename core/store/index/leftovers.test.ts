@@ -1,6 +1,6 @@
 /**
  * A Loki that stopped with index files and heads that were not uploaded: its chunks are in the bucket,
- * and found once lokits has taken its place. The logs are made byte by byte, as spec tsdb-index §9.3 draws them.
+ * and found once lokits has taken its place. The logs are made byte by byte, in Loki's format.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

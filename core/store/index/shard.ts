@@ -1,5 +1,5 @@
 /**
- * Parts of a tenant's streams by their fingerprints, as frontends divide queries (spec cluster §5.2): `3_of_16`, or
+ * Parts of a tenant's streams by their fingerprints, as frontends divide queries: `3_of_16`, or
  * the bounds themselves where Loki 3.x weighs parts.
  */
 import type { StreamId } from "../../model/block.ts";

@@ -1,4 +1,4 @@
-/** Adds up the size and entries of chunks within a time, as an index knows them (spec tsdb-index §11). */
+/** Adds up the size and entries of chunks within a time, as an index knows them. */
 import type { IndexColumns } from "../../index/columns.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import type { IndexWindow } from "./found.ts";
