@@ -5,12 +5,14 @@ import { ACTIONS, COMMANDS, describeCommands } from "./commands.ts";
 import { ExitError } from "./common/exit-error.ts";
 import { UsageError } from "./common/flags.ts";
 import { programState } from "./common/program-state.ts";
+import { escapeConsoleErrors } from "./common/terminal-text.ts";
 import { VERSION } from "./common/version.ts";
 
 /** Commands parse their line themselves. */
 const NO_ARGS = { _: [] } as unknown as ParsedArgs<ArgsDef>;
 
 programState.isProgram = true;
+escapeConsoleErrors();
 // Not awaited here: as one file with bytecode (scripts/bundle.mjs) this is a CommonJS module.
 if (isMainThread) {
   run(process.argv.slice(2)).then((code) => {

@@ -1,9 +1,11 @@
 /** What a log line says to a terminal is shown and not obeyed. */
+
 import assert from "node:assert/strict";
+import { symlinkSync, writeFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
-import { inFolder, program } from "../testing/process.ts";
+import { inFolder, lokits, program } from "../testing/process.ts";
 import { terminalText } from "./terminal-text.ts";
 
 const SHOWN: Record<string, [text: string, shown: string]> = {
@@ -41,3 +43,11 @@ async function onTerminal(cwd: string, ...flags: string[]): Promise<string> {
   assert.equal(await child.exited, 0);
   return shown;
 }
+
+test("a file name in a warning cannot control the terminal", () =>
+  inFolder(async (cwd) => {
+    writeFileSync(`${cwd}/a`, "x\n");
+    symlinkSync("none", `${cwd}/l\x1b]0;T\x07`);
+    const { stderr } = await lokits(["query", "x", "."], { cwd });
+    assert.ok(stderr.includes("l^[]0;T^G") && !stderr.includes("\x1b"), stderr);
+  }));

@@ -14,3 +14,10 @@ export function terminalText(text: string): string {
     return `\\u${code.toString(16).padStart(4, "0")}`;
   });
 }
+
+/** Warnings and errors quote file names and server responses, so all of them are escaped in this one place. */
+export function escapeConsoleErrors(): void {
+  const write = console.error;
+  console.error = (...parts: unknown[]) =>
+    write(...parts.map((part) => (typeof part === "string" ? terminalText(part) : part)));
+}

@@ -103,6 +103,8 @@ class Walk {
       this.#checkRepeated(node);
       return freeValue(node);
     }
+    if (key.note.commas && node.kind === "scalar")
+      return node.text.split(/[\s,]+/).filter((item) => item !== "");
     if (type === "strings") return this.#strings(node);
     if (isScalar(type)) {
       const scalar = SCALARS[type];

@@ -30,6 +30,8 @@ export interface Note {
   readonly added?: true;
   /** Left with Loki 3.x; still taken here. */
   readonly removed?: true;
+  /** A list that may also be written as one comma-separated string. */
+  readonly commas?: true;
   /** Loki takes it and does not document it. */
   readonly hidden?: true;
   /** The releases of Loki that had it, of a key that neither 2.9 nor 3.7 knows: `2.0 to 2.2`. */

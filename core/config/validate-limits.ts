@@ -20,7 +20,16 @@ export function limitsProblems(config: Config): readonly string[] {
     const ns = (period as bigint | undefined) ?? 0n;
     if (ns < DAY_NS) problems.push(`retention period must be >= 24h was ${printPromDuration(ns)}`);
   }
-  for (const { types = [] } of config.items("limits_config.blocked_queries")) {
+  for (const { types = [], query_tags: tags = {} } of config.items(
+    "limits_config.blocked_queries",
+  )) {
+    if (
+      typeof tags !== "object" ||
+      Array.isArray(tags) ||
+      Object.values(tags).some((value) => typeof value === "object")
+    ) {
+      problems.push("query_tags of blocked_queries must map tag names to values");
+    }
     const unknown = (types as string[]).filter(
       (type) => !["metric", "filter", "limited"].includes(type),
     );

@@ -94,14 +94,42 @@ function maySayOtherwise(line: string, level: string, fields: readonly string[])
 }
 
 function levelInJson(line: string, names: LevelNames): string | undefined {
-  const objects = objectsOf(line, names.logLevelFromJsonMaxDepth);
-  return firstOf(names.logLevelFields, (name) => {
+  const { logLevelFields: fields, logLevelFromJsonMaxDepth: depth } = names;
+  let objects = objectsOf(line, depth);
+  const repeats = (name: string) => line.includes(`"${name}"`, line.indexOf(`"${name}"`) + 1);
+  if (objects.length > 0 && (line.includes("\\u") || fields.some(repeats)))
+    objects = objectsOf(withoutRepeatedKeys(line), depth);
+  return firstOf(fields, (name) => {
     const value = valueIn(objects, name);
     return typeof value === "string" ? value : "";
   });
 }
 
+/** Blanks the repeated keys of valid JSON: `JSON.parse` keeps the last value of a key, `| json` the first. */
+function withoutRepeatedKeys(json: string): string {
+  const open: Set<string>[] = [];
+  return json.replace(/("(?:[^"\\]|\\.)*")(\s*:)?|[{}]/g, (token, text: string, colon?: string) => {
+    if (token === "{") open.push(new Set());
+    if (token === "}") open.pop();
+    if (colon === undefined) return token;
+    const keys = open.at(-1)!;
+    const key: string = JSON.parse(text);
+    if (keys.has(key)) return '"":';
+    keys.add(key);
+    return token;
+  });
+}
+
+/** The order of `fields` decides, not the order in the line. */
 function levelInLogfmt(line: string, fields: readonly string[]): string | undefined {
-  for (const [name, value] of pairsOf(line)) if (fields.includes(name)) return value;
-  return undefined;
+  let level: string | undefined;
+  let best = fields.length;
+  for (const [name, value] of pairsOf(line)) {
+    const rank = fields.indexOf(name);
+    if (rank === 0) return value;
+    if (rank < 0 || rank >= best) continue;
+    best = rank;
+    level = value;
+  }
+  return level;
 }

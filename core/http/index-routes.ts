@@ -56,7 +56,10 @@ export function indexRoutes(context: AskContext): Route[] {
     if (!asking.tenants.every((tenant) => services.limits.of(tenant).volumeEnabled)) {
       throw new BadRequest("not found", { status: 404 });
     }
-    const request = volumeRequest(asking, ranged);
+    const request = {
+      ...volumeRequest(asking, ranged),
+      ...(context.settings.volumeAtStepEnd && { atStepEnd: true }),
+    };
     const answer = await asking.behind(
       whole(asking, (signal) => query.volume(asking.tenants, request, signal)),
     );

@@ -94,7 +94,8 @@ export function queryRoutes(context: AskContext, log: QueryLog = SILENT_LOG): Ro
 
   /** `stream=true`, which Loki knows nothing of: JSON lines as they are found. */
   async function stream(call: Call, asking: Asking): Promise<Response> {
-    const request = linesRequest(asking.form, asking.now);
+    const tags = call.request.headers.get("x-query-tags");
+    const request = { ...linesRequest(asking.form, asking.now), ...(tags && { tags }) };
     const gone = new AbortController();
     const signal = AbortSignal.any([call.signal, gone.signal]);
     const lines = query.lines(asking.tenants, request, signal);

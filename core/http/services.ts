@@ -154,6 +154,8 @@ export interface RingMember {
 export interface HttpSettings {
   readonly authEnabled: boolean;
   readonly noAuthTenant?: Tenant;
+  /** Whether `index/volume_range` has its points at the ends of steps, as in Loki 3.x. */
+  readonly volumeAtStepEnd?: boolean;
   /** `querier.multi_tenant_queries_enabled`: `a|b` in the header asks several tenants at once. */
   readonly multiTenantQueries: boolean;
   /** `server.http_path_prefix`. */

@@ -150,6 +150,8 @@ export interface BlockedQuery {
   readonly regex: boolean;
   readonly types: readonly ("metric" | "filter" | "limited")[];
   readonly hash: number;
+  /** Lower-case `name=value` pairs that must all be in `X-Query-Tags`. */
+  readonly tags?: readonly string[];
 }
 
 export interface RetentionRule {

@@ -111,7 +111,7 @@ export interface RangeRequest {
 }
 
 /** `limit` may be infinite. */
-export interface LinesRequest extends RangeRequest {
+export interface LinesRequest extends RangeRequest, Pick<QueryManner, "tags"> {
   /** Lines of the same stream wanted before and after each line found. */
   readonly around?: Around;
 }
@@ -237,4 +237,6 @@ export interface VolumeRequest extends SelectorRequest {
   readonly aggregateBy: "series" | "labels";
   /** Asks for a matrix with a point at the start of each step. */
   readonly stepMs?: number;
+  /** Puts each point at the last millisecond of its step instead, as Loki 3.x does. */
+  readonly atStepEnd?: boolean;
 }

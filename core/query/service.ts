@@ -60,7 +60,7 @@ export class Querier implements QueryService {
       return {
         kind,
         run: async (signal) => {
-          checkText(expr, request.query, asked.scope.limits);
+          checkText(expr, request.query, asked.scope.limits, request.tags);
           return await this.#runs.run(asked, signal, { ...request, whole });
         },
       };
@@ -69,7 +69,7 @@ export class Querier implements QueryService {
     return {
       kind,
       run: async (signal) => {
-        checkText(expr, request.query, asked.scope.limits);
+        checkText(expr, request.query, asked.scope.limits, request.tags);
         return await this.#runs.remembering(signal, (memory) =>
           this.#runs.page(lines, signal, memory),
         );
@@ -80,7 +80,7 @@ export class Querier implements QueryService {
   lines(tenants: readonly Tenant[], request: LinesRequest, signal: AbortSignal): LinesAnswer {
     const asked = this.#asked(tenants, request, { entriesMax: 0 });
     const { expr } = asked;
-    checkText(expr, request.query, asked.scope.limits);
+    checkText(expr, request.query, asked.scope.limits, request.tags);
     if (expr.kind !== "log") throw new BadRequest("only log queries have lines");
     const memory = this.#parts.memory?.share();
     const answer = this.#runs.lines({ ...asked, expr }, request)(signal, memory);
@@ -93,7 +93,7 @@ export class Querier implements QueryService {
     { analyze, signal }: { analyze: boolean; signal: AbortSignal },
   ): Promise<Explanation> {
     const { expr, params, scope } = this.#asked(tenants, request);
-    checkText(expr, request.query, scope.limits);
+    checkText(expr, request.query, scope.limits, request.tags);
     const { source, tenant } = scope;
     return await this.#runs.remembering(signal, async (memory) => {
       const limit = this.#runs.timeLimit(scope, signal);

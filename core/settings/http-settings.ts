@@ -1,5 +1,6 @@
 /** What the configuration says of the HTTP API and its listener. */
 
+import { releaseOf } from "../config/compatibility.ts";
 import type { LoadedConfig } from "../config/load.ts";
 import { rolesOf } from "../config/targets.ts";
 import { DEFAULT_HTTP_SETTINGS, type HttpSettings } from "../http/services.ts";
@@ -15,6 +16,7 @@ export function httpSettings({ config, target }: LoadedConfig): ListenerSettings
     ...DEFAULT_HTTP_SETTINGS,
     authEnabled: config.bool("auth_enabled"),
     noAuthTenant: literalTenant(config.text("no_auth_tenant")),
+    volumeAtStepEnd: releaseOf(config) === "3",
     multiTenantQueries: config.bool("querier.multi_tenant_queries_enabled"),
     pathPrefix: config.text("server.http_path_prefix"),
     pushBytesMax: config.number("distributor.max_recv_msg_size"),

@@ -177,13 +177,16 @@ export function limitsFrom(config: Config): Limits {
   };
 }
 
-function blockedQuery({ pattern, regex, types, hash }: Item): BlockedQuery {
+function blockedQuery({ pattern, regex, types, hash, query_tags: tags }: Item): BlockedQuery {
   return {
     // A rule that says nothing about the text is about every query.
     pattern: pattern === "" && regex !== true ? ".*" : String(pattern),
     regex: regex === true || pattern === "",
     types: types as BlockedQuery["types"],
     hash: Number(hash),
+    ...(tags !== undefined && {
+      tags: Object.entries(tags).map((pair) => pair.join("=").toLowerCase()),
+    }),
   };
 }
 

@@ -39,8 +39,9 @@ export const FILE_FORMATS: Readonly<Record<FileFormat, Printer>> = {
 
 /** RFC 4180. What a spreadsheet would run as a formula gets a `'` before it. */
 export function csvRow(cells: readonly string[]): string {
-  const safe = cells.map((cell) =>
-    /^[=+\-@\t\r]/.test(cell) && Number.isNaN(Number(cell)) ? `'${cell}` : cell,
-  );
+  const safe = cells
+    .map((cell) => (/^[=+\-@\t\r]/.test(cell) && Number.isNaN(Number(cell)) ? `'${cell}` : cell))
+    // Read with `;` as the separator, our quotes do not hold: a cell begins after each `;` and line break.
+    .map((cell) => cell.replace(/[;\r\n](?=[" \t]*[=+\-@])/g, "$&'"));
   return `${safe.map((cell) => (/[",;\r\n]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell)).join(",")}\r\n`;
 }

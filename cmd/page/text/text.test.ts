@@ -40,5 +40,6 @@ test("shownShort() cuts no character in two", () => {
 });
 
 test("csvRow() quotes, and gives a spreadsheet no formula", () => {
+  assert.equal(csvRow(["x;=1+1;y", 'a\n@b;"+c']), `"x;'=1+1;y","a\n'@b;'""+c"\r\n`);
   assert.equal(csvRow(['a"b', "c\nd", "=1+1", "-2"]), `"a""b","c\nd",'=1+1,-2\r\n`);
 });

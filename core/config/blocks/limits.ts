@@ -12,7 +12,8 @@ const RETENTION_RULE: readonly Row[] = [
 const BLOCKED_QUERY: readonly Row[] = [
   ["pattern", "string", "", ""],
   ["regex", "bool", "false", ""],
-  ["types", "strings", [], ""],
+  ["types", "strings", [], "", { commas: true }],
+  ["query_tags", "free", undefined, "", { added: true }],
   ["hash", "int", "0", ""],
 ];
 

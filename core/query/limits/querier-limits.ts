@@ -15,9 +15,21 @@ import { lastStep } from "../plan/steps.ts";
 import { checkLength, hashOf, kindOf, oldestOf } from "./frontend-limits.ts";
 
 /** Throws when the query's selectors or its text are not for this tenant. */
-export function checkText(expr: Expr, text: string, limits: Limits): void {
+export function checkText(expr: Expr, text: string, limits: Limits, tags = ""): void {
   checkMatchers(expr, limits);
-  checkBlocked(expr, text, limits.blockedQueries);
+  const sent = tags
+    .toLowerCase()
+    .split(",")
+    .map((pair) =>
+      pair
+        .split("=")
+        .map((part) => part.trim())
+        .join("="),
+    );
+  const rules = limits.blockedQueries.filter((rule) =>
+    (rule.tags ?? []).every((tag) => sent.includes(tag)),
+  );
+  checkBlocked(expr, text, rules);
 }
 
 export function checkMatchers(expr: Expr, { maxStreamsMatchersPerQuery: most }: Limits): void {

@@ -74,7 +74,7 @@ export async function volumeAnswer(
       const name = printLabels(labels);
       let points = series.get(name);
       if (points === undefined) series.set(name, (points = { labels, times: [], values: [] }));
-      points.times.push(msOf(at));
+      points.times.push(msOf(request.atStepEnd ? through : at));
       points.values.push(Math.round(sum.bytes));
     }
   }

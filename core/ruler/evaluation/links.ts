@@ -11,12 +11,12 @@ export interface LinkSettings {
   readonly pageUrl: string;
 }
 
-/** Explore, letter for letter as Loki links it. */
+/** Explore, letter for letter as Loki 3.7 links it. */
 export function grafanaLink(query: string, { externalUrl, datasourceUid }: LinkSettings): string {
   const source =
     datasourceUid === "" ? "" : `,"datasource":{"type":"loki","uid":${jsonText(datasourceUid)}}`;
   const asked = `{"expr":${jsonText(query)},"queryType":"range"${source}}`;
-  return `${externalUrl}/explore?left={"queries":[${escapeQuery(asked)}]}`;
+  return `${externalUrl}/explore?left=${escapeQuery(`{"queries":[${asked}]}`)}`;
 }
 
 export function pageLink(

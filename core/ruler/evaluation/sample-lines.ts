@@ -155,7 +155,7 @@ export async function sampleLines(
 function plain(line: string): string {
   return line
     .replace(/\x1b\[[\d;]*m|\r(?=\n)/g, "")
-    .replace(/[\x00-\x08\x0b-\x1f\x7f-\x9f]|\p{Surrogate}/gu, "\ufffd");
+    .replace(/[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]|\p{Surrogate}/gu, "\ufffd");
 }
 
 function cut(text: string, most: number): string {
