@@ -23,6 +23,9 @@ const DIGEST_SIZE = 16;
 const PACKET_SIZE_MAX = 16 * 1024 * 1024;
 /** Packets on their way at once. What comes then is dropped: it is told again. */
 const SENDING_MAX = 256;
+/** Bytes that all incoming connections hold together. Beyond it large messages are dropped, and probes still pass. */
+const RECEIVING_BYTES_MAX = 48 * 1024 * 1024;
+const SMALL_BYTES = 64 * 1024;
 const FIRST_BYTES_MS = 10_000;
 
 export interface TcpTransportOptions {
@@ -51,6 +54,7 @@ class TcpTransport implements ListeningTransport {
   readonly #sockets = new Set<Socket>();
   #hearer: GossipHearer | undefined;
   #sending = 0;
+  #receivingBytes = 0;
   address = "";
 
   constructor(options: TcpTransportOptions) {
@@ -118,11 +122,26 @@ class TcpTransport implements ListeningTransport {
     socket.once("close", () => this.#sockets.delete(socket));
   }
 
+  #limitReceived(socket: Socket): void {
+    let received = 0;
+    socket.on("data", ({ length }: Uint8Array) => {
+      if (socket.destroyed) return;
+      received += length;
+      this.#receivingBytes += length;
+      if (received > SMALL_BYTES && this.#receivingBytes > RECEIVING_BYTES_MAX)
+        socket.destroy(new Error(`incoming gossip exceeds ${RECEIVING_BYTES_MAX} bytes at once`));
+    });
+    socket.once("close", () => {
+      this.#receivingBytes -= received;
+    });
+  }
+
   async #accept(socket: Socket): Promise<void> {
     this.#keep(socket);
     socket.setNoDelay(true);
     const from = joinAddress(socket.remoteAddress ?? "", socket.remotePort ?? 0);
     const stream = new SocketStream(socket, from);
+    this.#limitReceived(socket);
     const timer = setTimeout(() => socket.destroy(), FIRST_BYTES_MS);
     try {
       const first = await stream.read();

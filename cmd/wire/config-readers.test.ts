@@ -221,7 +221,7 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   "core/ruler/settings.ts": {
     ruler:
-      "enabled_tenants disabled_tenants external_labels external_url evaluation_interval poll_interval resend_delay for_outage_tolerance for_grace_period evaluation.max_jitter evaluation.max_concurrent datasource_uid page_url sample_lines disable_rule_group_label allowed_targets sharding_strategy",
+      "enabled_tenants disabled_tenants external_labels external_url evaluation_interval poll_interval resend_delay for_outage_tolerance for_grace_period evaluation.max_jitter evaluation.max_concurrent datasource_uid page_url sample_lines max_text max_text_per_tenant disable_rule_group_label allowed_targets sharding_strategy",
   },
   "core/ruler/send/alert-targets.ts": {
     ruler:

@@ -148,7 +148,7 @@ export function checkedSettings(loaded: LoadedConfig): CheckedSettings {
     isNewFolder: false,
     dataDir: config.text("common.path_prefix"),
     walDir: config.text("ingester.wal.dir"),
-    http: httpSettings(loaded),
+    http: httpSettings(loaded, memoryLimit()),
     ingester: ingesterSettings(loaded),
     schema: schemaOf(config),
     limits: new TenantLimits(loaded, readTextFile),

@@ -132,7 +132,12 @@ test("aliases that multiply do not", () => {
       .join(", ")}]\n`;
   }
   const { problems } = readFileLayer(text);
-  assert.ok(problems.some((problem) => problem.text === "document contains excessive aliasing"));
+  assert.ok(
+    problems.some(
+      (problem) =>
+        problem.text === "document contains excessive aliasing: the limit is 200000 nodes",
+    ),
+  );
 });
 
 refused("an alias inside itself", "ruler:\n  external_labels: &a\n    b: *a\n", [

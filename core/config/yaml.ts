@@ -2,7 +2,18 @@
  * YAML as nodes with their place in the file. The package `yaml` is used for its positions: a wrong key
  * is reported with its line. Only this file imports it. We read scalars ourselves, as Go's YAML does.
  */
-import { isAlias, isMap, isScalar, isSeq, LineCounter, type Node, parseAllDocuments } from "yaml";
+import {
+  Composer,
+  type CST,
+  isAlias,
+  isMap,
+  isScalar,
+  isSeq,
+  Lexer,
+  LineCounter,
+  type Node,
+  Parser,
+} from "yaml";
 import type { Place } from "../model/place.ts";
 import { type ScalarText, tagOf } from "./scalars.ts";
 
@@ -21,7 +32,18 @@ export interface YamlEntry {
 
 export interface YamlProblem extends Place {
   readonly text: string;
+  /** Set when the text may be valid, but exceeds a limit. */
+  readonly isLimit?: true;
 }
+
+export interface YamlLimits {
+  /** The parser needs about 200 bytes for each token. */
+  readonly tokensMax: number;
+  /** Characters that aliases may repeat. */
+  readonly aliasedTextMax: number;
+}
+
+const FILE_LIMITS: YamlLimits = { tokensMax: Number.POSITIVE_INFINITY, aliasedTextMax: 16 << 20 };
 
 /** No configuration nests deeper. */
 const DEPTH_MAX = 64;
@@ -47,7 +69,7 @@ export const ODD_SPACE = /[\u00a0\u2000-\u200b\u202f\u3000\ufeff]/;
 
 export const SPECIAL_SPACE = "a special space, such as a no-break one; type a plain one";
 
-export function readYaml(given: string): ReadYaml {
+export function readYaml(given: string, limits = FILE_LIMITS): ReadYaml {
   // A line may end as old Macs wrote it. The parser knows only the two newer ways.
   const text = given.replace(/\r(?!\n)/g, "\n");
   const control = text.search(CONTROL);
@@ -58,28 +80,59 @@ export function readYaml(given: string): ReadYaml {
     return { root: undefined, problems, rest: undefined };
   }
   const lines = new LineCounter();
-  const documents = parseAllDocuments(text, {
-    schema: "failsafe",
-    uniqueKeys: false,
-    lineCounter: lines,
-    prettyErrors: false,
-  });
-  const document = "empty" in documents ? undefined : documents[0];
+  const tokens = parseTokens(text, lines, limits);
+  if (!Array.isArray(tokens)) return { root: undefined, problems: [tokens], rest: undefined };
+  const [document, second] = firstErrorComposer().compose(tokens);
   // What the parser says after the first mistake follows from that one.
   const problems = (document?.errors ?? []).slice(0, 1).map(({ message, pos }) => {
     const place = placeAt(lines, pos[0]);
-    if (/call stack/.test(message)) return { ...place, text: TOO_DEEP };
     const odd = oddSpace(text, place.line);
     if (odd !== undefined) return odd;
     const said = withoutSource(message.charAt(0).toLowerCase() + message.slice(1));
     return { ...place, text: inCharacters(said) };
   });
-  const second = "empty" in documents ? undefined : documents[1];
   const rest = isEmpty(second?.contents) ? undefined : placeAt(lines, second!.range[0]);
   if (document?.contents == null || problems.length > 0) return { root: undefined, problems, rest };
-  const reader = new Reader(lines);
+  const reader = new Reader(lines, limits);
   const root = reader.node(document.contents, 0);
   return { root: reader.endless ? undefined : root, problems: reader.problems, rest };
+}
+
+/** The package builds an Error with a stack for every mistake, a kilobyte for each stray comma, and has no option to stop. */
+function firstErrorComposer(): Composer {
+  const composer = new Composer({ schema: "failsafe", uniqueKeys: false });
+  const report = composer["onError"];
+  let hasFailed = false;
+  composer["onError"] = (source: unknown, code: string, message: string, isWarning = false) => {
+    if (hasFailed || isWarning) return;
+    hasFailed = true;
+    report(source, code, message);
+  };
+  return composer;
+}
+
+/** Checks the limits token by token, before the tree exists. */
+function parseTokens(
+  text: string,
+  lines: LineCounter,
+  { tokensMax }: YamlLimits,
+): CST.Token[] | YamlProblem {
+  const parser = new Parser(lines.addNewLine);
+  const refusal = (why: string): YamlProblem => ({
+    ...placeAt(lines, parser.offset),
+    text: why,
+    isLimit: true,
+  });
+  const tokens: CST.Token[] = [];
+  let count = 0;
+  lines.addNewLine(0);
+  for (const lexeme of new Lexer().lex(text)) {
+    if (++count > tokensMax) return refusal(`document has more than ${tokensMax} YAML tokens`);
+    tokens.push(...parser.next(lexeme));
+    // The stack also holds the document and the current scalar.
+    if (parser.stack.length > DEPTH_MAX + 2) return refusal(TOO_DEEP);
+  }
+  return [...tokens, ...parser.end()];
 }
 
 /** Where a line has a space that is none, which explains whatever the parser says of it. */
@@ -136,8 +189,11 @@ class Reader {
   readonly #open = new Set<Node>();
   #aliased = 0;
   #aliases = 0;
+  #aliasedText = 0;
+  readonly #limits: YamlLimits;
 
-  constructor(lines: LineCounter) {
+  constructor(lines: LineCounter, limits: YamlLimits) {
+    this.#limits = limits;
     this.#lines = lines;
   }
 
@@ -145,7 +201,8 @@ class Reader {
     const place = node?.range == null ? at : placeAt(this.#lines, node.range[0]);
     if (node == null) return { kind: "scalar", text: "", tag: "null", ...place };
     if (this.endless || depth > DEPTH_MAX) return this.#stop(place, TOO_DEEP);
-    if (this.#aliases > 0 && ++this.#aliased > ALIASED_MAX) return this.#stop(place, TOO_MANY);
+    if (this.#aliases > 0 && ++this.#aliased > ALIASED_MAX)
+      return this.#stop(place, `${TOO_MANY}: the limit is ${ALIASED_MAX} nodes`);
     if (isAlias(node)) return this.#alias(node.source, depth, place);
     if (this.#aliases === 0 && node.anchor !== undefined) this.#anchors.set(node.anchor, node);
     if (isSeq(node) || isMap(node)) {
@@ -158,6 +215,10 @@ class Reader {
     }
     if (!isScalar(node)) return { kind: "scalar", text: "", tag: "null", ...place };
     const text = String(node.value ?? "");
+    const { aliasedTextMax } = this.#limits;
+    if (this.#aliases > 0) this.#aliasedText += text.length;
+    if (this.#aliasedText > aliasedTextMax)
+      return this.#stop(place, `${TOO_MANY}: the limit is ${aliasedTextMax} characters`);
     const plain = node.type === "PLAIN" || node.type == null;
     return { kind: "scalar", text, tag: plain ? tagOf(text) : "str", ...place };
   }
@@ -174,7 +235,8 @@ class Reader {
 
   /** Nothing that is read after this means anything, so it is the only problem told. */
   #stop(place: Place, text: string): YamlNode {
-    if (!this.endless) this.problems.splice(0, Number.POSITIVE_INFINITY, { ...place, text });
+    if (!this.endless)
+      this.problems.splice(0, Number.POSITIVE_INFINITY, { ...place, text, isLimit: true });
     this.endless = true;
     return { kind: "scalar", text: "", tag: "null", ...place };
   }

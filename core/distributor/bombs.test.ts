@@ -102,7 +102,7 @@ refused(
 refused(
   "attributes of nothing, many times",
   "otlp proto",
-  () => otlpRecord(times((1 << 22) + 1, Uint8Array.of(0x32, 0))),
+  () => times(17, otlpRecord(times(1 << 18, Uint8Array.of(0x32, 0)))),
   413,
   TOO_MANY(1 << 22, "attributes and values"),
 );
@@ -112,11 +112,39 @@ refused(
   () =>
     around(
       '{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":{"arrayValue":{"values":[',
-      times((1 << 22) + 1, "{},"),
+      times((1 << 18) + 1, "{},"),
       "{}]}}}]}]}]}",
     ),
   413,
-  TOO_MANY(1 << 22, "attributes and values"),
+  TOO_MANY(1 << 18, "attributes and values in one record"),
+);
+refused(
+  "too many records, before the damage behind them is read",
+  "otlp proto",
+  () => nested([1, 2], around("", times(500_001, Uint8Array.of(0x12, 0)), "\0")),
+  413,
+  TOO_MANY(500_000, "records"),
+);
+refused(
+  "an array that grows when escaped",
+  "otlp proto",
+  () => otlpRecord(nested([5, 5, 1, 1], new Uint8Array((1 << 22) + 1))),
+  413,
+  TOO_MANY(1 << 22, "characters in one array or map"),
+);
+refused(
+  "a huge label",
+  "json",
+  () => utf8(`{"streams":[{"stream":{"a":"${"x".repeat(1 << 20)}"}}]}`),
+  413,
+  TOO_MANY(1 << 20, "characters of labels in one stream"),
+);
+refused(
+  "a huge attribute name",
+  "otlp proto",
+  () => otlpRecord(attribute("a.".repeat(1 << 18), message(1, utf8("v")))),
+  413,
+  TOO_MANY(1 << 18, "characters in one metadata name"),
 );
 
 // A name of a hundred kilobytes would stand before each of a thousand names.

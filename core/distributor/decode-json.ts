@@ -10,7 +10,7 @@ import { endsStep, type Steps } from "../concurrency/steps.ts";
 import { quote } from "../golang/quote.ts";
 import { parseRfc3339 } from "../golang/rfc3339.ts";
 import { JsonScanner } from "./json-scan.ts";
-import { type RawStream, RawStreams } from "./raw-stream.ts";
+import { checkLabelSize, type RawStream, RawStreams } from "./raw-stream.ts";
 import { RowsBuilder, tooMany } from "./rows-builder.ts";
 
 /** Throws BadRequest that says at which byte what was wanted. The body is changed: it holds the lines then. */
@@ -198,6 +198,7 @@ function digits(bytes: Uint8Array, start: number, end: number): number {
 
 /** The text that a stream in protobuf would have: both go the same way from here, errors included. */
 function printPairs(pairs: ReadonlyMap<string, string>): string {
+  checkLabelSize(pairs);
   const sorted = [...pairs].sort(([a], [b]) => compareText(a, b));
   return `{${sorted.map(([name, value]) => `${name}=${quoted(value)}`).join(", ")}}`;
 }

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import { detectLevel } from "./detect-level.ts";
+
+const NAMES = { logLevelFields: ["level", "severity"], logLevelFromJsonMaxDepth: 2 };
 
 test("of two level fields the first in log_level_fields counts, and of a repeated one its first value", () => {
   for (const line of [
@@ -12,5 +13,5 @@ test("of two level fields the first in log_level_fields counts, and of a repeate
     '{"severity":"warn","level":"error"}',
     '{"ctx":{"level":"debug"},"level":"error"}',
   ])
-    assert.equal(detectLevel(line, DEFAULT_LIMITS), "error", line);
+    assert.equal(detectLevel(line, NAMES), "error", line);
 });

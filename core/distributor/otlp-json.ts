@@ -7,7 +7,7 @@ import { JsonScanner } from "./json-scan.ts";
 import { JsonMembers } from "./otlp-json-members.ts";
 import { type OtlpRecord, plainRecord } from "./otlp-record.ts";
 import type { OtlpStreams } from "./otlp-streams.ts";
-import { OTLP_DEPTH_MAX, type OtlpMap, type OtlpValue, ValueCount } from "./otlp-value.ts";
+import { OTLP_DEPTH_MAX, type OtlpMap, type OtlpValue } from "./otlp-value.ts";
 
 const BRACE = 0x7b;
 
@@ -20,7 +20,6 @@ class Reader {
   readonly #json: JsonScanner;
   readonly #members: JsonMembers;
   readonly #into: OtlpStreams;
-  readonly #count = new ValueCount();
 
   constructor(body: Uint8Array, into: OtlpStreams) {
     this.#json = new JsonScanner(body);
@@ -149,7 +148,7 @@ class Reader {
   #attributes(depth: number): OtlpMap {
     const attributes = new Map<string, OtlpValue>();
     this.#members.list("attributes", () => {
-      this.#count.add();
+      this.#into.values.add();
       let name = "";
       let value: OtlpValue = null;
       this.#members.object("an attribute", (key) => {
@@ -193,7 +192,7 @@ class Reader {
         const items: OtlpValue[] = [];
         this.#values("an array", () =>
           this.#members.list("the values", () => {
-            this.#count.add();
+            this.#into.values.add();
             items.push(this.#value(depth + 1));
           }),
         );

@@ -1,9 +1,12 @@
 /** The fields of OpenTelemetry's protobuf of logs: their numbers, and how a cursor reads them or goes past them. */
+
 import { ByteCursor } from "../bytes/cursor.ts";
 import { WIRE } from "../bytes/proto.ts";
 import { TextCache } from "../bytes/text-cache.ts";
 import { Corrupt } from "../model/errors.ts";
 import { hexId, type Lanes } from "./otlp-record.ts";
+import { HEADS_MAX, RECORDS_MAX } from "./otlp-streams.ts";
+import { tooMany } from "./rows-builder.ts";
 
 /** Field numbers with their wire type, as they stand in the body. */
 export const FIELD = {
@@ -77,12 +80,16 @@ export class ProtoFields {
   }
 
   /** Where the fields of two kinds are; goes to the end. */
-  split(end: number, ...tags: [number, number]): [Spans, Spans] {
+  split(end: number, items: "scopes" | "records", ...tags: [number, number]): [Spans, Spans] {
     const spans: [Spans, Spans] = [[], []];
     this.fields(end, (tag) => {
       const index = tags.indexOf(tag);
       if (index < 0) return this.skip(tag, end);
       const stop = this.span(end);
+      const { length } = spans[index]!;
+      if (index === 1 && items === "records") {
+        if (length === RECORDS_MAX) throw tooMany("records", RECORDS_MAX);
+      } else if (length === HEADS_MAX) throw tooMany("resources and scopes", HEADS_MAX);
       spans[index]!.push([this.cursor.at, stop]);
       this.cursor.at = stop;
     });

@@ -9,7 +9,7 @@ import { BadRequest, Corrupt } from "../model/errors.ts";
 import { FIELD, ProtoFields } from "./otlp-proto-fields.ts";
 import { type OtlpRecord, plainRecord } from "./otlp-record.ts";
 import type { OtlpScope, OtlpStreams } from "./otlp-streams.ts";
-import { OTLP_DEPTH_MAX, type OtlpMap, type OtlpValue, ValueCount } from "./otlp-value.ts";
+import { OTLP_DEPTH_MAX, type OtlpMap, type OtlpValue } from "./otlp-value.ts";
 
 /** Throws BadRequest when the body is no such message. Lines are copied out of the body. */
 export function* otlpProtoSteps(body: Uint8Array, into: OtlpStreams): Steps {
@@ -26,7 +26,6 @@ class Reader {
   readonly #proto: ProtoFields;
   readonly #cursor: ByteCursor;
   readonly #into: OtlpStreams;
-  readonly #count = new ValueCount();
 
   constructor(body: Uint8Array, into: OtlpStreams) {
     this.#body = body;
@@ -47,7 +46,7 @@ class Reader {
 
   /** The resource goes before its records, wherever it stands. */
   *#resourceLogs(end: number): Steps {
-    const [resource, scopes] = this.#proto.split(end, FIELD.resource, FIELD.scopeLogs);
+    const [resource, scopes] = this.#proto.split(end, "scopes", FIELD.resource, FIELD.scopeLogs);
     const attributes = new Map<string, OtlpValue>();
     let dropped = 0;
     this.#proto.each(resource, (tag, stop) => {
@@ -65,7 +64,7 @@ class Reader {
   }
 
   *#scopeLogs(end: number): Steps {
-    const [scope, records] = this.#proto.split(end, FIELD.scope, FIELD.record);
+    const [scope, records] = this.#proto.split(end, "records", FIELD.scope, FIELD.record);
     const attributes = new Map<string, OtlpValue>();
     const found = { name: "", version: "", dropped: 0 };
     this.#proto.each(scope, (tag, stop) => {
@@ -148,7 +147,7 @@ class Reader {
   }
 
   #keyValue(end: number, into: Map<string, OtlpValue>, depth: number): void {
-    this.#count.add();
+    this.#into.values.add();
     let key = "";
     let value: OtlpValue = null;
     this.#proto.fields(end, (tag, stop) => {
@@ -198,7 +197,7 @@ class Reader {
     const items: OtlpValue[] = [];
     this.#proto.fields(end, (tag, stop) => {
       if (tag === FIELD.item) {
-        this.#count.add();
+        this.#into.values.add();
         items.push(this.#value(this.#proto.span(stop), depth));
       } else this.#proto.skip(tag, stop);
     });

@@ -3,15 +3,22 @@
  * the tenant's rules send them (spec http-api §3.6); lines are copied into one text. Of a name that stands in
  * several places queries of Loki find the scope's value, else the resource's, else the record's: so here.
  */
+
 import { ByteWriter } from "../bytes/writer.ts";
 import { labelsOf, printLabels } from "../labels/labels.ts";
 import type { Block } from "../model/block.ts";
 import type { Labels } from "../model/labels.ts";
-import { metadataName } from "./metadata-name.ts";
 import { addFields, isSet, type Lanes, type OtlpRecord } from "./otlp-record.ts";
 import type { AttributeRules, OtlpRules } from "./otlp-rules.ts";
-import { flattenOtlp, type OtlpMap, type OtlpValue, printOtlpValue } from "./otlp-value.ts";
-import { RowsBuilder, STREAMS_MAX, tooMany } from "./rows-builder.ts";
+import {
+  flattenOtlp,
+  type OtlpMap,
+  type OtlpValue,
+  printOtlpValue,
+  ValueCount,
+} from "./otlp-value.ts";
+import { checkLabelSize, LabelCount } from "./raw-stream.ts";
+import { PushMetadata, RowsBuilder, STREAMS_MAX, tooMany } from "./rows-builder.ts";
 import { SERVICE_NAME, UNKNOWN_SERVICE } from "./service-name.ts";
 
 /** One stream of a push in OTLP. */
@@ -32,9 +39,11 @@ export interface OtlpScope {
 
 /** Records, resources and scopes that one push may have: small bodies can hold very many empty ones. */
 export const RECORDS_MAX = 500_000;
-const HEADS_MAX = 500_000;
+export const HEADS_MAX = 500_000;
 /** Characters of names that attributes in attributes get: each has those of all around it. */
 const NESTED_NAMES_MAX = 1 << 26;
+/** Characters of JSON made of arrays and maps. */
+const PRINTED_MAX = 1 << 25;
 const ROWS_FIRST = 16;
 
 type Pair = readonly [name: string, value: string];
@@ -47,6 +56,10 @@ interface Building {
 }
 
 export class OtlpStreams {
+  readonly values = new ValueCount();
+  readonly #labelCount = new LabelCount();
+  readonly #push = new PushMetadata();
+  #printed = 0;
   readonly #rules: OtlpRules;
   /** What a record has that tells no time. */
   readonly #now: Lanes;
@@ -58,8 +71,6 @@ export class OtlpStreams {
   #scopeMetadata: ReadonlyMap<string, string> = new Map();
   /** Both together, once a record has come. */
   #sharedMetadata: ReadonlyMap<string, string> | undefined;
-  /** Names as they came and as they are stored. */
-  readonly #names = new Map<string, string>();
   #isNamed = false;
   /** The streams of this resource by the labels that their records bring, "" for none. */
   #byOwnLabels = new Map<string, Building>();
@@ -156,6 +167,7 @@ export class OtlpStreams {
     rules: AttributeRules,
     { labels, metadata }: { labels: Map<string, string>; metadata: Map<string, string> },
   ): void {
+    this.values.release();
     for (const [name, value] of attributes) {
       const action = rules.of(name);
       if (action === "drop") continue;
@@ -165,25 +177,32 @@ export class OtlpStreams {
 
   /** An empty value is none: another place may have one under the same name. */
   #flatten(name: string, value: OtlpValue, into: Map<string, string>): void {
-    flattenOtlp(name, value, (key, text) => {
+    flattenOtlp(name, value, (key, inner) => {
+      const text = this.#print(inner);
       if (key !== name) this.#nestedNames += key.length;
       if (this.#nestedNames > NESTED_NAMES_MAX) {
         throw tooMany("characters of names of nested attributes", NESTED_NAMES_MAX);
       }
       if (text === "") return;
-      let stored = this.#names.get(key);
-      if (stored === undefined) this.#names.set(key, (stored = metadataName(key)));
-      into.set(stored, text);
+      into.set(this.#push.name(key), text);
     });
+  }
+
+  #print(value: OtlpValue): string {
+    const text = printOtlpValue(value);
+    if (typeof value === "object") this.#printed += text.length;
+    if (this.#printed > PRINTED_MAX) throw tooMany("characters of arrays and maps", PRINTED_MAX);
+    return text;
   }
 
   #line(body: OtlpRecord["body"]): void {
     if (typeof body === "object" && body !== null && "start" in body) {
       this.#text.slice(body.bytes, body.start, body.end);
-    } else this.#text.text(printOtlpValue(body));
+    } else this.#text.text(this.#print(body));
   }
 
   #stream(own: ReadonlyMap<string, string>): Building {
+    if (own.size > 0) checkLabelSize(own);
     const key = own.size === 0 ? "" : JSON.stringify([...own]);
     const known = this.#byOwnLabels.get(key);
     if (known !== undefined) return known;
@@ -192,6 +211,7 @@ export class OtlpStreams {
     if (pairs.size === 0) {
       pairs.set(SERVICE_NAME, this.#resourceMetadata.get(SERVICE_NAME) ?? UNKNOWN_SERVICE);
     }
+    checkLabelSize(pairs);
     const labels = labelsOf(pairs);
     const labelText = printLabels(labels);
     const isNamed = this.#isNamed;
@@ -200,7 +220,13 @@ export class OtlpStreams {
     let stream = this.#streams.get(place);
     if (stream === undefined) {
       if (this.#streams.size === STREAMS_MAX) throw tooMany("streams", STREAMS_MAX);
-      stream = { labels, labelText, isNamed, rows: new RowsBuilder(ROWS_FIRST) };
+      this.#labelCount.add(labelText);
+      stream = {
+        labels,
+        labelText,
+        isNamed,
+        rows: new RowsBuilder(ROWS_FIRST, this.#push),
+      };
       this.#streams.set(place, stream);
     }
     this.#byOwnLabels.set(key, stream);

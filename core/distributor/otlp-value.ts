@@ -27,12 +27,24 @@ export const OTLP_DEPTH_MAX = 64;
 
 /** Attributes and items that one push may have. */
 const VALUES_MAX = 1 << 22;
+/** Those of one record, resource or scope, which are in memory together. */
+const HELD_VALUES_MAX = 1 << 18;
+/** Characters of one array or map. Its JSON may be six times as long. */
+const STRUCTURED_TEXT_MAX = 1 << 22;
 
 /** Counts the values of a push as they are read, so that a body of empty ones is not held whole. */
 export class ValueCount {
   #values = 0;
+  #held = 0;
+
+  /** A record, resource or scope is complete. */
+  release(): void {
+    this.#held = 0;
+  }
 
   add(): void {
+    if (this.#held++ === HELD_VALUES_MAX)
+      throw tooMany("attributes and values in one record", HELD_VALUES_MAX);
     if (this.#values++ === VALUES_MAX) throw tooMany("attributes and values", VALUES_MAX);
   }
 }
@@ -44,17 +56,28 @@ export function printOtlpValue(value: OtlpValue): string {
   if (typeof value === "boolean" || typeof value === "bigint") return String(value);
   if (typeof value === "number") return printDouble(value);
   if (value instanceof Uint8Array) return toBase64(value);
+  if (textLength(value) > STRUCTURED_TEXT_MAX)
+    throw tooMany("characters in one array or map", STRUCTURED_TEXT_MAX);
   return printJson(value);
+}
+
+function textLength(value: OtlpValue): number {
+  if (typeof value === "string" || value instanceof Uint8Array) return value.length;
+  let length = 0;
+  if (value instanceof Map)
+    for (const [key, inner] of value) length += key.length + textLength(inner);
+  else if (Array.isArray(value)) for (const inner of value) length += textLength(inner);
+  return length;
 }
 
 /** Calls `use` for each attribute; one that is a map gives one for each of its own: `a.b` of `{a: {b: …}}` as `a_b`. */
 export function flattenOtlp(
   name: string,
   value: OtlpValue,
-  use: (name: string, text: string) => void,
+  use: (name: string, value: OtlpValue) => void,
 ): void {
   if (!(value instanceof Map)) {
-    use(name, printOtlpValue(value));
+    use(name, value);
     return;
   }
   for (const [key, inner] of value) flattenOtlp(`${name}_${key}`, inner, use);

@@ -14,8 +14,31 @@ const ROWS_FIRST = 256;
 /** Lines of one push, and pairs of metadata of all its lines: a body of empty ones is small and would become large. */
 const ROWS_MAX = 1 << 22;
 const PAIRS_MAX = 1 << 22;
+/** Distinct metadata names and values, counted for each stream. */
+const SYMBOLS_MAX = 1 << 20;
+const NAME_CHARS_MAX = 1 << 18;
 /** Streams of one push, those without lines too: two bytes make one. */
 export const STREAMS_MAX = 100_000;
+
+const CACHED_NAMES_MAX = 10_000;
+
+/** What all builders of one push share. */
+export class PushMetadata {
+  pairs = 0;
+  symbols = 0;
+  readonly #names = new Map<string, string>();
+
+  /** Names are written as labels are, as Loki 3 does: no query could name them otherwise. */
+  name(text: string): string {
+    const known = this.#names.get(text);
+    if (known !== undefined) return known;
+    if (text.length > NAME_CHARS_MAX) throw tooMany("characters in one metadata name", NAME_CHARS_MAX);
+    if (this.#names.size === CACHED_NAMES_MAX) this.#names.clear();
+    const name = metadataName(text);
+    this.#names.set(text, name);
+    return name;
+  }
+}
 
 export class RowsBuilder {
   #times: BigInt64Array<ArrayBuffer>;
@@ -30,8 +53,6 @@ export class RowsBuilder {
   /** Of the stream that is being filled: whoever takes its rows goes through all its symbols. */
   #symbols: string[] = [];
   readonly #symbolIndexes = new Map<string, number>();
-  /** Names as they came and as they are kept. */
-  readonly #names = new Map<string, string>();
   readonly #pairs = new PairList();
   /** By row of the stream, how many of its pairs are before that row's; up to the last row that has any. */
   readonly #firsts: number[] = [];
@@ -39,8 +60,10 @@ export class RowsBuilder {
   /** What `sharedPairs` was given last, and its indexes. */
   #shared: ReadonlyMap<string, string> | undefined;
   #sharedSymbols: number[] = [];
+  readonly #push: PushMetadata;
 
-  constructor(rows = ROWS_FIRST) {
+  constructor(rows = ROWS_FIRST, push = new PushMetadata()) {
+    this.#push = push;
     this.#times = new BigInt64Array(rows);
     this.#lanes = new Uint32Array(this.#times.buffer);
     this.#starts = new Uint32Array(rows);
@@ -69,7 +92,7 @@ export class RowsBuilder {
   pair(name: string, value: string): void {
     if (value === "") return;
     this.#beginPairs(1);
-    this.#pairs.add(this.#symbol(this.#name(name)), this.#symbol(value));
+    this.#pairs.add(this.#symbol(this.#push.name(name)), this.#symbol(value));
   }
 
   /** The same for pairs that many rows in a row have, in a map that stays as it is. */
@@ -79,7 +102,7 @@ export class RowsBuilder {
       this.#sharedSymbols = [];
       for (const [name, value] of shared)
         if (value !== "")
-          this.#sharedSymbols.push(this.#symbol(this.#name(name)), this.#symbol(value));
+          this.#sharedSymbols.push(this.#symbol(this.#push.name(name)), this.#symbol(value));
     }
     const symbols = this.#sharedSymbols;
     this.#beginPairs(symbols.length / 2);
@@ -111,7 +134,8 @@ export class RowsBuilder {
   }
 
   #beginPairs(count: number): void {
-    if (this.#pairs.count + count > PAIRS_MAX) throw tooMany("pairs of metadata", PAIRS_MAX);
+    this.#push.pairs += count;
+    if (this.#push.pairs > PAIRS_MAX) throw tooMany("pairs of metadata", PAIRS_MAX);
     while (this.#firsts.length <= this.rows)
       this.#firsts.push(this.#pairs.count - this.#streamPair);
   }
@@ -142,16 +166,11 @@ export class RowsBuilder {
     return { symbols: this.#symbols, firsts, pairs: this.#pairs.from(this.#streamPair) };
   }
 
-  /** Names are written as labels are, as Loki 3 does: no query could name them otherwise. */
-  #name(text: string): string {
-    let known = this.#names.get(text);
-    if (known === undefined) this.#names.set(text, (known = metadataName(text)));
-    return known;
-  }
-
   #symbol(text: string): number {
     const known = this.#symbolIndexes.get(text);
     if (known !== undefined) return known;
+    if (this.#push.symbols++ === SYMBOLS_MAX)
+      throw tooMany("distinct metadata names and values", SYMBOLS_MAX);
     this.#symbolIndexes.set(text, this.#symbols.length);
     return this.#symbols.push(text) - 1;
   }

@@ -2,7 +2,6 @@
  * LZW as memberlist packs messages: codes from the lowest bit on, 9 to 12 bits wide, 256 starts the dictionary anew and
  * 257 ends the text (spec wire §8.3). The algorithm is that of GIF; the same input gives the same bytes as Go's.
  */
-import { grown } from "../bytes/copy.ts";
 import { ByteWriter } from "../bytes/writer.ts";
 import { Corrupt, TooLarge } from "../model/errors.ts";
 
@@ -46,19 +45,26 @@ export function lzwCompress(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
   return out.take();
 }
 
-/** Throws Corrupt, and TooLarge before more than `sizeMax` bytes are made. */
+/** Throws Corrupt, and TooLarge beyond `sizeMax` bytes, before any output is allocated. */
 export function lzwDecompress(bytes: Uint8Array, sizeMax: number): Uint8Array<ArrayBuffer> {
+  const out = new Uint8Array(expand(bytes, sizeMax));
+  expand(bytes, sizeMax, out);
+  return out;
+}
+
+/** By code: where its text stands in the output, and how long it is. */
+const starts = new Uint32Array(CODES);
+const sizes = new Uint32Array(CODES);
+
+/** Returns the size of the text, which the codes alone determine; writes it where `out` is given. */
+function expand(bytes: Uint8Array, sizeMax: number, out?: Uint8Array): number {
   const input = new BitReader(bytes);
-  let out = new Uint8Array(Math.min(sizeMax, 4 * bytes.length) + 1);
   let size = 0;
-  /** By code: where its text stands in the output, and how long it is. */
-  const starts = new Uint32Array(CODES);
-  const sizes = new Uint32Array(CODES);
   let [last, width] = [END, WIDTH_FIRST];
   let before: { start: number; size: number } | undefined;
   for (;;) {
     const code = input.take(width);
-    if (code === END) return out.slice(0, size);
+    if (code === END) return size;
     if (code === CLEAR) {
       [last, width, before] = [END, WIDTH_FIRST, undefined];
       continue;
@@ -74,10 +80,11 @@ export function lzwDecompress(bytes: Uint8Array, sizeMax: number): Uint8Array<Ar
     const start = size;
     size += code < CLEAR ? 1 : sizes[code]!;
     if (size > sizeMax) throw new TooLarge(`message unpacks to more than ${sizeMax} bytes`);
-    if (size > out.length) out = grown(out, Math.max(size, 2 * out.length));
-    if (code < CLEAR) out[start] = code;
-    // Byte by byte, since the text may reach into itself.
-    else for (let at = start, from = starts[code]!; at < size; at++) out[at] = out[from++]!;
+    if (out !== undefined) {
+      if (code < CLEAR) out[start] = code;
+      // Byte by byte, since the text may reach into itself.
+      else for (let at = start, from = starts[code]!; at < size; at++) out[at] = out[from++]!;
+    }
     before = { start, size: size - start };
     // The writer is one code ahead.
     if (last + 1 >= 1 << width && width < WIDTH_MAX) width++;

@@ -89,6 +89,7 @@ export class Unpacker {
             ? this.#number(4)
             : undefined;
     if (size === undefined) throw new Corrupt(`a map wanted at ${this.at - 1}, got ${lead}`);
+    if (size > FIELDS_MAX) throw new Corrupt(`a map of ${size} fields, at most ${FIELDS_MAX}`);
     const fields = new Map<string, Value>();
     for (let index = 0; index < size; index++) {
       const key = this.#value(0);
@@ -149,6 +150,7 @@ export class Unpacker {
 
 type Value = undefined | boolean | number | Uint8Array;
 
+const FIELDS_MAX = 256;
 const DEPTH_MAX = 16;
 
 function signed(value: number, width: number): number {

@@ -7,9 +7,11 @@
  *
  * Encryption and the label of the cluster come around that: seal.ts.
  */
+
 import { crc32 } from "../bytes/crc32.ts";
 import { ByteWriter } from "../bytes/writer.ts";
 import { Corrupt } from "../model/errors.ts";
+import { MESSAGE_BYTES_MAX } from "./limits.ts";
 import { lzwCompress, lzwDecompress } from "./lzw.ts";
 import { decodeMessage, type GossipMessage, TYPE } from "./messages.ts";
 import { pack, Unpacker } from "./msgpack.ts";
@@ -73,25 +75,38 @@ function withCrc(bytes: Uint8Array): Uint8Array {
   return out;
 }
 
-/** What a packet unpacks to at most: that of Loki's transport may have 10 MiB. */
-const UNPACKED_MAX = 64 * 1024 * 1024;
+/** Of one packet, however its compounds are nested. */
+const MESSAGES_MAX = 4096;
 /** A compressed compound in a CRC is three; more is a bomb. */
 const DEPTH_MAX = 5;
 
 /** Types that we do not know are left out. Throws Corrupt when the whole packet is of no use. */
-export function decodePacket(bytes: Uint8Array, depth = 0): GossipMessage[] {
+export function decodePacket(bytes: Uint8Array): GossipMessage[] {
+  return unwrap(bytes, 0, { bytes: MESSAGE_BYTES_MAX, messages: MESSAGES_MAX });
+}
+
+/** All parts of a packet draw on one `budget`. */
+function unwrap(
+  bytes: Uint8Array,
+  depth: number,
+  budget: { bytes: number; messages: number },
+): GossipMessage[] {
+  if (budget.messages-- === 0) throw new Corrupt(`packet has more than ${MESSAGES_MAX} messages`);
   if (depth > DEPTH_MAX) throw new Corrupt("messages wrapped too often");
   switch (bytes[0]) {
     case TYPE.crc: {
       const rest = bytes.subarray(5);
       const crc = ((bytes[1]! << 24) | (bytes[2]! << 16) | (bytes[3]! << 8) | bytes[4]!) >>> 0;
       if (bytes.length < 5 || crc32(rest) !== crc) throw new Corrupt("packet with a wrong CRC");
-      return decodePacket(rest, depth + 1);
+      return unwrap(rest, depth + 1, budget);
     }
-    case TYPE.compress:
-      return decodePacket(decompressMessage(bytes, UNPACKED_MAX), depth + 1);
+    case TYPE.compress: {
+      const plain = decompressMessage(bytes, budget.bytes);
+      budget.bytes -= plain.length;
+      return unwrap(plain, depth + 1, budget);
+    }
     case TYPE.compound:
-      return partsOf(bytes).flatMap((part) => decodePacket(part, depth + 1));
+      return partsOf(bytes).flatMap((part) => unwrap(part, depth + 1, budget));
     default: {
       const message = decodeMessage(bytes);
       return message === undefined ? [] : [message];

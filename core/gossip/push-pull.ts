@@ -2,8 +2,10 @@
  * The message in which two members tell each other all they know: a head, the members, and the state of whatever is
  * built on memberlist (spec wire §8.4).
  */
+
 import { ByteWriter } from "../bytes/writer.ts";
 import { Corrupt } from "../model/errors.ts";
+import { MESSAGE_BYTES_MAX } from "./limits.ts";
 import { bytesOrNil, TYPE, type Versions, versionsOf } from "./messages.ts";
 import { pack, Unfinished, Unpacker } from "./msgpack.ts";
 import { type PeerAddress, peerAddress, splitPeerAddress } from "./peer-address.ts";
@@ -28,7 +30,6 @@ export interface PushPull {
 }
 
 const NODES_MAX = 100_000;
-const USER_STATE_MAX = 256 * 1024 * 1024;
 
 export function encodePushPull({ join, nodes, userState }: PushPull): Uint8Array<ArrayBuffer> {
   const out = new ByteWriter(1024 + userState.length);
@@ -50,8 +51,10 @@ export function decodePushPull(bytes: Uint8Array): PushPull {
   const from = new Unpacker(bytes, 1);
   const head = from.map();
   const [count, size] = [head.number("Nodes"), head.number("UserStateLen")];
-  if (count > NODES_MAX || size > USER_STATE_MAX)
-    throw new Corrupt(`a push/pull of ${count} nodes and ${size} bytes is too large`);
+  if (count > NODES_MAX || size > MESSAGE_BYTES_MAX)
+    throw new Corrupt(
+      `a push/pull of ${count} nodes and ${size} bytes is too large, the limits are ${NODES_MAX} and ${MESSAGE_BYTES_MAX}`,
+    );
   // Whoever waits for the rest need not look again before the state is there.
   if (bytes.length < from.at + size) throw new Unfinished(from.at + size);
   const nodes: ToldNode[] = [];

@@ -4,11 +4,13 @@
  *   packet   F4 size label | encrypted payload
  *   stream   F4 size label | 0A size u32 encrypted payload
  */
+
 import { utf8 } from "../bytes/text.ts";
 import { ByteWriter } from "../bytes/writer.ts";
 import { BadRequest, Corrupt } from "../model/errors.ts";
 import type { Keyring } from "./keyring.ts";
 import { ENCRYPTION_SIZE } from "./keyring.ts";
+import { MESSAGE_BYTES_MAX } from "./limits.ts";
 import { TYPE } from "./messages.ts";
 import { Unfinished } from "./msgpack.ts";
 
@@ -31,7 +33,6 @@ export type EncryptionMode = "accept" | "send" | "enforce";
 const UNAUTHENTICATED = "members need the same cluster_auth.secret";
 
 const LABEL_SIZE_MAX = 255;
-const STREAM_SIZE_MAX = 20 * 1024 * 1024;
 
 export class Seal {
   readonly #label: Uint8Array;
@@ -101,8 +102,8 @@ export class Seal {
       throw new Corrupt(`message is not encrypted: ${UNAUTHENTICATED}`);
     }
     const size = new DataView(rest.buffer, rest.byteOffset).getUint32(1);
-    if (size > STREAM_SIZE_MAX)
-      throw new Corrupt(`message of ${size} bytes, at most ${STREAM_SIZE_MAX}`);
+    if (size > MESSAGE_BYTES_MAX)
+      throw new Corrupt(`message of ${size} bytes, at most ${MESSAGE_BYTES_MAX}`);
     if (rest.length < 5 + size) throw new Unfinished(bytes.length - rest.length + 5 + size);
     const added = joined(rest.subarray(0, 5), this.#label);
     return this.#keyring.decrypt(rest.subarray(5, 5 + size), added);

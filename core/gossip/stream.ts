@@ -1,7 +1,9 @@
 /** Messages in conversations: all that two members know, one way and the other (spec wire §8.4). */
+
 import { ByteWriter } from "../bytes/writer.ts";
 import { Corrupt, Unavailable } from "../model/errors.ts";
 import type { GossipStream } from "../ports/gossip-transport.ts";
+import { MESSAGE_BYTES_MAX } from "./limits.ts";
 import { decodeMessage, encodeMessage, type GossipMessage, TYPE } from "./messages.ts";
 import { Unfinished, Unpacker } from "./msgpack.ts";
 import { compressMessage, decompressMessage } from "./packet.ts";
@@ -9,8 +11,6 @@ import { decodePushPull, encodePushPull, type PushPull } from "./push-pull.ts";
 import type { Seal } from "./seal.ts";
 
 export type StreamMessage = { readonly kind: "pushPull"; readonly told: PushPull } | GossipMessage;
-
-const SIZE_MAX = 256 * 1024 * 1024;
 
 export interface StreamWays {
   readonly seal: Seal;
@@ -40,20 +40,30 @@ export async function readMessage(
       const more = await stream.read();
       if (more === undefined) throw new Unavailable(`${stream.from} broke off a conversation`);
       came.raw(more);
-      if (came.size > SIZE_MAX)
-        throw new Corrupt(`${stream.from} says more than ${SIZE_MAX} bytes`);
     }
     try {
       return decodeStream(await seal.openStream(came.view(), isAnswer));
     } catch (error) {
       if (!(error instanceof Unfinished)) throw error;
       wanted = Math.max(came.size + 1, error.size);
+      if (wanted > MESSAGE_BYTES_MAX)
+        throw new Corrupt(`${stream.from} says more than ${MESSAGE_BYTES_MAX} bytes`);
     }
   }
 }
 
 function decodeStream(bytes: Uint8Array): StreamMessage {
-  if (bytes[0] === TYPE.compress) return decodeStream(decompressMessage(bytes, SIZE_MAX));
+  if (bytes[0] !== TYPE.compress) return decodePlain(bytes);
+  const plain = decompressMessage(bytes, MESSAGE_BYTES_MAX);
+  try {
+    return decodePlain(plain);
+  } catch (error) {
+    // More input cannot complete it, and each try would decompress it again.
+    throw error instanceof Unfinished ? new Corrupt(error.message) : error;
+  }
+}
+
+function decodePlain(bytes: Uint8Array): StreamMessage {
   if (bytes[0] === TYPE.pushPull) return { kind: "pushPull", told: decodePushPull(bytes) };
   // Unlike in a packet, where its end is the packet's.
   if (bytes[0] === TYPE.user) {

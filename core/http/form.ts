@@ -10,6 +10,8 @@ import type { HttpSettings } from "./services.ts";
 /** Largest url-encoded body, as Go's package http has it. */
 const FORM_BYTES_MAX = 10 * 1024 * 1024;
 
+const PARAMETERS_MAX = 10_000;
+
 /** Parameters in LogQL. */
 const QUERIES = ["query", "match", "match[]"];
 
@@ -73,6 +75,8 @@ export async function readForm(request: Request, { clock, settings }: BodyDoor):
 
 /** What separates nothing and what escapes nothing would end as an error about the query: better to name it. */
 function parametersOf(text: string): URLSearchParams {
+  if (text.split("&", PARAMETERS_MAX + 1).length > PARAMETERS_MAX)
+    throw new BadRequest(`too many parameters, the limit is ${PARAMETERS_MAX}`);
   if (text.includes(";")) throw new BadRequest("invalid semicolon separator in query");
   const bad = /%(?![\da-f]{2}).{0,2}/i.exec(text);
   if (bad !== null) throw new BadRequest(`invalid URL escape ${quote(bad[0])}`);

@@ -48,7 +48,11 @@ function packed(tokens: readonly number[]): Uint8Array {
   return out.view();
 }
 
+const INSTANCES_MAX = 50_000;
+const TOKENS_MAX = 1 << 21;
+
 export function decodeDesc(bytes: Uint8Array): RingDesc {
+  let tokensLeft = TOKENS_MAX;
   const desc = new Map<string, ToldInstance>();
   const field = new ProtoReader(bytes);
   while (field.next()) {
@@ -63,14 +67,18 @@ export function decodeDesc(bytes: Uint8Array): RingDesc {
       else if (pair.number === 2) value = pair.bytes();
       else pair.skip();
     }
-    desc.set(id, decodeInstance(id, value));
+    if (desc.size === INSTANCES_MAX)
+      throw new Corrupt(`ring has more than ${INSTANCES_MAX} members`);
+    const instance = decodeInstance(id, value, tokensLeft);
+    tokensLeft -= instance.tokens.length;
+    desc.set(id, instance);
   }
   return desc;
 }
 
 const READ_ONLY = 11;
 
-function decodeInstance(id: string, bytes: Uint8Array): ToldInstance {
+function decodeInstance(id: string, bytes: Uint8Array, tokensLeft: number): ToldInstance {
   let [address, zone, state, heartbeatSeconds, registeredSeconds] = ["", "", 0, 0, 0];
   let isReadOnly = false;
   let newerAt: number | undefined;
@@ -81,7 +89,7 @@ function decodeInstance(id: string, bytes: Uint8Array): ToldInstance {
     if (field.number === 1) address = field.string();
     else if (field.number === 2) heartbeatSeconds = Number(field.int64());
     else if (field.number === 3) state = field.uint();
-    else if (field.number === 6) readTokens(field, tokens);
+    else if (field.number === 6) readTokens(field, tokens, tokensLeft);
     else if (field.number === 7) zone = field.string();
     else if (field.number === 8) registeredSeconds = Number(field.int64());
     else if (field.number === READ_ONLY) isReadOnly = field.bool();
@@ -97,11 +105,15 @@ function decodeInstance(id: string, bytes: Uint8Array): ToldInstance {
 }
 
 /** Packed, or one by one as old members may write them. */
-function readTokens(field: ProtoReader, tokens: number[]): void {
+function readTokens(field: ProtoReader, tokens: number[], tokensLeft: number): void {
+  const add = (token: number) => {
+    if (tokens.push(token) > tokensLeft)
+      throw new Corrupt(`ring has more than ${TOKENS_MAX} tokens`);
+  };
   if (field.wire === 0) {
-    tokens.push(field.uint());
+    add(field.uint());
     return;
   }
   const packed = new ByteCursor(field.bytes());
-  while (packed.left > 0) tokens.push(packed.uvarint());
+  while (packed.left > 0) add(packed.uvarint());
 }

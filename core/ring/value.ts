@@ -4,7 +4,7 @@ import { snappyDecodeBlock, snappyEncodeBlock } from "../compress/snappy.ts";
 import type { RingInstance, RingMembers } from "../ports/ring.ts";
 import { decodeDesc, encodeDesc, type RingDesc, type ToldInstance } from "./desc.ts";
 
-const RING_SIZE_MAX = 64 * 1024 * 1024;
+const RING_SIZE_MAX = 20 * 1024 * 1024;
 
 export function packRing(desc: RingDesc): Uint8Array {
   return snappyEncodeBlock(encodeDesc(desc));

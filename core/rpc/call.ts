@@ -49,7 +49,7 @@ export function answering<Q, SA>(
 ): Record<string, RpcHandler> {
   const unary = async (bytes: Uint8Array, call: ServedCall) => {
     try {
-      return answer.encode(await reply(request.decode(bytes), call));
+      return answer.encode(await reply(request.decode(bytes, REQUEST_MESSAGES_MAX), call));
     } catch (error) {
       throw failureOf(error);
     }
@@ -76,7 +76,7 @@ export function conversing<Q, SA>(
   reply: (messages: AsyncGenerator<Q>, call: ServedCall) => AsyncIterable<NoInfer<SA> | Uint8Array>,
 ): Record<string, RpcHandler> {
   const stream = async function* (requests: AsyncIterable<Uint8Array>, call: ServedCall) {
-    const messages = encoded(requests, (bytes) => request.decode(bytes));
+    const messages = encoded(requests, (bytes) => request.decode(bytes, REQUEST_MESSAGES_MAX));
     try {
       for await (const message of reply(messages, call))
         yield message instanceof Uint8Array ? message : answer.encode(message);
@@ -97,3 +97,6 @@ async function* encoded<T, U>(
 export async function* one<T>(message: T): AsyncGenerator<T> {
   yield message;
 }
+
+/** An empty message is two bytes on the wire and an object in memory. */
+const REQUEST_MESSAGES_MAX = 500_000;

@@ -7,7 +7,9 @@
  * Zeros are left out, as proto3 wants it, and fields are written in the order of their numbers. A message inside a
  * message is undefined when it was not sent, so what was read is written again as it came.
  */
+
 import { ProtoReader, ProtoWriter } from "../bytes/proto.ts";
+import { TooLarge } from "../model/errors.ts";
 
 /** How a field is read and written. `S` is what may be sent, `T` what is received. */
 export interface Kind<T, S = T> {
@@ -22,8 +24,8 @@ export interface Kind<T, S = T> {
 
 export interface MessageKind<T, S> extends Kind<T | undefined, S | undefined> {
   encode(value: S): Uint8Array<ArrayBuffer>;
-  /** Throws Corrupt. Fields that it does not know are skipped. */
-  decode(bytes: Uint8Array): T;
+  /** Throws Corrupt, and TooLarge beyond `messagesMax` nested messages. Fields that it does not know are skipped. */
+  decode(bytes: Uint8Array, messagesMax?: number): T;
 }
 
 type Fields = Readonly<Record<string, readonly [number: number, kind: Kind<unknown>]>>;
@@ -48,6 +50,9 @@ interface Field {
   readonly kind: Kind<unknown>;
 }
 
+/** Of the running `decode`, which is synchronous. */
+const nested = { count: 0, max: Number.POSITIVE_INFINITY };
+
 export function message<F extends Fields>(table: F): MessageKind<Received<F>, Sent<F>> {
   const fields: readonly Field[] = Object.entries(table)
     .map(([name, [number, kind]]) => ({ name, number, kind }))
@@ -55,6 +60,8 @@ export function message<F extends Fields>(table: F): MessageKind<Received<F>, Se
   const byNumber = new Map(fields.map((field) => [field.number, field]));
 
   const read = (reader: ProtoReader): Received<F> => {
+    if (++nested.count > nested.max)
+      throw new TooLarge(`request has more than ${nested.max} nested messages`);
     const found: Record<string, unknown> = {};
     for (const { name, kind } of fields) found[name] = kind.absent;
     while (reader.next()) {
@@ -77,7 +84,15 @@ export function message<F extends Fields>(table: F): MessageKind<Received<F>, Se
     write: (out, number, value) => out.message(number, fill(new ProtoWriter(), value ?? {})),
     isAbsent: (value) => value === undefined,
     encode: (value) => fill(new ProtoWriter(), value).take(),
-    decode: (bytes) => read(new ProtoReader(bytes)),
+    decode: (bytes, messagesMax = Number.POSITIVE_INFINITY) => {
+      nested.count = 0;
+      nested.max = messagesMax;
+      try {
+        return read(new ProtoReader(bytes));
+      } finally {
+        nested.max = Number.POSITIVE_INFINITY;
+      }
+    },
   };
 }
 
@@ -102,8 +117,9 @@ export function repeated<T, S>(kind: Kind<T | undefined, S>): Kind<readonly T[],
 export function mapOf<T, S>(
   kind: Kind<T, S>,
 ): Kind<Readonly<Record<string, T>>, Readonly<Record<string, S>>> {
+  const absent = {};
   return {
-    absent: {},
+    absent,
     read: (field, before) => {
       const entry = field.message();
       let [key, value] = ["", kind.absent];
@@ -113,7 +129,12 @@ export function mapOf<T, S>(
         else entry.skip();
       }
       // As an own property, whatever its name is.
-      return Object.fromEntries([...Object.entries(before), [key, value]]);
+      return Object.defineProperty(before === absent ? {} : before, key, {
+        value,
+        enumerable: true,
+        configurable: true,
+        writable: true,
+      });
     },
     write: (out, number, values) => {
       for (const [key, value] of Object.entries(values)) {

@@ -1,9 +1,11 @@
 /** What the routes of rules do: groups in and out of the store, within the tenant's limits. */
+
 import { Semaphore } from "../concurrency/semaphore.ts";
 import { decodeTextFile } from "../config/decode-text-file.ts";
 import { BadRequest, LimitExceeded } from "../model/errors.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type { RuleApi } from "../ports/rules.ts";
+import { textSize } from "./evaluation/text-budget.ts";
 import type { RuleGroup, StoredGroup } from "./rules/group.ts";
 import { printGroup, printGroupLists } from "./rules/print.ts";
 import { readPostedGroup } from "./rules/read.ts";
@@ -20,6 +22,8 @@ export interface RuleApiParts {
 
 /** The names are empty in Loki's text too, and Grafana looks for its end. */
 const NO_GROUP = 'get rule group user="", namespace="", name="": group does not exist';
+
+const GROUP_LABELS_MAX = 1 << 20;
 
 const NOT_DECODED = "unable to decoded rule group";
 
@@ -60,9 +64,17 @@ export function ruleApi(parts: RuleApiParts): RuleApi {
 
 function postedGroup(body: Uint8Array): RuleGroup {
   const { groups, problems } = readPostedGroup(textOf(body));
+  const limit = problems.find(({ isLimit }) => isLimit);
+  if (limit !== undefined) throw new BadRequest(`${NOT_DECODED}: ${limit.text}`);
   if (problems.some(({ kind }) => kind !== "rule")) throw new BadRequest(NOT_DECODED);
   if (problems.length > 0) throw new BadRequest(problems.map(({ text }) => text).join(", "));
-  return groups[0]!;
+  const group = groups[0]!;
+  if (textSize(group.labels) * group.rules.length > GROUP_LABELS_MAX) {
+    throw new BadRequest(
+      `the group's labels, copied to each of its rules, exceed the limit of ${GROUP_LABELS_MAX} characters`,
+    );
+  }
+  return group;
 }
 
 function textOf(body: Uint8Array): string {

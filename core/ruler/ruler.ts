@@ -6,6 +6,7 @@ import type { ObjectStore } from "../ports/object-store.ts";
 import { Catalogue } from "./catalogue.ts";
 import type { AskQuery } from "./evaluation/queries.ts";
 import { SharedScans } from "./evaluation/shared-scans.ts";
+import { TextBudget } from "./evaluation/text-budget.ts";
 import { soundExpression } from "./rules/expression.ts";
 import { ScheduledGroup, type ScheduleParts } from "./scheduled-group.ts";
 import { Outlets, type OutletsParts } from "./send/outlets.ts";
@@ -72,6 +73,7 @@ export class Ruler {
         put: (key, bytes) => calls.through(() => objects.put(key, bytes, { impatient: true })),
         delete: (key) => calls.through(() => objects.delete(key, { impatient: true })),
       },
+      budget: new TextBudget(settings),
       jitterMaxMs: settings.jitterMaxMs,
       namesGroups: settings.namesGroups,
       isShared: parts.sharding !== undefined,

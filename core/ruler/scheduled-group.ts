@@ -61,6 +61,7 @@ export class ScheduledGroup {
 
   /** Nothing comes of an evaluation that is under way. */
   halt(): void {
+    for (const { account } of this.state.rules) account?.close();
     this.#ending.abort();
     this.#waking.abort();
     this.#parts.meter.gauge("loki_prometheus_rule_group_rules", 0, this.#labels());

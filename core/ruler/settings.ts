@@ -8,13 +8,14 @@ import { BadRequest } from "../model/errors.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type { Journal } from "../ports/journal.ts";
 import type { EvaluationSettings } from "./evaluation/moment.ts";
+import type { TextLimits } from "./evaluation/text-budget.ts";
 import { LABEL_NAME } from "./rules/group.ts";
 import { type AlertTarget, alertTargets } from "./send/alert-targets.ts";
 import { confined } from "./send/confined.ts";
 import { FreeBlock } from "./send/free-block.ts";
 import { type WriteTarget, writeTargets } from "./send/write-targets.ts";
 
-export interface RulerSettings extends EvaluationSettings {
+export interface RulerSettings extends TextLimits, EvaluationSettings {
   readonly pollMs: number;
   readonly jitterMaxMs: number;
   readonly queriesAtOnce: number;
@@ -66,6 +67,8 @@ export function rulerSettings(config: Config): RulerSettings {
     externalUrl: String(config.value("ruler.external_url") ?? ""),
     datasourceUid: config.text("ruler.datasource_uid"),
     pageUrl: config.text("ruler.page_url"),
+    tenantTextMax: config.number("ruler.max_text_per_tenant"),
+    textMax: config.number("ruler.max_text"),
     sampleLines: config.number("ruler.sample_lines"),
     namesGroups: !config.bool("ruler.disable_rule_group_label"),
     isEnabled: (tenant) =>

@@ -8,7 +8,14 @@ import { literalTenant } from "../model/tenant.ts";
 
 export type ListenerSettings = HttpSettings & { readonly address: string; readonly port: number };
 
-export function httpSettings({ config, target }: LoadedConfig): ListenerSettings {
+/** Push limits that nobody has set shrink to fit `memoryBytes`, the memory limit of the process. */
+export function httpSettings(
+  { config, target, isSet }: LoadedConfig,
+  memoryBytes = Number.POSITIVE_INFINITY,
+): ListenerSettings {
+  const fitted = (key: string, share: number) =>
+    isSet(key) ? config.number(key) : Math.min(config.number(key), Math.floor(memoryBytes * share));
+  const inflight = fitted("distributor.max_inflight_push_bytes", 1 / 2);
   const isFrontend = rolesOf(target.split(",").map((name) => name.trim())).includes(
     "query-frontend",
   );
@@ -19,10 +26,14 @@ export function httpSettings({ config, target }: LoadedConfig): ListenerSettings
     volumeAtStepEnd: releaseOf(config) === "3",
     multiTenantQueries: config.bool("querier.multi_tenant_queries_enabled"),
     pathPrefix: config.text("server.http_path_prefix"),
-    pushBytesMax: config.number("distributor.max_recv_msg_size"),
-    pushDecompressedBytesMax: config.number("distributor.max_decompressed_size"),
+    pushBytesMax: fitted("distributor.max_recv_msg_size", 1 / 8),
+    // A larger body could never be admitted, but would be decompressed first.
+    pushDecompressedBytesMax: Math.min(
+      inflight,
+      fitted("distributor.max_decompressed_size", 1 / 8),
+    ),
     pushesInflightMax: config.number("distributor.max_inflight_pushes"),
-    pushBytesInflightMax: config.number("distributor.max_inflight_push_bytes"),
+    pushBytesInflightMax: inflight,
     readTimeoutMs: config.ms("server.http_server_read_timeout"),
     queryBytesMax: config.number("frontend.max_body_size"),
     tailDurationMaxMs: config.ms("querier.tail_max_duration"),

@@ -56,3 +56,19 @@ test("with compatibility 3, volume_range has its points at the ends of steps", a
     [1700000009.999, 1700000019.999, 1700000030],
   );
 });
+
+test("default push limits fit the memory limit, and explicit ones stay", async () => {
+  const limits = async (memory: number, ...args: string[]) => {
+    const http = httpSettings(await loadConfig({ args, env: {}, readFile: async () => undefined }), memory * 2 ** 20);
+    return [http.pushBytesMax, http.pushDecompressedBytesMax, http.pushBytesInflightMax].map((bytes) => bytes / 2 ** 20);
+  };
+  assert.deepEqual(await limits(256), [32, 32, 128]);
+  assert.deepEqual(await limits(256, `-distributor.max-recv-msg-size=${64 << 20}`), [64, 32, 128]);
+  assert.deepEqual(await limits(65_536, "-compatibility=3"), [100, 512, 512]);
+});
+
+test("the parameters of a request are limited", async () => {
+  const params = Object.fromEntries(Array.from({ length: 10_001 }, (_, at) => [at, ""]));
+  const response = await (await serve("")).get("labels", params);
+  assert.match(await response.text(), /too many parameters, the limit is 10000/);
+});

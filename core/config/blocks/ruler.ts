@@ -119,6 +119,22 @@ export const RULER: readonly Row[] = [
     { ours: "gets the body that an Alertmanager gets, when an alert begins and when it ends" },
   ],
   [
+    "max_text_per_tenant",
+    "size",
+    "16MB",
+    "ruler.max-text-per-tenant",
+    {
+      ours: "characters of labels and annotations that one tenant's rules may hold; a rule that needs more fails; 0 for no limit",
+    },
+  ],
+  [
+    "max_text",
+    "size",
+    "64MB",
+    "ruler.max-text",
+    { ours: "the same for all tenants of this process together" },
+  ],
+  [
     "sample_lines",
     "int",
     "0",

@@ -1,4 +1,5 @@
 /** One evaluation of an alerting rule: from the series of its answer to alerts, their texts, and what is to be sent. */
+
 import { byName, labelsKey, labelsOf } from "../../labels/labels.ts";
 import type { MetricExpr } from "../../logql/syntax/ast.ts";
 import { BadRequest } from "../../model/errors.ts";
@@ -29,6 +30,7 @@ import {
   sampleLines,
   withLacking,
 } from "./sample-lines.ts";
+import { alertSize, type TextAccount, textSize } from "./text-budget.ts";
 
 /** Alerts of a rule whose lines are fetched in one evaluation; those that have none yet go first. */
 const LINE_QUERIES_MAX = 50;
@@ -41,6 +43,7 @@ export interface AlertingRule {
   readonly rule: Rule;
   readonly expression: Expression;
   readonly alerts: Alerts;
+  readonly account?: TextAccount | undefined;
 }
 
 export class Alerting {
@@ -55,7 +58,13 @@ export class Alerting {
     this.#moment = moment;
     const query = async (text: string) =>
       samplesOf(await ask(group.tenant, instant(text, timeMs - delayMs)));
-    this.#expander = new Expander({ ...settings, alert: of.rule.alert, timeMs, query });
+    this.#expander = new Expander({
+      ...settings,
+      alert: of.rule.alert,
+      timeMs,
+      query,
+      charge: of.account?.charge,
+    });
   }
 
   /** `unseenSinceMs` is the last moment that is known, after a restart or a takeover. Throws what makes the rule unhealthy. */
@@ -67,6 +76,8 @@ export class Alerting {
     const next = new Map(alerts);
     if (unseenSinceMs !== undefined) await this.#catchUp(next, found, unseenSinceMs);
     stepAlerts(next, found, { rule, timeMs });
+    for (const [key, alert] of next)
+      if (!found.has(key)) this.#of.account?.charge(alertSize(alert));
     const count = [...next.values()].filter(isActive).length;
     if (group.limit > 0 && count > group.limit) {
       alerts.clear();
@@ -91,6 +102,7 @@ export class Alerting {
     const { rule } = this.#of;
     const found = new Map<string, { labels: Labels; sample: Sample }>();
     for (const sample of samples) {
+      this.#of.account?.charge(rule.alert.length + textSize(sample.labels));
       const own = await this.#expander.expand(rule.labels, sample);
       const labels = labelsOf(
         new Map([...sample.labels, [METRIC_NAME, ""], ...own, ["alertname", rule.alert]]),
@@ -119,7 +131,9 @@ export class Alerting {
     try {
       for (let back = missed; back > 0; back -= Math.ceil(missed / LOOKS_MAX)) {
         const atMs = timeMs - back * intervalMs;
-        const then = await this.#found(await measure(group.tenant, expression, atMs - delayMs));
+        const past = await measure(group.tenant, expression, atMs - delayMs);
+        const refund = this.#of.account?.checkpoint();
+        const then = await this.#found(past).finally(refund);
         looks.push([new Map([...then].filter(([key]) => found.has(key))), atMs]);
       }
       for (const [then, atMs] of looks) notePending(alerts, then, atMs);
@@ -173,6 +187,7 @@ export class Alerting {
         GrafanaURL: link,
       }),
     );
+    this.#of.account?.charge(page.length + lines.length);
     if (page !== "") all.set(PAGE_ANNOTATION, page);
     if (linesWanted(rule, settings.sampleLines).areAnnotation) {
       if (lines === "") all.delete(LINES_ANNOTATION);

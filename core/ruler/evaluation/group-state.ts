@@ -10,6 +10,7 @@ import type { EvaluationParts, Moment, Notice, Outcome } from "./moment.ts";
 import type { Sample } from "./queries.ts";
 import { dropSampleLines } from "./sample-lines.ts";
 import { alertSeries, pointsOf, recordedSeries } from "./series.ts";
+import { alertSize, type TextAccount, textSize } from "./text-budget.ts";
 
 export interface Evaluated {
   /** Undefined before the first time. */
@@ -22,6 +23,7 @@ export interface RuleState extends Evaluated {
   /** Undefined where it does not parse: a bucket may have rules of another release. */
   readonly expression: Expression | undefined;
   readonly alerts: Alerts;
+  readonly account: TextAccount | undefined;
   series: readonly Sample[];
   /** Of the last evaluation; "" when it went well. */
   error: string;
@@ -68,6 +70,7 @@ export class GroupState implements Evaluated {
     this.rules = rules.map((rule, at) => ({
       ...((kept[at] ?? takeSame(before, rule))?.state ?? {
         alerts: new Map(),
+        account: this.#parts.budget?.open(group.tenant),
         series: [],
         error: "",
         tookMs: 0,
@@ -75,6 +78,7 @@ export class GroupState implements Evaluated {
       rule,
       expression: soundExpression(rule.expr),
     }));
+    for (const { state } of before) state.account?.close();
     this.#left = [...this.#left, ...before.flatMap(({ state }) => state.series)];
     this.#abandoned = [...this.#abandoned, ...before.flatMap(({ state }) => firedOf(state))];
   }
@@ -194,16 +198,18 @@ export class GroupState implements Evaluated {
     signal?: AbortSignal,
   ): Promise<Outcome["notices"] | undefined> {
     const { group, timeMs, delayMs, measure, clock, journal } = moment;
-    const { rule, alerts } = state;
+    const { rule, alerts, account } = state;
     const fired = firedOf(state);
+    const recordedSize = rule.alert === "" ? rule.record.length + textSize(rule.labels) : 0;
     const beganMs = clock.ticksMs();
     try {
       const expression = state.expression ?? expressionOf(rule.expr);
       const samples = await measure(group.tenant, expression, timeMs - delayMs);
+      account?.charge(samples.length * recordedSize);
       const isQuiet = rule.alert === "" || (samples.length === 0 && alerts.size === 0);
       const notices = isQuiet
         ? []
-        : await new Alerting({ rule, expression, alerts }, moment).evaluate(
+        : await new Alerting({ rule, expression, alerts, account }, moment).evaluate(
             samples,
             state.unseenSinceMs,
           );
@@ -227,6 +233,12 @@ export class GroupState implements Evaluated {
       state.error = err;
       return undefined;
     } finally {
+      account?.settle(
+        [...alerts.values()].reduce(
+          (sum, alert) => sum + alertSize(alert),
+          state.series.length * recordedSize,
+        ),
+      );
       [state.evaluatedAtMs, state.tookMs] = [timeMs, clock.ticksMs() - beganMs];
     }
   }

@@ -8,6 +8,7 @@ import type { StoredGroup } from "../rules/group.ts";
 import type { Alert, AlertState } from "./alerts.ts";
 import type { LinkSettings } from "./links.ts";
 import type { AskQuery, Measure } from "./queries.ts";
+import type { TextBudget } from "./text-budget.ts";
 
 export interface EvaluationSettings extends LinkSettings {
   readonly intervalMs: number;
@@ -23,6 +24,7 @@ export interface EvaluationParts {
   readonly measure: Measure;
   /** The generation changes with the delete requests of the tenants, and is "" without any. */
   readonly deletes?: { generation(tenants: readonly Tenant[]): Promise<string> } | undefined;
+  readonly budget?: TextBudget;
   readonly settings: EvaluationSettings;
   readonly clock: Clock;
   readonly journal: Journal;

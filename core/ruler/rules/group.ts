@@ -44,6 +44,7 @@ export interface RuleProblem extends Place {
   readonly group?: string;
   readonly rule?: string;
   readonly advice?: string;
+  readonly isLimit?: true;
 }
 
 export const LABEL_NAME = /^[a-zA-Z_]\w*$/;

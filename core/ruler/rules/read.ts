@@ -44,9 +44,12 @@ export function readRuleFile(text: string, { mayNameNamespace = false } = {}): R
   return { groups, namespace: yaml.text(file.namespace), problems, places: reader.places, rest };
 }
 
+/** Enough for some 3,000 rules with labels and annotations. */
+const POSTED_LIMITS = { tokensMax: 200_000, aliasedTextMax: 1 << 20 };
+
 /** Fields that nobody knows are passed over, as Grafana sends those of other rulers. */
 export function readPostedGroup(text: string): ReadRules {
-  const yaml = new YamlFields(text, { isStrict: false });
+  const yaml = new YamlFields(text, { isStrict: false, limits: POSTED_LIMITS });
   return { groups: [new GroupReader(yaml, text).group(yaml.root, 0)], problems: yaml.problems };
 }
 

@@ -1,6 +1,12 @@
 /** Takes YAML apart as Go's library fills its structures, and notes what does not fit, in that library's words. */
 import { nearest } from "../../config/nearest.ts";
-import { readYaml, repeated, type YamlEntry, type YamlNode } from "../../config/yaml.ts";
+import {
+  readYaml,
+  repeated,
+  type YamlEntry,
+  type YamlLimits,
+  type YamlNode,
+} from "../../config/yaml.ts";
 import { parsePromDuration } from "../../golang/duration.ts";
 import { quote } from "../../golang/quote.ts";
 import { byName } from "../../labels/labels.ts";
@@ -24,8 +30,8 @@ export class YamlFields {
   readonly #isStrict: boolean;
 
   /** Strict reading refuses fields that it does not know. */
-  constructor(text: string, { isStrict }: { isStrict: boolean }) {
-    const { root, problems, rest } = readYaml(text);
+  constructor(text: string, { isStrict, limits }: { isStrict: boolean; limits?: YamlLimits }) {
+    const { root, problems, rest } = readYaml(text, limits);
     const lines = problems.length === 0 ? [] : text.split("\n");
     this.problems = problems.map((problem) => ({
       ...problem,

@@ -22,6 +22,8 @@ export interface ExpanderParts {
   readonly timeMs: number;
   readonly externalLabels: Labels;
   readonly externalUrl: string;
+  /** Told the size of each result; may throw. */
+  readonly charge?: ((size: number) => void) | undefined;
   query(text: string): Promise<readonly Sample[]>;
 }
 
@@ -83,8 +85,11 @@ export class Expander {
       ExternalURL: externalUrl,
     };
     const expanded: Label[] = [];
-    for (const [name, text] of templates)
-      expanded.push([name, text.includes("{{") ? await this.#text(text, data) : text]);
+    for (const [name, text] of templates) {
+      const value = text.includes("{{") ? await this.#text(text, data) : text;
+      this.#parts.charge?.(name.length + value.length);
+      expanded.push([name, value]);
+    }
     return expanded;
   }
 

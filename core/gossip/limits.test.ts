@@ -1,0 +1,32 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { decodeDesc, encodeDesc } from "../ring/desc.ts";
+import { TYPE } from "./messages.ts";
+import { compoundOf, compressMessage, decodePacket } from "./packet.ts";
+import { Seal } from "./seal.ts";
+import { readMessage } from "./stream.ts";
+
+test("the parts of a packet share its limits", () => {
+  const many = (part: Uint8Array) => compoundOf(new Array(255).fill(part));
+  assert.throws(() => decodePacket(many(compressMessage(new Uint8Array(100_000).fill(99)))), /unpacks to more than/);
+  assert.throws(() => decodePacket(many(many(Uint8Array.of(99)))), /more than 4096 messages/);
+});
+
+test("a stream is refused by what it announces, without waiting for the rest", async () => {
+  for (const [bytes, why] of [
+    [Uint8Array.of(TYPE.compress, 0x81, 0xa0, 0xdb, 2, 0, 0, 0), /more than 20971520 bytes/],
+    [Uint8Array.of(TYPE.pushPull, 0xdf, 1, 0, 0, 0), /fields, at most 256/],
+    [compressMessage(Uint8Array.of(TYPE.pushPull)), /ends early/],
+    [compressMessage(compressMessage(Uint8Array.of(0))), /unknown message type 9/],
+  ] as const) {
+    const pieces = [bytes];
+    const stream = { from: "peer", read: async () => pieces.shift(), write: async () => {}, close: () => {} };
+    await assert.rejects(readMessage(stream, { seal: new Seal({ label: "" }), compress: true }), why);
+  }
+});
+
+test("the tokens of a ring are limited", () => {
+  const tokens = new Array((1 << 21) + 1).fill(1);
+  const member = { id: "a", address: "", zone: "", state: "ACTIVE", tokens, heartbeatSeconds: 0, registeredSeconds: 0 } as const;
+  assert.throws(() => decodeDesc(encodeDesc(new Map([["a", member]]))), /more than 2097152 tokens/);
+});

@@ -1,0 +1,39 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { World } from "../../fixtures/ruler/world.ts";
+import { utf8 } from "../bytes/text.ts";
+import { literalTenant } from "../model/tenant.ts";
+import { type RuleApiParts, ruleApi } from "./api.ts";
+import { TextBudget } from "./evaluation/text-budget.ts";
+
+test("a group that would grow in memory is refused with its limit, before the store is used", async () => {
+  const api = ruleApi({} as RuleApiParts);
+  const long = "x".repeat(100_000);
+  for (const [body, limit] of [
+    ["[".repeat(500_000), /more than 64 deep/],
+    ["- ".repeat(500), /more than 64 deep/],
+    [`[${"a,".repeat(70_000)}]`, /more than 200000 YAML tokens/],
+    [`name: g\nrules:\n- &r {alert: ${long}}\n${"- *r\n".repeat(11)}`, /aliasing: the limit is 1048576 characters/],
+    [`name: g\nlabels: {a: ${long}}\nrules:\n${"- {alert: A, expr: vector(1)}\n".repeat(11)}`, /labels.* limit of 1048576/],
+  ] as const)
+    await assert.rejects(api.set(literalTenant("t"), "n", utf8(body)), limit);
+});
+
+test("a tenant's rules share a text limit, and a deleted rule frees its part", async () => {
+  const rule = (alert: string) => ({ alert, expr: "vector(1)", annotations: { a: '{{printf "%600d" 1}}' } });
+  const world = new World().rules(rule("A"), rule("B"));
+  const sent = () => [...new Set(world.alerts("am.test").map(({ labels }) => labels["alertname"]))];
+  await world.start({ ruler: { max_text_per_tenant: "1KB" } });
+  await world.until(3.5);
+  assert.deepEqual(sent(), ["A"]);
+  await world.rules(rule("B")).until(8);
+  assert.deepEqual(sent(), ["A", "B"]);
+});
+
+test("the text limit of the process spares small tenants", () => {
+  const budget = new TextBudget({ tenantTextMax: 0, textMax: 4 << 20 });
+  budget.open(literalTenant("large")).charge(4 << 20);
+  const small = budget.open(literalTenant("small"));
+  small.charge(1 << 20);
+  assert.throws(() => small.charge(1), /\(ruler.max_text\)/);
+});
