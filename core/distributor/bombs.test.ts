@@ -135,9 +135,9 @@ refused(
 refused(
   "a huge label",
   "json",
-  () => utf8(`{"streams":[{"stream":{"a":"${"x".repeat(1 << 20)}"}}]}`),
+  () => utf8(`{"streams":[{"stream":{"a":"${"x".repeat(1 << 21)}"}}]}`),
   413,
-  TOO_MANY(1 << 20, "characters of labels in one stream"),
+  TOO_MANY(1 << 21, "characters of labels in one stream"),
 );
 refused(
   "a huge attribute name",

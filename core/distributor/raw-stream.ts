@@ -11,7 +11,7 @@ export interface RawStream {
 
 /** Characters of labels in one push: a body of them alone would be a hundred times larger once it is read. */
 const LABEL_CHARS_MAX = 1 << 24;
-const STREAM_LABEL_CHARS_MAX = 1 << 20;
+const STREAM_LABEL_CHARS_MAX = 1 << 21;
 
 export class LabelCount {
   #chars = 0;

@@ -32,7 +32,8 @@ export class PushMetadata {
   name(text: string): string {
     const known = this.#names.get(text);
     if (known !== undefined) return known;
-    if (text.length > NAME_CHARS_MAX) throw tooMany("characters in one metadata name", NAME_CHARS_MAX);
+    if (text.length > NAME_CHARS_MAX)
+      throw tooMany("characters in one metadata name", NAME_CHARS_MAX);
     if (this.#names.size === CACHED_NAMES_MAX) this.#names.clear();
     const name = metadataName(text);
     this.#names.set(text, name);

@@ -8,7 +8,10 @@ import { readMessage } from "./stream.ts";
 
 test("the parts of a packet share its limits", () => {
   const many = (part: Uint8Array) => compoundOf(new Array(255).fill(part));
-  assert.throws(() => decodePacket(many(compressMessage(new Uint8Array(100_000).fill(99)))), /unpacks to more than/);
+  assert.throws(
+    () => decodePacket(many(compressMessage(new Uint8Array(100_000).fill(99)))),
+    /unpacks to more than/,
+  );
   assert.throws(() => decodePacket(many(many(Uint8Array.of(99)))), /more than 4096 messages/);
 });
 
@@ -20,13 +23,29 @@ test("a stream is refused by what it announces, without waiting for the rest", a
     [compressMessage(compressMessage(Uint8Array.of(0))), /unknown message type 9/],
   ] as const) {
     const pieces = [bytes];
-    const stream = { from: "peer", read: async () => pieces.shift(), write: async () => {}, close: () => {} };
-    await assert.rejects(readMessage(stream, { seal: new Seal({ label: "" }), compress: true }), why);
+    const stream = {
+      from: "peer",
+      read: async () => pieces.shift(),
+      write: async () => {},
+      close: () => {},
+    };
+    await assert.rejects(
+      readMessage(stream, { seal: new Seal({ label: "" }), compress: true }),
+      why,
+    );
   }
 });
 
 test("the tokens of a ring are limited", () => {
   const tokens = new Array((1 << 21) + 1).fill(1);
-  const member = { id: "a", address: "", zone: "", state: "ACTIVE", tokens, heartbeatSeconds: 0, registeredSeconds: 0 } as const;
+  const member = {
+    id: "a",
+    address: "",
+    zone: "",
+    state: "ACTIVE",
+    tokens,
+    heartbeatSeconds: 0,
+    registeredSeconds: 0,
+  } as const;
   assert.throws(() => decodeDesc(encodeDesc(new Map([["a", member]]))), /more than 2097152 tokens/);
 });

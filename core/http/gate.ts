@@ -97,7 +97,9 @@ export function makeGate(options: GateOptions): Gate {
   function isAllowedHost(request: Request, peer: string): boolean {
     const { hostNames } = options;
     if (hostNames === undefined || isOwnName(request)) return true;
-    return hostNames.includes(urlOf(request).hostname) || isTrusted(peer, trustedProxies);
+    const { hostname } = urlOf(request);
+    // No site can register a name without a dot, and proxies send such names for their upstreams.
+    return !hostname.includes(".") || hostNames.includes(hostname) || isTrusted(peer, trustedProxies);
   }
 
   function tenantCheck(request: Request, access: Access, grants: Grants): Response | undefined {

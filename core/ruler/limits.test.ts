@@ -13,14 +13,24 @@ test("a group that would grow in memory is refused with its limit, before the st
     ["[".repeat(500_000), /more than 64 deep/],
     ["- ".repeat(500), /more than 64 deep/],
     [`[${"a,".repeat(70_000)}]`, /more than 200000 YAML tokens/],
-    [`name: g\nrules:\n- &r {alert: ${long}}\n${"- *r\n".repeat(11)}`, /aliasing: the limit is 1048576 characters/],
-    [`name: g\nlabels: {a: ${long}}\nrules:\n${"- {alert: A, expr: vector(1)}\n".repeat(11)}`, /labels.* limit of 1048576/],
+    [
+      `name: g\nrules:\n- &r {alert: ${long}}\n${"- *r\n".repeat(11)}`,
+      /aliasing: the limit is 1048576 characters/,
+    ],
+    [
+      `name: g\nlabels: {a: ${long}}\nrules:\n${"- {alert: A, expr: vector(1)}\n".repeat(11)}`,
+      /labels.* limit of 1048576/,
+    ],
   ] as const)
     await assert.rejects(api.set(literalTenant("t"), "n", utf8(body)), limit);
 });
 
 test("a tenant's rules share a text limit, and a deleted rule frees its part", async () => {
-  const rule = (alert: string) => ({ alert, expr: "vector(1)", annotations: { a: '{{printf "%600d" 1}}' } });
+  const rule = (alert: string) => ({
+    alert,
+    expr: "vector(1)",
+    annotations: { a: '{{printf "%600d" 1}}' },
+  });
   const world = new World().rules(rule("A"), rule("B"));
   const sent = () => [...new Set(world.alerts("am.test").map(({ labels }) => labels["alertname"]))];
   await world.start({ ruler: { max_text_per_tenant: "1KB" } });

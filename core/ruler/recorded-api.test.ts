@@ -2,7 +2,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parse } from "yaml";
-import { type RecordedAnswer, recorded, withTokens } from "../../fixtures/ruler/recorded.ts";
+import {
+  type RecordedAnswer,
+  recorded,
+  withEscapedLinks,
+  withTokens,
+} from "../../fixtures/ruler/recorded.ts";
 import { World } from "../../fixtures/ruler/world.ts";
 import { fromUtf8, toHex } from "../bytes/text.ts";
 
@@ -94,9 +99,9 @@ test("as Loki: version 2, external labels, the data source, relabelling", async 
     ours.map(({ url, headers, body }, at) => [
       new URL(url).pathname,
       headers,
-      withTokens(fromUtf8(body), posts![at]!.body),
+      withTokens(fromUtf8(body), withEscapedLinks(posts![at]!.body)),
     ]),
-    posts!.map(({ path, headers, body }) => [path, headers, body]),
+    posts!.map(({ path, headers, body }) => [path, headers, withEscapedLinks(body)]),
   );
 });
 

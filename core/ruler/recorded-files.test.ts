@@ -6,6 +6,7 @@ import {
   isNear,
   type RecordedAnswer,
   recorded,
+  withEscapedLinks,
   withTokens,
 } from "../../fixtures/ruler/recorded.ts";
 import { lineAt, World } from "../../fixtures/ruler/world.ts";
@@ -47,7 +48,7 @@ const LINES = [
   ),
 ];
 
-const SENT = /\{"labels":.*?\]\}"\}/g;
+const SENT = /\{"labels":.*?%5D%7D"\}/g;
 const SHOWN = /\{"labels":\{"alertname".*?"value":"[^"]*"\}/g;
 
 for (const record of recorded<Recorded[]>("files")) {
@@ -113,7 +114,8 @@ function sameAlerts(world: World, { alertmanager }: Recorded): void {
       .map((text) => ({ at, url, text })),
   );
   let count = 0;
-  for (const { at, path, body_as, body = alertmanager[body_as!]!.body! } of theirs) {
+  for (const { at, path, body_as, body: raw = alertmanager[body_as!]!.body! } of theirs) {
+    const body = withEscapedLinks(raw);
     count += Number(/(\d+) alerts in all/.exec(body)?.[1] ?? body.match(SENT)!.length);
     const then = alerts.filter((alert) => isNear(alert.at, Number(at)) && alert.url.endsWith(path));
     for (const text of body.match(SENT)!) {

@@ -59,8 +59,13 @@ test("with compatibility 3, volume_range has its points at the ends of steps", a
 
 test("default push limits fit the memory limit, and explicit ones stay", async () => {
   const limits = async (memory: number, ...args: string[]) => {
-    const http = httpSettings(await loadConfig({ args, env: {}, readFile: async () => undefined }), memory * 2 ** 20);
-    return [http.pushBytesMax, http.pushDecompressedBytesMax, http.pushBytesInflightMax].map((bytes) => bytes / 2 ** 20);
+    const http = httpSettings(
+      await loadConfig({ args, env: {}, readFile: async () => undefined }),
+      memory * 2 ** 20,
+    );
+    return [http.pushBytesMax, http.pushDecompressedBytesMax, http.pushBytesInflightMax].map(
+      (bytes) => bytes / 2 ** 20,
+    );
   };
   assert.deepEqual(await limits(256), [32, 32, 128]);
   assert.deepEqual(await limits(256, `-distributor.max-recv-msg-size=${64 << 20}`), [64, 32, 128]);
