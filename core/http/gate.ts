@@ -99,7 +99,9 @@ export function makeGate(options: GateOptions): Gate {
     if (hostNames === undefined || isOwnName(request)) return true;
     const { hostname } = urlOf(request);
     // No site can register a name without a dot, and proxies send such names for their upstreams.
-    return !hostname.includes(".") || hostNames.includes(hostname) || isTrusted(peer, trustedProxies);
+    return (
+      !hostname.includes(".") || hostNames.includes(hostname) || isTrusted(peer, trustedProxies)
+    );
   }
 
   function tenantCheck(request: Request, access: Access, grants: Grants): Response | undefined {

@@ -11,7 +11,7 @@ import { TENANT_HEADER, type TenantSettings, tenantOf, tenantsOf } from "./tenan
 const PUSH = /^\/(api\/prom\/push|loki\/api\/v1\/push|otlp\/v1\/logs)$/;
 const PAGE = /^\/(ready|loki\/api\/v1\/(status\/buildinfo|format_query|session))$/;
 const POSTED_QUERY =
-  /^\/(api\/prom|loki\/api\/v1)\/(query|query_range|series|labels?|tail|patterns|explain|context|histogram|(line|field)_counts|detected_(fields|labels)|(label|detected_field)\/[^/]+\/values|index\/(stats|shards|volume|volume_range))$/;
+  /^\/(api\/prom|loki\/api\/v1)\/(query|query_range|series|labels?|tail|patterns|explain|context|histogram|top_values|(line|field)_counts|detected_(fields|labels)|(label|detected_field)\/[^/]+\/values|index\/(stats|shards|volume|volume_range))$/;
 
 /** An unknown request that may change something needs `admin`: the server behind may read its path differently. */
 export function gatewayAccess(method: string, path: string): RouteAccess {
