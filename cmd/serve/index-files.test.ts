@@ -7,7 +7,7 @@ import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { until } from "../../adapters/bun/testing/until.ts";
-import { SKIP_PREFIX } from "../../core/store/skip-files.ts";
+import { OWN } from "../../core/compactor/places.ts";
 import { startMoto } from "../../scripts/services/moto.ts";
 import { type S3Service, TEST_KEYS } from "../../scripts/services/s3-service.ts";
 import {
@@ -52,11 +52,11 @@ async function lines(server: RunningServer, more = ""): Promise<Response> {
   return await fetch(url);
 }
 
-/** Skip files, which come beside chunks, apart. */
+/** Without index segments and leases. */
 async function filesBelow(folder: string): Promise<string[]> {
   const all = await readdir(folder, { recursive: true, withFileTypes: true }).catch(() => []);
   const files = all.filter((item) => item.isFile()).map((item) => join(item.parentPath, item.name));
-  return files.filter((file) => !file.includes(SKIP_PREFIX));
+  return files.filter((file) => !file.includes(`/chunks/${OWN}`));
 }
 
 test("periods in a folder and in S3, a cache of index files, bad objects", async (t) => {
@@ -76,7 +76,7 @@ test("periods in a folder and in S3, a cache of index files, bad objects", async
     await fetch(`${server.url}/flush`, { method: "POST" });
     const remote = async () =>
       (await Array.fromAsync(objects.list(""), ({ key }) => key)).filter(
-        (key) => !key.startsWith(SKIP_PREFIX),
+        (key) => !key.startsWith(OWN),
       );
     await until("both files are there", async () => (await remote()).length === 2);
     const local = await filesBelow(join(cwd, "chunks"));

@@ -24,7 +24,6 @@ function given(hasWritten = false) {
 for (const [name, key] of [
   [KEY, KEY],
   [filesystemKey(KEY), KEY],
-  [`lokits/skip/${KEY}`, `lokits-index:1:lokits/skip/${KEY}`],
   [INDEX, `lokits-index:1:${INDEX}`],
 ] as const) {
   test(`${name} is read from the store once, and again when the cache has other bytes`, async () => {
@@ -38,6 +37,16 @@ for (const [name, key] of [
     assert.equal(await cached.get(name), undefined);
   });
 }
+
+test("each range of an index segment is read from the store once", async () => {
+  const { store, cached } = given();
+  const name = "lokits/segments/fake/19658/1-2-3-4-ab.seg";
+  const read = (offset: number) => cached.get(name, { range: { offset, size: 2 } });
+  await store.put(name, BYTES);
+  await read(1);
+  await store.delete(name);
+  assert.deepEqual([await read(1), await read(2)], [BYTES.slice(1, 3), undefined]);
+});
 
 test("what may change under its name is not kept", async () => {
   const { store, cached } = given();

@@ -1,6 +1,6 @@
 /**
  * A store behind caches that processes share. Only what never changes under its name is kept: chunks, under the keys that
- * Loki's roles use too, their skip files, and tsdb index files. A cache is not believed: its bytes are held against a checksum, and a chunk
+ * Loki's roles use too, ranges of index segments, and tsdb index files. A cache is not believed: its bytes are held against a checksum, and a chunk
  * that it says a replica has stored is looked for in the store.
  */
 import { shared } from "../../bytes/copy.ts";
@@ -11,7 +11,7 @@ import { fromFilesystemKey, parseChunkKey } from "../../chunk/keys.ts";
 import type { Cache } from "../../ports/cache.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { GetOptions, ObjectStore, PutOptions } from "../../ports/object-store.ts";
-import { SKIP_PREFIX } from "../skip-files.ts";
+import { SEGMENTS_PREFIX } from "../segments/keys.ts";
 
 export interface ObjectCaches {
   readonly chunks?: Cache | undefined;
@@ -40,7 +40,9 @@ export function cachedObjects(store: ObjectStore, caches: ObjectCaches): ObjectS
 
   /** Kept behind its checksum. */
   async function getChecked(cache: Cache, name: string, options: GetOptions) {
-    const [known] = await cache.get([INDEX_PREFIX + name]);
+    const { range } = options;
+    const key = INDEX_PREFIX + name + (range ? `:${range.offset}+${range.size}` : "");
+    const [known] = await cache.get([key]);
     if (known && known.length > 4 && new ByteCursor(known).u32() === crc32c(known.subarray(4)))
       return new Uint8Array(known.subarray(4));
     const bytes = await store.get(name, options);
@@ -48,7 +50,7 @@ export function cachedObjects(store: ObjectStore, caches: ObjectCaches): ObjectS
     const out = new ByteWriter(4 + bytes.length);
     out.u32(crc32c(bytes));
     out.raw(bytes);
-    void cache.put(INDEX_PREFIX + name, out.view());
+    void cache.put(key, out.view());
     return bytes;
   }
 
@@ -71,10 +73,12 @@ export function cachedObjects(store: ObjectStore, caches: ObjectCaches): ObjectS
 
   return {
     get: (name, options = {}) => {
+      if (chunks !== undefined && name.startsWith(SEGMENTS_PREFIX))
+        return getChecked(chunks, name, options);
       if (options.range !== undefined) return store.get(name, options);
       const isIndex = name.endsWith(".tsdb.gz");
       const cache = isIndex ? index : chunks;
-      const get = isIndex || name.includes(SKIP_PREFIX) ? getChecked : getChunk;
+      const get = isIndex ? getChecked : getChunk;
       return cache === undefined ? store.get(name, options) : get(cache, name, options);
     },
     put,
