@@ -1,14 +1,21 @@
 /** The ways of storing and reading the same lines that must all give the same answers. To add one, add a row to `SETUPS`. */
-import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
+import { systemClock } from "../../adapters/bun/clock.ts";
+import { DiskObjectStore } from "../../adapters/disk/object-store.ts";
 import { openBucket } from "../../cmd/library/library.ts";
 import type { Settings } from "../../cmd/testing/member-settings.ts";
 import { program, testedRuntime } from "../../cmd/testing/process.ts";
 import { eventually, without } from "../../cmd/testing/program.ts";
+import { BucketDeleteRequests } from "../../core/deletes/bucket-home.ts";
+import { DELETES_PREFIX } from "../../core/deletes/request-objects.ts";
+import { SINGLE_TENANT } from "../../core/model/tenant.ts";
+import { SILENT } from "../../core/ports/journal.ts";
 import { Random } from "../../core/sim/random.ts";
+import { SEGMENTS_PREFIX } from "../../core/store/segments/keys.ts";
 import { type Answer, askLibrary, askServer, type Request } from "./answers.ts";
-import { applyDeletions, type Stream, timeSlice } from "./data.ts";
+import { applyDeletions, SECOND, type Stream, timeSlice } from "./data.ts";
 import { post, push, readMetric, type Server, type Testbed } from "./testbed.ts";
 
 /** Numbers of queries, by what their statistics showed. */
@@ -91,6 +98,43 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
     await buildIndex(testbed, bucket);
     await store(testbed, bucket, timeSlice(testbed.data.streams, 0.6, 1));
     return { ask: askOnce(await testbed.serve(bucket)), evidence: indexWasUsed };
+  },
+
+  /** The segments of three flushes, merged by the compactor. */
+  async merged(testbed) {
+    const { bucket } = await testbed.share(flushedBucket);
+    const merged = copy(testbed, bucket);
+    await testbed.command("compact", "--store", merged);
+    const server = await testbed.serve(merged);
+    await testbed.requestDeletions(server.url);
+    const fewer = Math.max(0, countSegments(bucket) - countSegments(merged));
+    return {
+      ask: askOnce(server),
+      evidence: async (observed) => ({
+        ...(await indexWasUsed(observed)),
+        "merged segments": fewer,
+      }),
+    };
+  },
+
+  /** The compactor has processed the delete requests, and so rewritten chunks and segments. */
+  async deleted(testbed) {
+    const { bucket, configFile } = await testbed.share(flushedBucket);
+    const own = copy(testbed, bucket);
+    const requests = await addDueDeletions(testbed, own);
+    const ownConfig = join(testbed.folder(), "config.yaml");
+    writeFileSync(ownConfig, readFileSync(configFile, "utf8").replaceAll(bucket, own));
+    await testbed.command("compact", "--config.file", ownConfig);
+    const isDone = (await requests.list()).every(({ status }) => status === "processed");
+    // Without the requests nothing hides a line that a segment has kept.
+    rmSync(join(own, DELETES_PREFIX), { recursive: true });
+    return {
+      ask: askOnce(await testbed.serve(own)),
+      evidence: async (observed) => ({
+        ...(await indexWasUsed(observed)),
+        processed: Number(isDone),
+      }),
+    };
   },
 
   /** Every other file of the index has flipped bits or is cut short. */
@@ -228,6 +272,8 @@ async function flush(url: string): Promise<void> {
   await eventually(async () => {
     if ((await readMetric(url, "loki_ingester_chunks_flushed_total")) < chunks)
       throw new Error("the flush does not end");
+    if ((await readMetric(url, "lokits_segment_pending_chunks")) > 0)
+      throw new Error("the flushed chunks are not indexed");
   }, 600);
 }
 
@@ -251,6 +297,47 @@ async function indexedBucket(testbed: Testbed): Promise<string> {
   const bucket = copy(testbed, await testbed.share(plainBucket));
   await buildIndex(testbed, bucket);
   return bucket;
+}
+
+/** As a server leaves it after three flushes, without delete requests. */
+async function flushedBucket(testbed: Testbed): Promise<{ bucket: string; configFile: string }> {
+  const bucket = testbed.folder();
+  const { url, stop, configFile } = await testbed.serve(bucket);
+  for (const third of [0, 1, 2]) {
+    await push(url, timeSlice(testbed.data.streams, third / 3, (third + 1) / 3));
+    await flush(url);
+  }
+  await stop();
+  return { bucket, configFile };
+}
+
+function countSegments(bucket: string): number {
+  const names = readdirSync(join(bucket, SEGMENTS_PREFIX), { recursive: true, encoding: "utf8" });
+  return names.filter((name) => name.endsWith(".seg")).length;
+}
+
+/** Stored directly and backdated: a request made over HTTP is not processed within its first minute. */
+async function addDueDeletions({ data }: Testbed, bucket: string): Promise<BucketDeleteRequests> {
+  const requests = new BucketDeleteRequests({
+    objects: new DiskObjectStore(bucket),
+    clock: systemClock,
+    journal: SILENT,
+  });
+  for (const [index, { pod, contains, start, end }] of data.deletions.entries()) {
+    await requests.add([
+      {
+        tenant: SINGLE_TENANT,
+        id: `${index}`.padStart(8, "0"),
+        part: 0,
+        query: `{pod="${pod}"}${contains && ` |= "${contains}"`}`,
+        startMs: 1000 * Number(start / SECOND),
+        endMs: 1000 * Number(end / SECOND),
+        createdMs: Date.now() - 30 * 86_400_000,
+        status: "received",
+      },
+    ]);
+  }
+  return requests;
 }
 
 async function indexedServer(testbed: Testbed): Promise<Server> {

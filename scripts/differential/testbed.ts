@@ -16,6 +16,7 @@ import { type Dataset, type Entry, INVALID_BYTES, SECOND, type Stream } from "./
 export interface Server {
   readonly url: string;
   readonly pid: number;
+  readonly configFile: string;
   /** Flushes and ends it. */
   stop(): Promise<void>;
 }
@@ -130,7 +131,7 @@ export class Testbed {
       const [code] = await once(child, "exit");
       if (code !== 0) throw new Error(`serve exited with ${code}: ${log}`);
     };
-    return { url, pid: child.pid!, stop };
+    return { url, pid: child.pid!, configFile: join(cwd, "config.yaml"), stop };
   }
 
   cluster(roles: readonly string[], settings: Settings): Promise<TestCluster> {
