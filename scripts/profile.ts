@@ -17,8 +17,8 @@ import { nsOf } from "../core/model/time.ts";
 import { SILENT } from "../core/ports/journal.ts";
 import type { SampledStack } from "../core/ports/profiler.ts";
 import { inlineWorkers } from "../core/ports/workers.ts";
-import { doPart } from "../core/query/exchange/run-task.ts";
-import type { PartWorkers } from "../core/query/exchange/tasks.ts";
+import { runTask } from "../core/query/exchange/run-task.ts";
+import type { TaskWorkers } from "../core/query/exchange/tasks.ts";
 import { Querier } from "../core/query/service.ts";
 import { encodePprof } from "../core/telemetry/pprof.ts";
 import { BENCH_FOLDER, DATA } from "./bench/folder.ts";
@@ -50,7 +50,7 @@ const request = {
   direction: "backward",
 } as const;
 // In parts, as a server does it: only those go by skip files.
-const workers: PartWorkers = inlineWorkers((task, signal) => doPart(task, runtime, signal));
+const workers: TaskWorkers = inlineWorkers((task, signal) => runTask(task, runtime, signal));
 const querier = new Querier({
   sources: [buckets.source],
   limits: COMMAND_LIMITS,

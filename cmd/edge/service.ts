@@ -14,6 +14,7 @@ import { deleteRoutes } from "../../core/http/delete-routes.ts";
 import type { Services } from "../../core/http/services.ts";
 import { Inbox } from "../../core/inbox/inbox.ts";
 import type { QueryService } from "../../core/ports/query-service.ts";
+import { inlineExchange } from "../../core/query/exchange/run-task.ts";
 import { shortPages } from "../../core/query/pagination.ts";
 import { Querier } from "../../core/query/service.ts";
 import { httpSettings } from "../../core/settings/http-settings.ts";
@@ -88,7 +89,12 @@ export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<
   const active = new ActiveDeletes({ ...common, requests, meter: metrics, search: bunSearch });
   const querier = new Querier({
     sources: [new FilteredSource(bucket.source, active)],
-    ...{ limits, clock, search: bunSearch, fetch: FETCH },
+    limits,
+    clock,
+    search: bunSearch,
+    fetch: FETCH,
+    taskBytes: FETCH.bytes / 2,
+    workers: inlineExchange({ codecs, search: bunSearch, clock }),
   });
   const rounds = new Rounds({ config, bucket, requests, limits, journal, meter: metrics });
   const services: Services = {

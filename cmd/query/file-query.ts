@@ -8,7 +8,7 @@ import { SINGLE_TENANT } from "../../core/model/tenant.ts";
 import type { InstantRequest, RangeRequest } from "../../core/ports/query-service.ts";
 import type { FileStream } from "../../core/query/files/file-lines.ts";
 import type { FileLine } from "../../core/query/files/file-order.ts";
-import { gatherFiles, scannerOfFiles } from "../../core/query/files/file-parts.ts";
+import { fileScanner } from "../../core/query/files/file-parts.ts";
 import { queryFiles } from "../../core/query/files/file-query.ts";
 import { FileSource } from "../../core/query/files/file-source.ts";
 import { Querier } from "../../core/query/service.ts";
@@ -143,10 +143,7 @@ function querierOf(
     sources: [new FileSource(texts)],
     limits: COMMAND_LIMITS,
     ...runtime,
-    reader: {
-      scanner: scannerOfFiles(texts),
-      gather: gatherFiles(texts, { workers, tools: runtime, memoryBytesMax, onUntimed }),
-    },
+    scanner: fileScanner(texts, { workers, memoryBytesMax, onUntimed }),
   });
 }
 

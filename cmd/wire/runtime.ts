@@ -6,15 +6,15 @@ import { systemRandom } from "../../adapters/bun/random.ts";
 import type { ByteSearch } from "../../core/ports/byte-search.ts";
 import type { Clock, Random } from "../../core/ports/clock.ts";
 import type { Codecs } from "../../core/ports/codecs.ts";
-import type { PartWorkers } from "../../core/query/exchange/tasks.ts";
-import { partWorkers } from "./query/workers.ts";
+import type { TaskWorkers } from "../../core/query/exchange/tasks.ts";
+import { queryWorkers } from "./query/workers.ts";
 
 export interface Runtime {
   readonly clock: Clock;
   readonly codecs: Codecs;
   readonly search: ByteSearch;
   readonly random: Random;
-  readonly workers: PartWorkers;
+  readonly workers: TaskWorkers;
 }
 
 const tools = { clock: systemClock, codecs: bunCodecs, search: bunSearch };
@@ -22,5 +22,5 @@ const tools = { clock: systemClock, codecs: bunCodecs, search: bunSearch };
 export const runtime: Runtime = {
   ...tools,
   random: systemRandom,
-  workers: partWorkers(tools),
+  workers: queryWorkers(tools),
 };

@@ -10,6 +10,7 @@ import type { Tenant } from "../model/tenant.ts";
 import type {
   BlockHandle,
   LogSource,
+  RowSelection,
   Select,
   Span,
   StreamSpans,
@@ -101,12 +102,13 @@ export class StreamView {
     const effect = this.#effectOn(span);
     if (effect === "all") return undefined;
     if (effect === "none") return span;
-    const open = async () => (await span.open()).flatMap((handle) => this.#handle(handle) ?? []);
+    const open = async (selection?: RowSelection) =>
+      (await span.open(selection)).flatMap((handle) => this.#handle(handle) ?? []);
     // Which lines go is in their text.
-    const { outline: _, remote: _remote, data: whole, ...rest } = span;
+    const { remote: _, data: whole, ...rest } = { ...span, hasDeletes: true };
     if (whole === undefined) return { ...rest, open };
-    const data = async () => {
-      const found = await whole();
+    const data = async (selection?: RowSelection) => {
+      const found = await whole(selection);
       return found === undefined ? undefined : { ...found, deletes: this.#requests };
     };
     return { ...rest, open, data };

@@ -1,6 +1,5 @@
 /** A query cut at multiples of `split_queries_by_interval`: its pieces are asked for, or known, and put together. */
 import { Pacer } from "../concurrency/pacer.ts";
-import { isBeyond } from "../logql/stages/reorder.ts";
 import { longestRange } from "../logql/syntax/visit.ts";
 import type { QueryResult } from "../model/result.ts";
 import { addWarning } from "../model/stats.ts";
@@ -8,6 +7,8 @@ import { NS_PER_MS, nsOf } from "../model/time.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { QueryAnswer, QueryRequest } from "../ports/query-service.ts";
 import { orderLines } from "../query/operators/global-stages.ts";
+import { logSplits, nodeSplits } from "../query/plan/distribution.ts";
+import { makePlan } from "../query/plan/plan.ts";
 import { pieceOf } from "../query/plan/time-splits.ts";
 import type { Asked } from "../query/prepare-query.ts";
 import { Generation, type GenerationOf } from "./generation.ts";
@@ -47,7 +48,7 @@ export async function answerPieces(
   const isLog = expr.kind === "log";
   const pieces = piecesOf(asked, request);
   const asWhole = { start, end, direction, limit, splitMs };
-  if (isLog && expr.stages.some(isBeyond)) {
+  if (isLog && !logSplits(expr, "time")) {
     // `sort`, `first`, `last` and `distinct` need all lines, so the query is not split.
     const answer = await askOne({ ...request, start, end, limit }, asking);
     const result = joinLines([answer.result], asWhole);
@@ -84,6 +85,8 @@ export async function answerPieces(
 function piecesOf({ expr, params }: Asked, { cursor }: RangeRequest): Piece[] {
   const splitMs = params.limits.splitQueriesByIntervalMs;
   if (cursor !== undefined) return [params];
+  const plan = makePlan(expr, params);
+  if (plan.kind === "metric" && !nodeSplits(plan.root, "time")) return [params];
   return expr.kind === "log"
     ? linePieces(params, splitMs)
     : stepPieces(params, splitMs, longestRange(expr));

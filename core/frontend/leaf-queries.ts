@@ -5,7 +5,7 @@
 
 import type { Pacer } from "../concurrency/pacer.ts";
 import { printLabels } from "../labels/labels.ts";
-import type { RangeAggregation, RangeOp } from "../logql/syntax/ast.ts";
+import type { RangeAggregation } from "../logql/syntax/ast.ts";
 import { printExpr } from "../logql/syntax/print.ts";
 import { assert } from "../model/errors.ts";
 import type { Labels } from "../model/labels.ts";
@@ -13,34 +13,26 @@ import type { QueryResult } from "../model/result.ts";
 import { sortInTurns } from "../query/operators/sort-in-turns.ts";
 import type { LeafSeries } from "../query/operators/vector/evaluate-node.ts";
 import { inBatches, Points } from "../query/operators/vector/series.ts";
+import type { Combine } from "../query/plan/distribution.ts";
+import { ADD, shardCombiner } from "../query/plan/distribution.ts";
 import type { MetricPlan } from "../query/plan/plan.ts";
 import { stepTimeMs } from "../query/plan/steps.ts";
-
-export type Join = (one: number, other: number) => number;
 
 export interface LeafQuery {
   readonly query: string;
   /** The value of a series that several shards have: stages may make streams of two shards the same. */
-  readonly join: Join;
+  readonly join: Combine;
 }
-
-const add: Join = (one, other) => one + other;
-
-const JOINS: Readonly<Partial<Record<RangeOp, Join>>> = {
-  ...{ rate: add, bytes_rate: add, count_over_time: add, bytes_over_time: add, sum_over_time: add },
-  max_over_time: Math.max,
-  min_over_time: Math.min,
-};
 
 /** One a leaf, in their order; undefined when there is one that only knows its value with all lines at hand. */
 export function leafQueries({ leaves, scans }: MetricPlan): readonly LeafQuery[] | undefined {
   const reads = scans.flatMap((scan) => scan.reads);
   const queries = leaves.flatMap(({ op, range, offset }, index) => {
     const { aggregation } = reads.find((read) => read.leaves.includes(index))!;
-    const join = JOINS[op];
+    const join = shardCombiner(op);
     if (join === undefined) return [];
     const leaf = { ...aggregation, op, range: { ...aggregation.range, range, offset } };
-    return [{ query: printExpr(join === add ? summed(leaf) : leaf), join }];
+    return [{ query: printExpr(join === ADD ? summed(leaf) : leaf), join }];
   });
   return leaves.length > 0 && queries.length === leaves.length ? queries : undefined;
 }

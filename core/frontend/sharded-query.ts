@@ -4,15 +4,15 @@
  */
 
 import { Pacer } from "../concurrency/pacer.ts";
-import { isBeyond } from "../logql/stages/reorder.ts";
 import { BadRequest } from "../model/errors.ts";
 import type { Matcher } from "../model/matcher.ts";
 import { addWarning, newScanStats } from "../model/stats.ts";
 import { nsOf } from "../model/time.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { QueryAnswer, QueryRequest } from "../ports/query-service.ts";
+import { fromLeaves } from "../query/execute.ts";
 import { readingsOf } from "../query/limits/estimate.ts";
-import { fromLeaves } from "../query/metrics.ts";
+import { logSplits } from "../query/plan/distribution.ts";
 import { type MetricPlan, makePlan, type Plan } from "../query/plan/plan.ts";
 import { lastStep } from "../query/plan/steps.ts";
 import type { Asked } from "../query/prepare-query.ts";
@@ -91,7 +91,7 @@ export class ShardedQuery {
     if (expr.kind !== "log") return true;
     // All lines of some streams come from the first that has enough of them.
     if (request.kind === "instant" || expr.stages.length === 0) return false;
-    return request.cursor === undefined && request.interval === 0n && !expr.stages.some(isBeyond);
+    return request.cursor === undefined && request.interval === 0n && logSplits(expr, "stream");
   }
 
   /** A power of two, so that each shard reads no more than it should if streams are alike. */

@@ -51,7 +51,7 @@ test("analyze prints the lines that each stage left, and the answer's size", asy
       seen[7],
       '    200 lines in time, 50 after |= "error", 50 after | logfmt, 10 after | n>=80',
     );
-    assert.equal(seen[8], "gave 10 lines in _ms");
+    assert.equal(seen.at(-1), "gave 10 lines in _ms");
   }
 });
 

@@ -3,10 +3,6 @@ import { formatFloat } from "../golang/float.ts";
 import type { QueryStats } from "../ports/query-service.ts";
 import { warningsMember } from "./warnings.ts";
 
-const CACHE =
-  '{"entriesFound":0,"entriesRequested":0,"entriesStored":0,"bytesReceived":0,"bytesSent":0,"requests":0,"downloadTime":0}';
-const CACHES = `{"chunk":${CACHE},"index":${CACHE},"result":${CACHE},"statsResult":${CACHE}}`;
-
 /**
  * `entries`: lines, samples of a matrix, or elements of a vector in the answer. Blocks and warnings are no keys of
  * Loki's: they are after all others, and only where there are any.
@@ -18,7 +14,7 @@ export function jsonStats(
 ): string {
   const { scan } = stats;
   const bytes = scan.headBytes + scan.decompressedBytes;
-  const lines = scan.headLines + scan.decompressedLines;
+  const lines = scan.headLines + scan.decompressedLines + scan.indexedLines;
   const execSeconds = stats.execMs / 1000;
   const perSecond = (total: number) => (execSeconds > 0 ? Math.trunc(total / execSeconds) : 0);
   const summary = object({
@@ -55,8 +51,27 @@ export function jsonStats(
   const head = store({ headBytes: scan.headBytes, headLines: scan.headLines });
   return (
     `{"summary":${summary},"querier":{"store":${querier}},` +
-    `"ingester":${ingester.slice(0, -1)},"store":${head}},"cache":${CACHES}${blocksMember(scan)}${warnings.length === 0 ? "" : `,${warningsMember(warnings)}`}}`
+    `"ingester":${ingester.slice(0, -1)},"store":${head}},"cache":${caches(scan)}${blocksMember(scan)}${warnings.length === 0 ? "" : `,${warningsMember(warnings)}`}}`
   );
+}
+
+/** Loki's index cache stands for the sections of index segments here. */
+function caches(scan: QueryStats["scan"]): string {
+  const chunk = cache(scan.chunkCacheHits, scan.chunkRequests);
+  const index = cache(scan.segmentCacheHits, scan.segmentRequests);
+  return `{"chunk":${chunk},"index":${index},"result":${cache(0, 0)},"statsResult":${cache(0, 0)}}`;
+}
+
+function cache(hits: number, misses: number): string {
+  return object({
+    entriesFound: hits,
+    entriesRequested: hits + misses,
+    entriesStored: 0,
+    bytesReceived: 0,
+    bytesSent: 0,
+    requests: hits + misses,
+    downloadTime: 0,
+  });
 }
 
 function blocksMember({ blocksRead: read, blocksSkipped: skipped }: QueryStats["scan"]): string {

@@ -14,7 +14,6 @@ import { SILENT } from "../ports/journal.ts";
 import type { Select } from "../ports/log-source.ts";
 import { UNMETERED } from "../ports/meter.ts";
 import { Querier } from "../query/service.ts";
-import { doSkipPart } from "../query/skip-part.ts";
 import { SimClock } from "../sim/clock.ts";
 import { Random } from "../sim/random.ts";
 import { SIM_SCHEMA } from "../sim/schema.ts";
@@ -22,7 +21,6 @@ import { MemoryObjectStore } from "../sim/store.ts";
 import { makeSkipFile } from "../skip/make-file.ts";
 import { Bucket } from "../store/bucket.ts";
 import { Flusher } from "./flush.ts";
-import { HeldSkipFiles } from "./held-skip-files.ts";
 import { Ingester } from "./ingester.ts";
 import { DEFAULT_INGESTER } from "./settings.ts";
 import { IngesterSource } from "./source.ts";
@@ -124,65 +122,4 @@ test("a reader without a loan has the blocks for good", async () => {
     lines.map(([, line]) => line),
     LINES,
   );
-});
-
-test("blocks stay for the skip file that is being made of them", async () => {
-  const { ingester, clock, useSpares, ask, sweep } = await given();
-  const [mayGoOn, made] = [Promise.withResolvers<void>(), Promise.withResolvers<unknown>()];
-  const skips = new HeldSkipFiles(ingester, {
-    make: async (lines) => {
-      await mayGoOn.promise;
-      const making = doSkipPart({ lines }, { codecs, search });
-      made.resolve(making);
-      return (await making).bytes;
-    },
-    stored: () => undefined,
-    bytesMax: 1 << 20,
-  });
-  await ask(COUNT, [new IngesterSource(ingester, skips)]);
-  await sweep(true);
-  assert.equal(useSpares(), 1);
-  mayGoOn.resolve();
-  await made.promise;
-  await clock.advance(1);
-  assert.equal(useSpares(), 4);
-});
-
-test("while queries come, a chunk stays until it has its skip file, and is counted once", async () => {
-  const { bucket, clock, skipFile, ask, sweep } = await given();
-  bucket.chunks.skips.held(ELSEWHERE);
-  assert.equal(await sweep(), 1);
-  assert.deepEqual(await ask(COUNT), [LINES.length]);
-  assert.equal(await sweep(), 1);
-  skipFile.mayBeMade.resolve();
-  await skipFile.made;
-  await clock.advance(1);
-  assert.equal(await sweep(), 0);
-  assert.deepEqual(await ask(COUNT), [LINES.length]);
-});
-
-/** What some query has asked for. */
-const ELSEWHERE = {
-  ...{ tenant, fingerprint: 1n },
-  ref: { fromMs: 0, throughMs: 0, checksum: 0, kb: 0, entries: 0 },
-};
-
-test("none waits for its skip file without queries, beyond the bound, or in a flush by hand", async () => {
-  assert.equal(await (await given()).sweep(), 0);
-  for (const [fullChunksBytes, force] of [
-    [10_000, false],
-    [1 << 20, true],
-  ] as const) {
-    const { bucket, sweep } = await given({ fullChunksBytes });
-    bucket.chunks.skips.held(ELSEWHERE);
-    assert.equal(await sweep(force), 0);
-  }
-});
-
-test("a chunk that waits for its skip file leaves when queries have ceased", async () => {
-  const { bucket, clock, sweep } = await given();
-  bucket.chunks.skips.held(ELSEWHERE);
-  assert.equal(await sweep(), 1);
-  await clock.advance(30_000);
-  assert.equal(await sweep(), 0);
 });

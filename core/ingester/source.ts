@@ -6,13 +6,17 @@ import { labelValue } from "../labels/labels.ts";
 import type { StreamId } from "../model/block.ts";
 import type { Labels } from "../model/labels.ts";
 import { msCeilOf, msOf } from "../model/time.ts";
-import type { LogSource, Select, StreamSpans, StreamVolume } from "../ports/log-source.ts";
-import { isSelective } from "../skip/consult.ts";
-import { wantedBy } from "../skip/text-filter.ts";
+import type {
+  BlockHandle,
+  LogSource,
+  Select,
+  Span,
+  StreamSpans,
+  StreamVolume,
+} from "../ports/log-source.ts";
 import { weigh } from "../store/index/weigh.ts";
+import { heldBlock } from "../store/open-span.ts";
 import { heldInside, type Inner, indexedSize, innerOf } from "./held.ts";
-import type { HeldSkipFiles } from "./held-skip-files.ts";
-import { spansOf } from "./held-spans.ts";
 import type { Ingester } from "./ingester.ts";
 import type { MemChunk, Stream } from "./stream.ts";
 
@@ -21,33 +25,23 @@ const STREAMS_PER_VALUE = 4;
 
 export class IngesterSource implements LogSource {
   readonly #ingester: Ingester;
-  readonly #skips: HeldSkipFiles | undefined;
 
-  constructor(ingester: Ingester, skips?: HeldSkipFiles) {
+  constructor(ingester: Ingester) {
     this.#ingester = ingester;
-    this.#skips = skips;
   }
 
   async streams(select: Select): Promise<StreamSpans[]> {
     const found: StreamSpans[] = [];
-    const { clock, codecs } = this.#ingester.parts;
+    const { clock } = this.#ingester.parts;
     const pacer = new Pacer(clock, select.signal);
-    const consulting = { select, clock, codecs };
-    // Who reads every line anyway has no use for skip files, and none are made for them.
-    const skips = select.isCounting || isSelective(select) ? this.#skips : undefined;
-    const isNeedle = !select.isCounting && wantedBy(select).length > 0;
-    const makeFilter = isNeedle ? this.#skips?.filtersForAWhile() : undefined;
     // What leaves memory during a turn is in the store, which is asked afterwards.
     for (const stream of [...this.#matching(select)]) {
       const turn = pacer.step();
       if (turn !== undefined) await turn;
       if (select.wants?.(stream) === false) continue;
-      const spans = stream.chunks.flatMap((chunk) => {
-        if (!isIn(chunk, select)) return [];
-        if (makeFilter !== undefined) chunk.builder.makeFilter = makeFilter;
-        const held = { tenant: select.tenant, stream, chunk };
-        return spansOf(held, skips?.runsOf(held) ?? [], consulting);
-      });
+      const spans = stream.chunks.flatMap((chunk) =>
+        isIn(chunk, select) ? memorySpan(chunk, select) : [],
+      );
       if (spans.length > 0) found.push({ stream, spans });
     }
     return found;
@@ -137,6 +131,31 @@ export class IngesterSource implements LogSource {
   #matching({ tenant, matchers }: Select): Iterable<Stream> {
     return this.#ingester.find(tenant)?.index.select(matchers) ?? [];
   }
+}
+
+/** The blocks are taken now: entries that arrive while the query runs must not appear out of order. */
+function memorySpan({ builder, storedAs }: MemChunk, { loan, stats }: Select): Span {
+  const handles = builder.handles(loan);
+  const counted = (handle: BlockHandle): BlockHandle => ({
+    ...handle,
+    read: () => {
+      if (stats !== undefined) {
+        stats.headLines += handle.rows;
+        stats.headBytes += handle.bytes;
+      }
+      return handle.read();
+    },
+  });
+  if (stats !== undefined) stats.ingesterChunks++;
+  return {
+    ...builder.bounds(),
+    bytes: 0,
+    lineBytes: handles.reduce((sum, { bytes }) => sum + bytes, 0),
+    storedAs,
+    isFilling: true,
+    open: async () => handles.map(counted),
+    data: async () => ({ kind: "held", blocks: handles.map(heldBlock) }),
+  };
 }
 
 function haveSameNames(a: Labels, b: Labels): boolean {

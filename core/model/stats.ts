@@ -3,6 +3,8 @@
  * `stats` block is made of it.
  */
 export interface ScanStats {
+  /** Streams that had chunks in the time range. */
+  streams: number;
   /** Chunk references that the index gave. */
   chunksRef: number;
   chunksDownloaded: number;
@@ -18,7 +20,7 @@ export interface ScanStats {
   decompressedBytes: number;
   decompressedMetadataBytes: number;
   compressedBytes: number;
-  /** Stored blocks that were read, and those that skip files let the query pass over. */
+  /** Stored blocks that were read, and those that the index let the query skip. */
   blocksRead: number;
   blocksSkipped: number;
   /** Chunks that came from the cache. */
@@ -31,6 +33,10 @@ export interface ScanStats {
   /** Object store requests for index segments, and the bytes they returned. */
   segmentRequests: number;
   segmentRequestBytes: number;
+  /** Lines that were evaluated from index columns, without their text. */
+  indexedLines: number;
+  /** Why the index did not spare reading text, with the number of chunks for each reason. */
+  textReasons: Record<string, number>;
   /** Entries dropped because another copy had been seen. */
   duplicates: number;
   /** Entries left after the pipeline. */
@@ -48,17 +54,24 @@ export function addWarning({ warnings }: Pick<ScanStats, "warnings">, text: stri
   warnings.push(warnings.length < WARNINGS_MAX ? text : "more objects could not be read");
 }
 
+export function addTextReason({ textReasons }: ScanStats, reason: string, chunks = 1): void {
+  textReasons[reason] = (textReasons[reason] ?? 0) + chunks;
+}
+
 /** Adds what a part of the query touched. */
 export function addStats(sum: ScanStats, part: ScanStats): void {
   for (const [name, count] of Object.entries(part)) {
     if (typeof count === "number") (sum as unknown as Record<string, number>)[name]! += count;
   }
+  for (const [reason, chunks] of Object.entries(part.textReasons))
+    addTextReason(sum, reason, chunks);
   for (const text of part.warnings) addWarning(sum, text);
 }
 
 /** A counter that starts at nothing. */
 export function newScanStats(): ScanStats {
   return {
+    streams: 0,
     chunksRef: 0,
     chunksDownloaded: 0,
     chunksDownloadMs: 0,
@@ -77,6 +90,8 @@ export function newScanStats(): ScanStats {
     segmentCacheHits: 0,
     segmentRequests: 0,
     segmentRequestBytes: 0,
+    indexedLines: 0,
+    textReasons: {},
     duplicates: 0,
     postFilterLines: 0,
     warnings: [],

@@ -8,12 +8,11 @@ import type { Block, StreamId } from "../model/block.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
 import type { DeleteRequest } from "../model/delete-request.ts";
 import type { Digests } from "../model/digests.ts";
-import type { Labels } from "../model/labels.ts";
 import type { Loan } from "../model/loan.ts";
 import type { Matcher } from "../model/matcher.ts";
-import type { Outline, OutlineNeed } from "../model/outline.ts";
 import type { ScanStats } from "../model/stats.ts";
 import type { Tenant } from "../model/tenant.ts";
+import type { ChunkIndex, ChunkKey } from "./chunk-index.ts";
 import type { Encoding } from "./codecs.ts";
 
 export interface Select {
@@ -31,32 +30,20 @@ export interface Select {
   readonly wholeKb?: boolean;
   /** Only what index files name by now: the rest is counted by whoever has it in memory. */
   readonly uploadedOnly?: boolean;
-  /** A line that lacks all texts of one of these lists is of no use: a source may leave it out. */
-  readonly needles?: readonly (readonly string[])[];
-  /** So is a line unless, of each of these lists, its stream or its metadata has a pair. */
-  readonly pairs?: readonly Labels[];
-  /** Tells of more lines that they are of no use, for a source that has outlines at hand. */
-  readonly test?: RowTest | undefined;
-  /** The log query as plain data, for another process: a row that its stages drop is of no use. */
-  readonly encodedReader?: (() => Uint8Array) | undefined;
-  /** Outlines will be asked for: a source that makes them only for those who do may begin. */
-  readonly isCounting?: boolean;
+  /** A source may leave out a line unless it contains one literal of each list. */
+  readonly literals?: readonly (readonly string[])[];
+  /** The pipeline as a plan message: another process may leave out the rows that it drops. */
+  readonly encodedPipeline?: (() => Uint8Array) | undefined;
   /** Other streams are of no use: a source may leave them out. */
   readonly wants?: (stream: StreamId) => boolean;
   /** The same as text, for another process: store/index/shard.ts reads it. */
   readonly shards?: readonly string[];
   /** Spans may be `remote`. Who says so starts over without it after ReaderLost, and aborts the signal in the end. */
-  readonly mayDelegate?: boolean;
+  readonly allowsPushdown?: boolean;
   /** Streams are read one after the other, not side by side in the order of time. */
   readonly byStream?: boolean;
   /** Blocks are void when it has ended. Without one they stay for good. */
   readonly loan?: Loan;
-}
-
-export interface RowTest {
-  readonly need: OutlineNeed;
-  /** Of each row 1 for one that may be wanted; undefined when that cannot be told. */
-  wanted(stream: StreamId, outline: Outline): Uint8Array | undefined;
 }
 
 export interface LogSource {
@@ -89,8 +76,10 @@ export interface Span {
   readonly lineBytes?: number;
   /** What it does hold, once it is open; where that is known. */
   readonly held?: () => number;
-  /** The stored chunk that it is, for whoever names it to others. */
-  readonly ref?: ChunkRef;
+  /** The stored chunk that it is, and the index that may cover it. */
+  readonly stored?: ChunkKey & { readonly index?: ChunkIndex | undefined };
+  /** Pending deletes hide some of its rows, which the index still has. */
+  readonly hasDeletes?: boolean;
   /** Of a chunk in memory: the stored one that has the same lines. */
   readonly storedAs?: ChunkRef | undefined;
   /** Spans of one slice are fetched together and held until the last is opened. Slices are best read by their numbers. */
@@ -98,17 +87,12 @@ export interface Span {
   /** Lines still come in: blocks that have a moment in common may have an entry in common too. */
   readonly isFilling?: boolean;
   /** Fetches what is needed to tell the blocks apart. Damage is reported to the query's warnings and gives no blocks. */
-  open(): Promise<readonly BlockHandle[]>;
+  open(selection?: RowSelection): Promise<readonly BlockHandle[]>;
   /**
    * Fetches the same as plain data, for whoever reads it on another thread: core/store/open-span.ts opens it.
    * Undefined when there is nothing left of it but a warning. Sources whose lines cost nothing to read have none.
    */
-  readonly data?: () => Promise<SpanData | undefined>;
-  /**
-   * The lines without their text, for whoever counts them, their bytes, or what is in their fields. Undefined when
-   * that is not at hand.
-   */
-  readonly outline?: (need: OutlineNeed) => Promise<Outline | undefined>;
+  readonly data?: (selection?: RowSelection) => Promise<SpanData | undefined>;
   /** What tells whether other spans have the same entries. Undefined when that is not at hand. */
   readonly digests?: () => Promise<Digests | undefined>;
   /** Who has the lines, and reads them for a metric query without sending them; by which number it knows their stream. */
@@ -130,16 +114,16 @@ export interface StreamWindow {
   readonly maxTime: bigint;
 }
 
+/** For each block of a stored chunk, the rows to read, ascending. */
+export type RowSelection = readonly (Uint32Array | "all")[];
+
 /** What a span holds: values that `structuredClone` takes. */
 export type SpanData = (
   | {
       readonly kind: "chunk";
       readonly name: string;
       readonly chunk: Uint8Array;
-      /** Numbers of the blocks that are worth a look; all when left out. */
-      readonly only?: readonly number[];
-      /** Which part of the span's `lineBytes` they have. */
-      readonly share?: number;
+      readonly selection?: RowSelection | undefined;
     }
   | { readonly kind: "held"; readonly blocks: readonly HeldBlock[] }
 ) & {

@@ -83,8 +83,7 @@ test("a stored chunk that memory still has is read there alone", async () => {
   const given = lines(() => 170_000);
   for (const skips of [false, true]) {
     const found = await counted(await querierOf(given, { ...STORED, retained: true, skips }, 1000));
-    const read = skips ? 0 : 150;
-    assert.deepEqual([found.count, found.headLines, found.chunksDownloaded], [150, read, 0]);
+    assert.deepEqual([found.count, found.headLines, found.chunksDownloaded], [150, 150, 0]);
   }
 });
 

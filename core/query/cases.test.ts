@@ -13,7 +13,7 @@ import { type Case, EPOCH, readCases, readLabels, readTime } from "./testing/cas
 import { isClose } from "./testing/close.ts";
 import { MemoryScanner } from "./testing/memory-scanner.ts";
 
-const FOLDER = new URL("../../../fixtures/logql/eval/", import.meta.url);
+const FOLDER = new URL("../../fixtures/logql/eval/", import.meta.url);
 const CLOCK = { now: () => 0n, nowMs: () => 0, ticksMs: () => 0, sleep: async () => {} };
 
 for (const file of readdirSync(FOLDER).filter((name) => name.endsWith(".test"))) {

@@ -24,7 +24,7 @@ import { SimClock } from "../sim/clock.ts";
 import { Random } from "../sim/random.ts";
 import { MemoryObjectStore } from "../sim/store.ts";
 import { Bucket } from "../store/bucket.ts";
-import { FetchAhead, type FetchBounds } from "./scan/prefetch.ts";
+import { type FetchBounds, Prefetcher } from "./scan/prefetch.ts";
 import { Querier } from "./service.ts";
 
 const PERIOD = { fromMs: 0, schema: "v13", store: "tsdb", objectStore: "s3" } as const;
@@ -210,7 +210,7 @@ test("what is held stays within the bound, whatever order spans are taken in", a
   const random = new Random(3);
   for (const size of [1, 10, 99]) {
     const shelf = new Shelf(200, { told: size, real: size });
-    const ahead = new FetchAhead(shelf.spans, { bytes: 100, spans: 1000 });
+    const ahead = new Prefetcher(shelf.spans, { bytes: 100, spans: 1000 });
     const order = shelf.spans.map((span, index) => ({ span, at: index + random.int(0, 6) }));
     for (const { span } of order.sort((a, b) => a.at - b.at)) {
       await ahead.take(span);
@@ -225,7 +225,7 @@ test("what is held stays within the bound, whatever order spans are taken in", a
 
 test("spans larger than they said are counted as they are once they are there", async () => {
   const shelf = new Shelf(400, { told: 1, real: 10 });
-  const ahead = new FetchAhead(shelf.spans, { bytes: 100, spans: 8 });
+  const ahead = new Prefetcher(shelf.spans, { bytes: 100, spans: 8 });
   let later = 0;
   for (const [index, span] of shelf.spans.entries()) {
     await ahead.take(span);

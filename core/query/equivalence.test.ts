@@ -109,10 +109,10 @@ test("cut in any way, in memory, in a bucket or in both, a log query has the sam
       fc.constantFrom("forward", "backward"),
       fc.constantFrom(5, 1000),
       partSizes,
-      async (given, cut, query, direction, limit, partBytes) => {
+      async (given, cut, query, direction, limit, taskBytes) => {
         const options = { direction, limit } as const;
         const want = await ask(await querierOf(given, MEMORY), query, options);
-        const querier = await querierOf(given, cut, partBytes);
+        const querier = await querierOf(given, cut, taskBytes);
         assert.deepEqual(await ask(querier, query, options), want, query);
       },
     ),
@@ -126,9 +126,9 @@ test("and a metric query the same samples, read in parts or not", () =>
       cuts,
       fc.constantFrom(...METRICS),
       partSizes,
-      async (given, cut, query, partBytes) => {
+      async (given, cut, query, taskBytes) => {
         const want = await ask(await querierOf(given, MEMORY), query);
-        const got = await ask(await querierOf(given, cut, partBytes), query);
+        const got = await ask(await querierOf(given, cut, taskBytes), query);
         assert.ok(isSameMatrix(got, want), query);
       },
     ),

@@ -1,19 +1,26 @@
-/** Runs a query: the one door to execution. */
-
+/** Executes a logical plan to a complete result. */
+import { compareText } from "../bytes/text.ts";
+import { Pacer } from "../concurrency/pacer.ts";
 import type { Expr } from "../logql/syntax/ast.ts";
+import { Bug } from "../model/errors.ts";
+import type { Labels } from "../model/labels.ts";
 import type { Limits } from "../model/limits.ts";
-import type { QueryResult } from "../model/result.ts";
-import { runLogs } from "./logs.ts";
-import { runMetrics } from "./metrics.ts";
+import type { QueryResult, ResultEntry } from "../model/result.ts";
+import { LogQuery } from "./operators/log-query.ts";
+import { lineMemory } from "./operators/ordered-rows.ts";
+import { LeafRun } from "./operators/range/leaf.ts";
+import { limitedLeaves } from "./operators/range/series-limit.ts";
+import { constantSeries, evaluateNode, type LeafSeries } from "./operators/vector/evaluate-node.ts";
+import { matrixOf, type ResultParts, vectorOf } from "./operators/vector/result.ts";
 import type { QueryParams } from "./plan/params.ts";
-import { makePlan, type Plan } from "./plan/plan.ts";
+import { planMetricScan } from "./plan/physical.ts";
+import { type LogPlan, type MetricPlan, makePlan, type Plan } from "./plan/plan.ts";
+import { stepTimeMs } from "./plan/steps.ts";
+import { spansPieces } from "./plan/time-splits.ts";
 import { Budget } from "./runtime/budget.ts";
 import type { QueryContext } from "./runtime/context.ts";
 
-/**
- * Rejects with BadRequest and LimitExceeded in Loki's words, with whatever the scanner throws, and
- * with the signal's reason.
- */
+/** Rejects with BadRequest, LimitExceeded, an error of a source, or the signal's reason. */
 export async function evaluate(
   expr: Expr,
   params: QueryParams,
@@ -22,12 +29,65 @@ export async function evaluate(
   return await runPlan(makePlan(expr, params), params.limits, context);
 }
 
-/** As `evaluate`, of a query that is planned. */
-export async function runPlan(
-  plan: Plan,
+export function runPlan(plan: Plan, limits: Limits, context: QueryContext): Promise<QueryResult> {
+  return plan.kind === "log" ? runLogs(plan, limits, context) : runMetrics(plan, limits, context);
+}
+
+async function runLogs(plan: LogPlan, limits: Limits, context: QueryContext): Promise<QueryResult> {
+  const query = new LogQuery(plan, limits, context, { ignoresRest: true });
+  const streams = new Map<string, { labels: Labels; entries: ResultEntry[] }>();
+  let count = 0;
+  let limitTime: bigint | undefined;
+  for await (const batch of query.lines()) {
+    for (const entry of batch) {
+      const { time, line } = entry;
+      const { key, labels, metadata, parsed } = entry.labels;
+      query.budget.hold(lineMemory(entry));
+      let stream = streams.get(key);
+      if (stream === undefined) streams.set(key, (stream = { labels, entries: [] }));
+      stream.entries.push({ time, line, metadata, parsed });
+      if (++count === plan.limit) limitTime = time;
+    }
+  }
+  const keys = [...streams.keys()];
+  if (!plan.log.stages.some(({ kind }) => kind === "sort")) {
+    const { from: start, through: end, direction, splitMs } = plan;
+    keys.sort(compareText);
+    // Loki reverses the streams when it merges the time splits of a backward query.
+    if (direction === "backward" && spansPieces({ start, end, direction }, splitMs, limitTime))
+      keys.reverse();
+  }
+  return { kind: "streams", streams: keys.map((key) => streams.get(key)!) };
+}
+
+async function runMetrics(
+  plan: MetricPlan,
   limits: Limits,
   context: QueryContext,
 ): Promise<QueryResult> {
+  const { root, steps, instant } = plan;
   const budget = new Budget(limits.maxQueryMemoryBytes, context.memory);
-  return plan.kind === "log" ? runLogs(plan, context, budget) : runMetrics(plan, context, budget);
+  const parts = { budget, context, pacer: new Pacer(context.clock, context.signal) };
+  if (root.kind === "constant") {
+    if (instant) return { kind: "scalar", timeMs: stepTimeMs(steps, 0), value: root.value };
+    return await matrixOf(plan, constantSeries(root.value, steps.count), parts);
+  }
+  const leaves = context.partialSeries ? plan.leaves : limitedLeaves(plan);
+  const runs = leaves.map((leaf) => new LeafRun(leaf, steps, (bytes) => budget.hold(bytes)));
+  for (const scan of plan.scans)
+    await context.scanner.aggregate(planMetricScan({ scan, leaves, steps }), runs, context);
+  return await fromLeaves(plan, runs, parts);
+}
+
+/** Runs the vector operators over the finished range aggregations. */
+export async function fromLeaves(
+  plan: MetricPlan,
+  leaves: readonly LeafSeries[],
+  parts: ResultParts,
+): Promise<QueryResult> {
+  const { root, steps, instant } = plan;
+  if (root.kind === "constant") throw new Bug("a number has no leaves");
+  const { budget, pacer } = parts;
+  const series = evaluateNode(root, { leaves, stepCount: steps.count, instant, budget, pacer });
+  return await (instant ? vectorOf(plan, series, parts) : matrixOf(plan, series, parts));
 }

@@ -3,13 +3,14 @@ import { printBinarySize } from "../golang/bytes-size.ts";
 import type { Expr } from "../logql/syntax/ast.ts";
 import type { QueryResult } from "../model/result.ts";
 import type { Explanation, IndexStats } from "../ports/query-service.ts";
+import type { ScanMeasure, StageCounts } from "./analyze.ts";
+import { countStages, MeasuringScanner, writtenScans } from "./analyze.ts";
 import { runPlan } from "./execute.ts";
 import { checkBytesRead, type EstimateParts, estimate, readingsOf } from "./limits/estimate.ts";
 import { planWithin } from "./limits/querier-limits.ts";
 import type { QueryParams } from "./plan/params.ts";
 import { explainPlan, planToJson } from "./plan/print.ts";
 import type { QueryContext } from "./runtime/context.ts";
-import { MeasuringScanner, type ScanMeasure } from "./stage-counts.ts";
 
 export interface ExplainParts extends EstimateParts {
   readonly expr: Expr;
@@ -29,11 +30,18 @@ export async function explainQuery(parts: ExplainParts): Promise<Explanation> {
 
   await checkBytesRead(readingsOf(plan), params.limits, parts);
   const { clock } = context;
-  const scanner = new MeasuringScanner(context.scanner, plan, context);
+  const scans = writtenScans(plan);
+  const scanner = new MeasuringScanner(context.scanner);
   const started = clock.ticksMs();
   const result = await runPlan(plan, params.limits, { ...context, scanner });
   const ms = clock.ticksMs() - started;
-  const { measures } = scanner;
+  const measures: (ScanMeasure & StageCounts)[] = [];
+  for (const [index, measure] of scanner.measures.entries()) {
+    // The pipeline of a log query runs above its scan.
+    if (plan.kind === "log") measure.stats.postFilterLines = context.stats.postFilterLines;
+    const counts = await countStages({ ...scans[index]!, ...scanner.covered }, context);
+    measures.push({ ...measure, ...counts });
+  }
   const notes = hints.map((hint, index) => {
     const measure = measures[index];
     return measure === undefined ? [...hint, "did not read"] : [...hint, ...printMeasure(measure)];
@@ -53,7 +61,7 @@ function printEstimate({ streams, chunks, entries, bytes }: IndexStats): string 
   return `would read ${streams} streams, ${chunks} chunks, ${entries} lines, ${size}`;
 }
 
-function* printMeasure(measure: ScanMeasure): Generator<string> {
+function* printMeasure(measure: ScanMeasure & StageCounts): Generator<string> {
   const { stats, streams, blocks, lines, readMs, workMs, pipelines } = measure;
   const chunks = stats.chunksDownloaded + stats.ingesterChunks;
   const bytes = printBinarySize(stats.headBytes + stats.decompressedBytes);
@@ -66,6 +74,16 @@ function* printMeasure(measure: ScanMeasure): Generator<string> {
     const left = stages.map((stage) => `${stage.lines} after ${stage.stage}`);
     yield [`${lines} lines in time`, ...left].join(", ");
   }
+  if (stats.chunksRef === 0) return;
+  yield `index: ${stats.indexedLines} lines evaluated without text; ` +
+    printRequests(stats.segmentRequests, stats.segmentRequestBytes, stats.segmentCacheHits);
+  yield `chunks: ${printRequests(stats.chunkRequests, stats.chunkRequestBytes, stats.chunkCacheHits)}`;
+  for (const [reason, count] of Object.entries(stats.textReasons))
+    yield `${count} chunks need their text: ${reason}`;
+}
+
+function printRequests(requests: number, bytes: number, cacheHits: number): string {
+  return `${requests} object requests, ${printBinarySize(bytes)}, ${cacheHits} cache hits`;
 }
 
 /** `12 lines`, `3 series`, `a number`. */

@@ -48,13 +48,13 @@ const CASES: readonly [string, readonly number[]][] = [
   ['| other="" | span_id="s42"', [42]],
 ];
 
-for (const [name, cut, partBytes] of [
+for (const [name, cut, taskBytes] of [
   ["in memory", MEMORY, undefined],
   ["in memory with skip files", { ...STORED, flushed: 0 }, 1 << 14],
   ["stored", STORED, 1 << 14],
 ] as const) {
   test(`${name}: filters on metadata find their lines, and count them`, async () => {
-    const querier = await querierOf(LINES, cut, partBytes);
+    const querier = await querierOf(LINES, cut, taskBytes);
     for (const [stages, numbers] of CASES) {
       const lines = await ask(querier, `{app="x"} ${stages}`);
       assert.ok(lines.kind === "streams");
@@ -76,6 +76,8 @@ test("of the chunks that lack a trace id none is fetched", async () => {
     const { stats } = await querier
       .prepare([SINGLE_TENANT], request)
       .run(new AbortController().signal);
-    assert.deepEqual([stats.scan.chunksRef, stats.scan.chunksDownloaded], [STREAMS - 1, 1], query);
+    const fetched = query === selected ? 1 : 0;
+    const { chunksRef, chunksDownloaded } = stats.scan;
+    assert.deepEqual([chunksRef, chunksDownloaded], [STREAMS - 1, fetched], query);
   }
 });

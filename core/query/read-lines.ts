@@ -6,8 +6,9 @@ import { type Position, printCursor } from "./cursor.ts";
 import { checkBytesRead } from "./limits/estimate.ts";
 import type { TimeLimit } from "./limits/time-limit.ts";
 import { type AroundParts, linesAround } from "./operators/context-of-matches.ts";
-import { LineRun } from "./operators/log-query.ts";
+import { LogQuery } from "./operators/log-query.ts";
 import type { QueryParams } from "./plan/params.ts";
+import { logPlan } from "./plan/plan.ts";
 import type { QueryContext } from "./runtime/context.ts";
 import type { Scope } from "./scope.ts";
 
@@ -25,7 +26,7 @@ export interface ReadParts {
 export function readLines(parts: ReadParts): LinesAnswer {
   const { expr, params, context, request, limit, after } = parts;
   const { around } = request;
-  const run = new LineRun(expr, params, context, after === undefined ? {} : { after });
+  const run = new LogQuery(logPlan(expr, params), params.limits, context, { after });
   const batches = around === undefined ? run.lines() : neighbours(run, parts, around);
   return {
     batches: limit.each(checked(batches, parts)),
@@ -48,7 +49,7 @@ async function* checked<T>(batches: AsyncGenerator<T>, parts: ReadParts): AsyncG
 
 /** Of a limited number of lines the last must be known first: neighbours of later ones are not wanted. */
 async function* neighbours(
-  run: LineRun,
+  run: LogQuery,
   { expr, params, context }: ReadParts,
   around: Around,
 ): AsyncGenerator<readonly LineEntry[]> {

@@ -1,15 +1,18 @@
 /** Replicas cut their blocks in other places, and each may lack lines: a scan gives all once, and holds little at a time. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { portableSearch } from "../bytes/search.ts";
 import { fromUtf8 } from "../bytes/text.ts";
 import { pairsOf, textsOf } from "../chunk/same-entry.ts";
 import { labelsOf } from "../labels/labels.ts";
 import type { Block } from "../model/block.ts";
+import { newScanStats } from "../model/stats.ts";
 import { SINGLE_TENANT } from "../model/tenant.ts";
 import type { Span } from "../ports/log-source.ts";
+import { SimClock } from "../sim/clock.ts";
 import { Random } from "../sim/random.ts";
 import { handleOf } from "../store/open-span.ts";
-import { SourceScanner } from "./scan/ordered-scan.ts";
+import { SourceScanner } from "./scan/scanner.ts";
 import { blockOf, type TestEntry } from "./testing/memory-scanner.ts";
 
 const stream = { labels: labelsOf({ app: "x" }), fingerprint: 1n };
@@ -57,7 +60,8 @@ for (const direction of ["forward", "backward"] as const) {
       ]);
       const blocks: Block[] = [];
       const request = { matchers: [], from: 0n, through: 10_000n, direction };
-      for await (const { block } of scanner.scan(request)) blocks.push(block);
+      const context = { search: portableSearch, clock: new SimClock(0n), stats: newScanStats() };
+      for await (const { block } of scanner.scan(request, context)) blocks.push(block);
       if (direction === "backward") blocks.reverse();
       const [found, wanted] = [blocks.flatMap(printed), printed(blockOf(all))];
       assert.deepEqual(found.map(Number.parseFloat), wanted.map(Number.parseFloat), `seed ${seed}`);

@@ -2,23 +2,21 @@
 import { BadRequest } from "../model/errors.ts";
 import type { Limits, LimitsOf } from "../model/limits.ts";
 import type { Tenant } from "../model/tenant.ts";
-import type { ByteSearch } from "../ports/byte-search.ts";
-import type { Clock } from "../ports/clock.ts";
 import type { LogSource } from "../ports/log-source.ts";
 import { inShards } from "../store/index/shard.ts";
 import { JoinedSource } from "../store/joined-source.ts";
-import type { PartWorkers } from "./exchange/tasks.ts";
-import { SourceScanner } from "./scan/ordered-scan.ts";
+import type { TaskWorkers } from "./exchange/tasks.ts";
+import type { Scanner } from "./runtime/context.ts";
+import type { QueryMemory } from "./runtime/query-memory.ts";
 import type { FetchBounds } from "./scan/prefetch.ts";
+import { SourceScanner } from "./scan/scanner.ts";
 import { strictest, TenantSource } from "./tenants.ts";
 
 export interface Scope {
   /** For selects; where there are several tenants, their sources put in their own. */
   readonly tenant: Tenant;
   readonly source: LogSource;
-  /** What it joins, in the order in which data moves. */
-  readonly sources: readonly LogSource[];
-  readonly scanner: SourceScanner;
+  readonly scanner: Scanner;
   readonly limits: Limits;
 }
 
@@ -28,17 +26,19 @@ export interface ScopeParts {
   readonly limits: LimitsOf;
   /** What one scan may fetch ahead; FETCH_BOUNDS when left out. */
   readonly fetch?: FetchBounds;
-  /** Who reads lines ahead and in parts; without them they are read here, in order. */
-  readonly workers?: PartWorkers;
-  /** Bytes of lines that a part has; PART_BYTES when left out. */
-  readonly partBytes?: number;
-  readonly search?: ByteSearch;
-  readonly clock?: Clock;
+  /** Run the tasks of a scan; without them that happens here, with the portable codecs. */
+  readonly workers?: TaskWorkers;
+  /** Bytes of lines that a part has; TASK_BYTES when left out. */
+  readonly taskBytes?: number;
+  /** What all queries may hold together; without it each has only its own limit. */
+  readonly memory?: QueryMemory;
+  /** Reads the lines in place of the sources, which then serve labels and sizes only. */
+  readonly scanner?: Scanner;
 }
 
 export function scopeOf(
   tenants: readonly Tenant[],
-  { sources: all, limits, fetch, workers, partBytes, search, clock }: ScopeParts,
+  { sources: all, limits, fetch, workers, taskBytes, memory, scanner }: ScopeParts,
   shards: readonly string[] = [],
 ): Scope {
   const [tenant] = tenants;
@@ -48,11 +48,18 @@ export function scopeOf(
     tenants.length === 1
       ? sources
       : tenants.flatMap((each) => sources.map((source) => new TenantSource(source, each)));
+  const joint = strictest(tenants.map((each) => limits.of(each)));
+  const options = {
+    fetch,
+    workers,
+    taskBytes,
+    places: memory?.places,
+    memoryBytesMax: joint.maxQueryMemoryBytes,
+  };
   return {
     tenant,
     source: new JoinedSource(own),
-    sources: own,
-    scanner: new SourceScanner(tenant, own, { fetch, workers, partBytes, search, clock }),
-    limits: strictest(tenants.map((each) => limits.of(each))),
+    scanner: scanner ?? new SourceScanner(tenant, own, options),
+    limits: joint,
   };
 }

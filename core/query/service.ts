@@ -5,15 +5,19 @@
  */
 import type { MemoryShare } from "../concurrency/memory-pool.ts";
 import { printMatchers } from "../labels/matcher.ts";
+import type { LogExpr } from "../logql/syntax/ast.ts";
 import { parseQuery } from "../logql/syntax/parse.ts";
-import { BadRequest } from "../model/errors.ts";
+import { BadRequest, ReaderLost } from "../model/errors.ts";
 import type { QueryResult } from "../model/result.ts";
 import { newScanStats } from "../model/stats.ts";
 import type { Tenant } from "../model/tenant.ts";
 import { NS_PER_MS } from "../model/time.ts";
+import type { ByteSearch } from "../ports/byte-search.ts";
+import type { Clock } from "../ports/clock.ts";
 import type {
   ContextRequest,
   Explanation,
+  LineEntry,
   LinesAnswer,
   LinesRequest,
   PreparedQuery,
@@ -23,19 +27,29 @@ import type {
 } from "../ports/query-service.ts";
 import type { TailBatch, TailRequest } from "../ports/tail.ts";
 import { answerOf } from "./answer.ts";
+import { parseCursor } from "./cursor.ts";
+import { runPlan } from "./execute.ts";
 import { explainQuery } from "./explain.ts";
+import { checkBytesRead, readingsOf } from "./limits/estimate.ts";
 import { checkEnabled, checkQuery, kindOf } from "./limits/frontend-limits.ts";
-import { checkMatchers, checkText } from "./limits/querier-limits.ts";
+import { checkMatchers, checkText, planWithin } from "./limits/querier-limits.ts";
+import { TimeLimit } from "./limits/time-limit.ts";
 import { IndexAnswers } from "./metadata/index-answers.ts";
 import { ContextRun } from "./operators/context-of-line.ts";
 import { checkAround } from "./operators/context-of-matches.ts";
+import { groupLines } from "./operators/group-by-stream.ts";
+import { checkCursor } from "./operators/log-query.ts";
 import type { QueryParams } from "./plan/params.ts";
-import { type Asked, askedOf, windowOf } from "./prepare-query.ts";
-import { QueryRuns, type RunParts } from "./query-runs.ts";
+import { type Asked, askedOf, nothingOf, windowOf } from "./prepare-query.ts";
+import { readLines } from "./read-lines.ts";
+import type { QueryContext } from "./runtime/context.ts";
+import type { ScopeParts } from "./scope.ts";
 import { type Scope, scopeOf } from "./scope.ts";
 import { type Follow, tail } from "./tail.ts";
 
-export interface QuerierParts extends RunParts {
+export interface QuerierParts extends ScopeParts {
+  readonly search: ByteSearch;
+  readonly clock: Clock;
   /** Follows lines as they come in; without it there is no tail. */
   readonly follow?: Follow;
 }
@@ -43,12 +57,10 @@ export interface QuerierParts extends RunParts {
 export class Querier implements QueryService {
   readonly #parts: QuerierParts;
   readonly #index: IndexAnswers;
-  readonly #runs: QueryRuns;
 
   constructor(parts: QuerierParts) {
     this.#parts = parts;
     this.#index = new IndexAnswers(parts);
-    this.#runs = new QueryRuns(parts);
   }
 
   prepare(tenants: readonly Tenant[], request: QueryRequest): PreparedQuery {
@@ -56,25 +68,14 @@ export class Querier implements QueryService {
     const { expr } = asked;
     const kind = kindOf(expr);
     const whole = this.#wholeOf(tenants, request);
-    if (request.kind === "instant" || request.cursor === undefined || expr.kind !== "log") {
-      return {
-        kind,
-        run: async (signal) => {
-          checkText(expr, request.query, asked.scope.limits, request.tags);
-          return await this.#runs.run(asked, signal, { ...request, whole });
-        },
-      };
-    }
-    const lines = this.#runs.lines({ ...asked, expr }, request);
-    return {
-      kind,
-      run: async (signal) => {
-        checkText(expr, request.query, asked.scope.limits, request.tags);
-        return await this.#runs.remembering(signal, (memory) =>
-          this.#runs.page(lines, signal, memory),
-        );
-      },
+    const isPage = request.kind === "range" && request.cursor !== undefined && expr.kind === "log";
+    const open = isPage ? this.#lineReader({ ...asked, expr }, request) : undefined;
+    const run = async (signal: AbortSignal) => {
+      checkText(expr, request.query, asked.scope.limits, request.tags);
+      if (open === undefined) return await this.#run(asked, signal, { ...request, whole });
+      return await this.#withMemory(signal, (memory) => this.#page(open(signal, memory)));
     };
+    return { kind, run };
   }
 
   lines(tenants: readonly Tenant[], request: LinesRequest, signal: AbortSignal): LinesAnswer {
@@ -83,7 +84,7 @@ export class Querier implements QueryService {
     checkText(expr, request.query, asked.scope.limits, request.tags);
     if (expr.kind !== "log") throw new BadRequest("only log queries have lines");
     const memory = this.#parts.memory?.share();
-    const answer = this.#runs.lines({ ...asked, expr }, request)(signal, memory);
+    const answer = this.#lineReader({ ...asked, expr }, request)(signal, memory);
     return memory === undefined ? answer : { ...answer, batches: closing(answer.batches, memory) };
   }
 
@@ -95,13 +96,9 @@ export class Querier implements QueryService {
     const { expr, params, scope } = this.#asked(tenants, request);
     checkText(expr, request.query, scope.limits, request.tags);
     const { source, tenant } = scope;
-    return await this.#runs.remembering(signal, async (memory) => {
-      const limit = this.#runs.timeLimit(scope, signal);
-      const context = this.#runs.contextOf(scope, limit, { stats: newScanStats(), memory });
-      return await limit.run(() =>
-        explainQuery({ expr, params, context, analyze, source, tenant, signal: limit.signal }),
-      );
-    });
+    return await this.#execute(scope, signal, (context) =>
+      explainQuery({ expr, params, context, analyze, source, tenant, signal: context.signal }),
+    );
   }
 
   async context(
@@ -117,13 +114,13 @@ export class Querier implements QueryService {
     checkQuery(expr, { limit: 0 }, scope.limits);
     checkEnabled(scope.limits);
     checkText(expr, text, scope.limits);
-    return await this.#runs.remembering(signal, async (memory) => {
-      const limit = this.#runs.timeLimit(scope, signal);
-      return await answerOf(this.#parts.clock, async (stats) => {
-        const context = this.#runs.contextOf(scope, limit, { stats, memory });
-        const run = new ContextRun(request, scope.limits, context);
-        return { kind: "streams", streams: await limit.run(() => run.streams()) };
-      });
+    return await this.#execute(scope, signal, (context) => {
+      const run = new ContextRun(request, scope.limits, context);
+      return answerOf(
+        context.clock,
+        async () => ({ kind: "streams", streams: await run.streams() }),
+        context.stats,
+      );
     });
   }
 
@@ -167,9 +164,95 @@ export class Querier implements QueryService {
         instant: false,
         limits: scope.limits,
       };
-      return (await this.#runs.run({ expr, params, scope, outside: false }, signal)).result;
+      return (await this.#run({ expr, params, scope, outside: false }, signal)).result;
     };
     return tail({ tenant, expr, request, follow, history, search, clock, signal });
+  }
+
+  async #run(
+    query: Asked,
+    signal: AbortSignal,
+    {
+      partialSeries = false,
+      whole = query,
+    }: { partialSeries?: boolean; whole?: Asked | undefined } = {},
+  ): Promise<QueryAnswer> {
+    const { clock } = this.#parts;
+    if (query.outside) return await answerOf(clock, async () => nothingOf(query));
+    const { expr, params, scope } = query;
+    return await this.#execute(scope, signal, (context) => {
+      const run = async () => {
+        const plan = planWithin(expr, params, clock.now());
+        const limited = whole === query ? plan : planWithin(whole.expr, whole.params, clock.now());
+        await checkBytesRead(readingsOf(limited), params.limits, {
+          ...scope,
+          signal: context.signal,
+        });
+        return await runPlan(plan, params.limits, { ...context, partialSeries });
+      };
+      return answerOf(clock, run, context.stats);
+    });
+  }
+
+  /**
+   * Runs work within the query's time and memory. If an ingester fails at its share, for whatever
+   * reason, the work starts over without pushdown and so has the result or error it would have had.
+   */
+  async #execute<T>(
+    scope: Scope,
+    signal: AbortSignal,
+    work: (context: QueryContext & { readonly signal: AbortSignal }) => Promise<T>,
+  ): Promise<T> {
+    const attempt = (allowsPushdown: boolean) =>
+      this.#withMemory(signal, (memory) => {
+        const { limit, context } = this.#start(scope, signal, memory);
+        return limit.run(() => work({ ...context, allowsPushdown }));
+      });
+    try {
+      return await attempt(true);
+    } catch (error) {
+      if (!(error instanceof ReaderLost)) throw error;
+      return await attempt(false);
+    }
+  }
+
+  /** The work starts over if other queries hold the memory that it needs. */
+  #withMemory<T>(signal: AbortSignal, work: (memory?: MemoryShare) => Promise<T>): Promise<T> {
+    return this.#parts.memory?.run(work, signal) ?? work();
+  }
+
+  #start({ scanner, limits }: Scope, signal: AbortSignal, memory: MemoryShare | undefined) {
+    const { search, clock } = this.#parts;
+    const limit = new TimeLimit(limits.queryTimeoutMs, clock, signal);
+    const context = { scanner, search, clock, stats: newScanStats(), signal: limit.signal, memory };
+    return { limit, context };
+  }
+
+  /** Validates the request now; the returned function starts reading. */
+  #lineReader({ expr, params, scope }: Asked<LogExpr>, request: LinesRequest) {
+    if (request.cursor !== undefined) checkCursor(expr, request.interval);
+    if (request.around !== undefined) checkAround(request.around, expr);
+    const position = request.cursor ? { after: parseCursor(request.cursor, request) } : {};
+    return (signal: AbortSignal, memory?: MemoryShare) =>
+      readLines({
+        expr,
+        params,
+        scope,
+        request,
+        ...position,
+        ...this.#start(scope, signal, memory),
+      });
+  }
+
+  async #page({ batches, scan, cursor }: LinesAnswer): Promise<QueryAnswer> {
+    const collect = async (): Promise<QueryResult> => {
+      const found: LineEntry[] = [];
+      for await (const batch of batches) found.push(...batch);
+      return { kind: "streams", streams: groupLines(found) };
+    };
+    const answer = await answerOf(this.#parts.clock, collect, scan);
+    const next = cursor();
+    return next === undefined ? answer : { ...answer, cursor: next };
   }
 
   #asked(

@@ -3,7 +3,6 @@
  * back for a moment when asked to, so that slow senders come out in order.
  */
 import { labelsKey } from "../labels/labels.ts";
-import { compilePipeline, type Pipeline } from "../logql/stages/pipeline.ts";
 import type { LogExpr } from "../logql/syntax/ast.ts";
 import type { StreamBlock, StreamId } from "../model/block.ts";
 import type { Matcher } from "../model/matcher.ts";
@@ -14,6 +13,7 @@ import { NS_PER_MS } from "../model/time.ts";
 import type { ByteSearch } from "../ports/byte-search.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { TailBatch, TailEntry, TailRequest } from "../ports/tail.ts";
+import { LinePipeline } from "./operators/pipeline.ts";
 
 /** Somebody who hands out lines as they come in. */
 export type Follow = (tenant: Tenant, matchers: readonly Matcher[]) => Follower;
@@ -43,7 +43,7 @@ export interface TailParts {
 
 export async function* tail(parts: TailParts): AsyncGenerator<TailBatch> {
   const { tenant, expr, request, follow, clock, signal } = parts;
-  const pipeline = compilePipeline(expr, { search: parts.search });
+  const pipeline = new LinePipeline(expr, parts);
   // Following starts before the past is read, so nothing falls between the two.
   const follower = follow(tenant, expr.matchers);
   try {
@@ -80,8 +80,8 @@ export async function* tail(parts: TailParts): AsyncGenerator<TailBatch> {
 /** How long a line that was shown as past may still come out of the follower. */
 const SHOWN_FOR = 60_000n * NS_PER_MS;
 
-function run(pipeline: Pipeline, { stream, block }: StreamBlock): TailEntry[] {
-  const survivors = pipeline.forStream(stream).run(block, { first: 0, end: block.rows });
+function run(pipeline: LinePipeline, { stream, block }: StreamBlock): TailEntry[] {
+  const survivors = pipeline.runSync({ stream, block });
   return Array.from({ length: survivors.count }, (_, index) => {
     const set = survivors.labelsOf(index);
     return {

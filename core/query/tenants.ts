@@ -8,7 +8,6 @@ import { compileMatcher } from "../labels/matcher.ts";
 import type { StreamId } from "../model/block.ts";
 import type { Limits } from "../model/limits.ts";
 import type { Matcher } from "../model/matcher.ts";
-import type { Outline } from "../model/outline.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type { LogSource, Select, StreamSpans, StreamVolume } from "../ports/log-source.ts";
 
@@ -29,18 +28,11 @@ export class TenantSource implements LogSource {
   async streams(select: Select): Promise<StreamSpans[]> {
     const own = this.#own(select);
     if (own === undefined) return [];
-    const { test } = own;
-    // It asks for the label of the tenant, too.
-    const named = test && {
-      need: test.need,
-      wanted: (stream: StreamId, outline: Outline) => test.wanted(this.#named(stream), outline),
-    };
     // Another process would run the stages without that label.
     const found = await this.#source.streams({
       ...own,
-      test: named,
-      mayDelegate: false,
-      encodedReader: undefined,
+      allowsPushdown: false,
+      encodedPipeline: undefined,
     });
     return found.map(({ stream, spans }) => ({ stream: this.#named(stream), spans }));
   }

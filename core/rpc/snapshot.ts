@@ -18,13 +18,13 @@ export const MESSAGE_BYTES = 256 << 10;
 export const ALIVE_MS = 400;
 
 const OPENING = message({
-  /** Work and results have no form but that of one release. */
+  /** The version of plan messages. Earlier releases send their release number, which matches none. */
   release: [1, string],
   selector: [2, string],
   from: [3, int64],
   through: [4, int64],
   shards: [5, repeated(string)],
-  isCounting: [6, bool],
+  // Field 6 is reserved: earlier releases send it.
 });
 
 /** A stream is known by its place in the first answer. */

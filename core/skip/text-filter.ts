@@ -12,7 +12,6 @@
 
 import { utf8 } from "../bytes/text.ts";
 import type { Block } from "../model/block.ts";
-import type { Select } from "../ports/log-source.ts";
 
 const BITS_PER_GRAM = 2;
 /** Lines of few different grams are much like what is looked for among them: they get more bits, up to one for so many bytes. */
@@ -29,15 +28,6 @@ export function wantedOf(needles: readonly (readonly string[])[]): Wanted {
   return needles
     .map((texts) => texts.map((text) => gramsOf(utf8(text))))
     .filter((texts) => texts.every((grams) => grams.length > 0));
-}
-
-const wantedOfNeedles = new WeakMap<object, Wanted>();
-
-/** The same, made once for all chunks of a query. */
-export function wantedBy({ needles }: Pick<Select, "needles">): Wanted {
-  if (needles === undefined) return [];
-  if (!wantedOfNeedles.has(needles)) wantedOfNeedles.set(needles, wantedOf(needles));
-  return wantedOfNeedles.get(needles)!;
 }
 
 /** The longer ones first: they are the rarer. */

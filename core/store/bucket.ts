@@ -150,7 +150,15 @@ export class Bucket implements ChunkSink {
     const head = this.#head === undefined ? {} : { head: this.#head };
     const indexes = new Indexes({ files: this.files, owns, meter, ...known, ...head });
     const { chunks } = this;
-    const source = new StoreSource({ chunks, indexes, codecs, clock, limits, meter });
+    const source = new StoreSource({
+      chunks,
+      indexes,
+      segments: this.segments,
+      codecs,
+      clock,
+      limits,
+      meter,
+    });
     this.source = new MeteredSource(source, { meter, clock });
     this.spans = source.spans.bind(source);
   }

@@ -10,18 +10,17 @@ import {
   readTable,
 } from "../chunk/decode.ts";
 import { symbolsOf, withSymbols } from "../chunk/shared-symbols.ts";
+import { pickRows } from "../chunk/sort.ts";
 import type { Block } from "../model/block.ts";
 import { Corrupt } from "../model/errors.ts";
 import { addWarning, type ScanStats } from "../model/stats.ts";
 import type { Codecs } from "../ports/codecs.ts";
 import type { BlockHandle, HeldBlock, SpanData } from "../ports/log-source.ts";
-import type { RecentBlocks } from "./chunks/recent-blocks.ts";
 
 export interface OpenOptions {
   readonly codecs: Codecs;
   /** Those that decode blocks, where they are others. */
   readonly blockCodecs?: BlockCodecs;
-  readonly recent?: RecentBlocks | undefined;
   readonly stats?: ScanStats | undefined;
 }
 
@@ -39,19 +38,25 @@ export async function openSpan(data: SpanData, options: OpenOptions): Promise<Bl
 }
 
 function chunkHandles(
-  { name, chunk, only }: Extract<SpanData, { kind: "chunk" }>,
-  { codecs, blockCodecs = codecs, stats, recent }: OpenOptions,
+  { name, chunk, selection }: Extract<SpanData, { kind: "chunk" }>,
+  { codecs, blockCodecs = codecs, stats }: OpenOptions,
 ): BlockHandle[] {
-  const table = recent?.tableOf(chunk) ?? readTable(chunk);
+  const table = readTable(chunk);
   if (stats !== undefined) stats.chunksDownloaded++;
   // Damage is told now, and once. They are decoded for the first block that is: a query with a limit opens more chunks than it reads.
   if (table.symbols !== undefined && table.blocks.length > 0) packedSymbols(chunk, table.symbols);
   let read: ReturnType<typeof readSymbols> | undefined;
   const symbols = () => (read ??= readSymbols(chunk, table, codecs));
-  const blocks = only === undefined ? table.blocks : only.flatMap((at) => table.blocks[at] ?? []);
-  return blocks.map((meta) =>
-    chunkHandle(meta, { name, chunk, table, symbols, codecs: blockCodecs, stats, recent }),
-  );
+  const opened = { name, chunk, table, symbols, codecs: blockCodecs, stats };
+  return table.blocks.flatMap((meta, index) => {
+    const rows = selection?.[index] ?? "all";
+    if (rows === "all") return chunkHandle(meta, opened);
+    if (rows.length === 0) return [];
+    // The prefilter would renumber the rows.
+    const { sift: _, ...unfiltered }: BlockCodecs = blockCodecs;
+    const handle = chunkHandle(meta, { ...opened, codecs: unfiltered });
+    return { ...handle, read: async () => pickRows(await handle.read(), rows) };
+  });
 }
 
 interface Opened extends OpenOptions {
@@ -63,7 +68,7 @@ interface Opened extends OpenOptions {
 
 function chunkHandle(
   meta: ChunkTable["blocks"][number],
-  { name, chunk, table, symbols, codecs, stats, recent }: Opened,
+  { name, chunk, table, symbols, codecs, stats }: Opened,
 ): BlockHandle {
   const blame = (error: unknown): never => {
     throw error instanceof Corrupt ? new Corrupt(`chunk ${name}: ${error.message}`) : error;
@@ -81,10 +86,8 @@ function chunkHandle(
       stats.decompressedBytes += meta.uncompressedSize;
     }
     try {
-      const block = recent?.get(meta) ?? decode();
-      if (block instanceof Promise) return block.catch(blame);
-      if (stats !== undefined) recent?.keep(meta, block, stats);
-      return block;
+      const block = decode();
+      return block instanceof Promise ? block.catch(blame) : block;
     } catch (error) {
       return blame(error);
     }
@@ -109,6 +112,20 @@ function heldHandle(
     return decodeBlock(packed, { rows, uncompressedSize: bytes }, { ...rest, codecs: blockCodecs });
   };
   return { minTime, maxTime, rows, bytes, read };
+}
+
+/** A damaged block costs its own lines, not the query: the result names it. */
+export async function readOrWarn(
+  handle: BlockHandle,
+  stats: ScanStats,
+): Promise<Block | undefined> {
+  try {
+    return await handle.read();
+  } catch (error) {
+    if (!(error instanceof Corrupt)) throw error;
+    addWarning(stats, error.message);
+    return undefined;
+  }
 }
 
 /** Of a block that is decoded, and has rows. */

@@ -8,10 +8,12 @@ import { Away, Corrupt, LimitExceeded } from "../model/errors.ts";
 import type { LimitsOf } from "../model/limits.ts";
 import { addWarning } from "../model/stats.ts";
 import { msOf, nsOf } from "../model/time.ts";
+import type { ChunkIndex } from "../ports/chunk-index.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Codecs } from "../ports/codecs.ts";
 import type {
   LogSource,
+  RowSelection,
   Select,
   Span,
   SpanData,
@@ -19,12 +21,7 @@ import type {
   StreamVolume,
 } from "../ports/log-source.ts";
 import type { Meter } from "../ports/meter.ts";
-import type { CallOptions } from "../ports/object-store.ts";
-import { blocksLeft, isSelective, outlineInstead, shareLeft } from "../skip/consult.ts";
-import type { SkipFile } from "../skip/skip-file.ts";
-import { wantedBy } from "../skip/text-filter.ts";
 import type { ChunkStore } from "./chunks/chunks.ts";
-import { RecentBlocks } from "./chunks/recent-blocks.ts";
 import { LOOKED_AT_MAX, SmallChunks } from "./chunks/small-chunks.ts";
 import type { Indexes, IndexQuery } from "./index/indexes.ts";
 import { weigh } from "./index/weigh.ts";
@@ -39,6 +36,7 @@ const TYPICAL_KB = 1024;
 export interface StoreParts {
   readonly chunks: ChunkStore;
   readonly indexes: Indexes;
+  readonly segments?: ChunkIndex | undefined;
   readonly codecs: Codecs;
   readonly clock: Clock;
   readonly limits: LimitsOf;
@@ -48,7 +46,6 @@ export interface StoreParts {
 export class StoreSource implements LogSource {
   readonly #parts: StoreParts;
   readonly #small: SmallChunks;
-  readonly #recent = new RecentBlocks();
   #typicalKb = TYPICAL_KB;
 
   constructor(parts: StoreParts) {
@@ -72,27 +69,11 @@ export class StoreSource implements LogSource {
     const pacer = new Pacer(this.#parts.clock, select.signal);
     const streams: StreamSpans[] = [];
     for (const { stream, chunks } of found) {
-      const spans: Span[] = [];
-      for (const ref of chunks) {
-        const share = this.#shareOf(select, stream, ref);
-        if (share > 0) spans.push(this.#span(select, stream, ref, share));
-      }
-      streams.push({ stream, spans });
+      streams.push({ stream, spans: chunks.map((ref) => this.#span(select, stream, ref)) });
       const turn = pacer.step();
       if (turn !== undefined) await turn;
     }
     return streams;
-  }
-
-  /** Which part of a chunk is worth a look, where a skip file in memory says it: a span costs ten times as much. */
-  #shareOf(select: Select, { fingerprint }: StreamId, ref: ChunkRef): number {
-    if (wantedBy(select).length === 0) return 1;
-    const filters = this.#parts.chunks.skips.heldFilters({
-      tenant: select.tenant,
-      fingerprint,
-      ref,
-    });
-    return filters === undefined ? 1 : shareLeft(filters, select);
   }
 
   labelNames(select: Select): Promise<string[]> {
@@ -127,59 +108,32 @@ export class StoreSource implements LogSource {
     return refs.map((ref) => this.#span(select, stream, ref));
   }
 
-  #span(select: Select, stream: StreamId, ref: ChunkRef, share = 1): Span {
+  #span(select: Select, { fingerprint }: StreamId, ref: ChunkRef): Span {
     let held = 0;
     const kb = ref.entries === 0 ? Math.ceil(this.#typicalKb) : ref.kb;
-    const place = { tenant: select.tenant, fingerprint: stream.fingerprint, ref };
-    const data = async () => {
-      const found = await this.#wanted(select, stream, place);
-      held = found?.chunk.length ?? 0;
-      if (held > 0)
-        this.#typicalKb += (Math.max(TYPICAL_KB, held / PACKED_PER_KB) - this.#typicalKb) / 8;
-      return found?.share === undefined ? found : { ...found, share: found.share / share };
+    const stored = { tenant: select.tenant, fingerprint, ref, index: this.#parts.segments };
+    const data = async (selection?: RowSelection) => {
+      const found = await this.#fetch(select, stored);
+      if (found === undefined) return undefined;
+      held = found.chunk.length;
+      this.#typicalKb += (Math.max(TYPICAL_KB, held / PACKED_PER_KB) - this.#typicalKb) / 8;
+      return { ...found, selection };
     };
     return {
-      ref,
+      stored,
       minTime: nsOf(ref.fromMs),
       // The index rounds up to the millisecond, so this bound is never too early.
       maxTime: nsOf(ref.throughMs),
       bytes: kb * PACKED_PER_KB,
-      lineBytes: 1024 * kb * share,
+      lineBytes: 1024 * kb,
       held: () => held,
-      open: async () => {
-        const found = await data();
-        const options = { codecs: this.#parts.codecs, stats: select.stats, recent: this.#recent };
+      open: async (selection) => {
+        const found = await data(selection);
+        const options = { codecs: this.#parts.codecs, stats: select.stats };
         return found === undefined ? [] : await openSpan(found, options);
       },
       data,
-      outline: async (need) => {
-        const skip = await this.#skipOf(select, place);
-        return skip && (await outlineInstead(skip, need, { ...this.#parts, select }));
-      },
-      digests: async () => (await this.#skipOf(select, place))?.digests(this.#parts.codecs),
     };
-  }
-
-  /** The chunk, with the blocks that may have what is looked for; undefined when none has. */
-  async #wanted(
-    select: Select,
-    stream: StreamId,
-    place: ChunkPlace,
-  ): Promise<StoredSpan | undefined> {
-    if (!isSelective(select)) return await this.#fetch(select, place);
-    const { skips } = this.#parts.chunks;
-    const early = skips.earlyFilters(place);
-    const skip = early ? { filters: early } : await skips.get(place, callOf(select));
-    if (skip === undefined) return await this.#fetch(select, place);
-    const only = await blocksLeft(skip, stream, { ...this.#parts, select });
-    if (only.length === 0) return undefined;
-    const found = await this.#fetch(select, place);
-    return found && { ...found, only, share: only.length / skip.filters.length };
-  }
-
-  async #skipOf(select: Select, place: ChunkPlace): Promise<SkipFile | undefined> {
-    const { skips } = this.#parts.chunks;
-    return skips.held(place) ?? (await skips.get(place, callOf(select)));
   }
 
   /** The chunk's bytes. One bad object costs its own lines, not the query: the answer names it. */
@@ -187,7 +141,7 @@ export class StoreSource implements LogSource {
     const { chunks, clock } = this.#parts;
     const started = clock.ticksMs();
     try {
-      const object = await chunks.get(place, signal);
+      const object = await chunks.get(place, signal, stats);
       if (stats !== undefined) stats.chunksDownloadMs += clock.ticksMs() - started;
       if (object === undefined) throw new Corrupt("no such object");
       return { kind: "chunk", name: chunks.keyOf(place), chunk: object.chunk };
@@ -203,10 +157,6 @@ export class StoreSource implements LogSource {
       return undefined;
     }
   }
-}
-
-function callOf({ signal }: Select): CallOptions {
-  return signal === undefined ? {} : { signal };
 }
 
 type StoredSpan = Extract<SpanData, { kind: "chunk" }>;

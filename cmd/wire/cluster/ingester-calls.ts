@@ -2,6 +2,7 @@
 import type { LimitsOf } from "../../../core/model/limits.ts";
 import type { LogSource } from "../../../core/ports/log-source.ts";
 import type { RpcHandlers } from "../../../core/ports/rpc.ts";
+import { PLAN_VERSION } from "../../../core/query/plan/message.ts";
 import type { QueryMemory } from "../../../core/query/runtime/query-memory.ts";
 import type { Follow } from "../../../core/query/tail.ts";
 import { followIngesters } from "../../../core/roles/ingester-client/follow-ingesters.ts";
@@ -11,7 +12,6 @@ import { serveIngester } from "../../../core/roles/ingester-server/ingester-serv
 import type { ReadFrom } from "../../../core/settings/querier-sources.ts";
 import { NamedChunks } from "../../../core/store/chunks/named-chunks.ts";
 import type { Buckets } from "../../../core/store/objects/buckets.ts";
-import { VERSION } from "../../common/version.ts";
 import type { IngesterParts } from "../ingest/ingester.ts";
 import { runtime } from "../runtime.ts";
 import type { Cluster } from "./cluster.ts";
@@ -21,7 +21,7 @@ export function ingesterCalls(
   { limits, memory }: { readonly limits: LimitsOf; readonly memory: QueryMemory },
 ): RpcHandlers {
   const { search, clock, codecs, workers } = runtime;
-  const snapshots = { release: VERSION, codecs, workers, memory };
+  const snapshots = { release: PLAN_VERSION, codecs, workers, memory };
   return serveIngester(ingester, { source, limits, search, clock, uploaded }, snapshots);
 }
 
@@ -43,7 +43,7 @@ export function sourcesOf(
 ): ReadFrom {
   const store = index;
   const ring = rings.ring("ingester");
-  const asked = new IngestersSource({ ring, peers, clock: runtime.clock, release: VERSION });
+  const asked = new IngestersSource({ ring, peers, clock: runtime.clock, release: PLAN_VERSION });
   const all = new IngestersWithin(asked, { withinMs, clock: runtime.clock });
   const named = new NamedChunks({ buckets, index, names: (select) => all.chunkNames(select) });
   if (memory === undefined) return { ingester: all, store, named };

@@ -25,7 +25,6 @@ import { startWithMissedDeletes } from "../compactor/missed-deletes.ts";
 import { packingBeside } from "../compactor/packing.ts";
 import type { AppSettings } from "../config.ts";
 import { runtime } from "../runtime.ts";
-import { heldSkipFiles } from "../storage/skip-files.ts";
 import { isPrepared, openShutdownMarker, stopIngester } from "./shutdown-marker.ts";
 
 /** Clients and proxies wait so long for an answer. */
@@ -88,8 +87,7 @@ export function openIngester(settings: AppSettings, told: IngesterTold): Ingeste
   const life = new IngesterLife(ingester, uploaded, disk);
   const folder = loaded.config.text("ingester.shutdown_marker_path");
   const marker = openShutdownMarker(folder, meter);
-  const skips = heldSkipFiles(loaded.config, { ingester, buckets });
-  const source = new ReplayedSource(new IngesterSource(ingester, skips), life.replayed);
+  const source = new ReplayedSource(new IngesterSource(ingester), life.replayed);
   return { ingester, life, source, uploaded, patterns, buckets, marker, journal, place };
 }
 

@@ -16,7 +16,6 @@ import { COMMAND_LIMITS } from "../query/command-limits.ts";
 import { runtime } from "../runtime.ts";
 import { assertBucketExists, assertCanBeWritten } from "./bucket-exists.ts";
 import { commandSegments } from "./segments.ts";
-import { makeSkipFile } from "./skip-files.ts";
 import { openStore } from "./store.ts";
 import { type ConfiguredStore, type PeriodStore, storeOfConfig } from "./store-config.ts";
 
@@ -149,7 +148,6 @@ function makeBucket(
     ...(schema !== undefined && { schema }),
     ...(periods !== undefined && { periods }),
     ...(indexObjects !== undefined && { indexObjects }),
-    makeSkipFile,
     segments: commandSegments(),
     ...parts,
     keeping,

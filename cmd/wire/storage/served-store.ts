@@ -25,7 +25,7 @@ import { runtime } from "../runtime.ts";
 import { bucketsOf } from "./bucket.ts";
 import { behindCaches, memoryCache } from "./caches.ts";
 import { serverSegments } from "./segments.ts";
-import { IN_IDLE_TIME, skipCacheBytes, skippingOf } from "./skip-files.ts";
+import { skipCacheBytes, skippingOf } from "./skip-files.ts";
 import type { ConfiguredStore, PeriodStore } from "./store-config.ts";
 
 export interface ServedStoreParts {
@@ -98,7 +98,6 @@ export class ServedStore {
       memory: memoryCache(config),
       isQueried: parts.roles.includes("querier"),
       skipCacheBytes: skipCacheBytes(config) / storage.stores.length,
-      ...IN_IDLE_TIME,
       ...skippingOf(config),
       cacheBytes: chunkCacheBytes(config) / storage.stores.length,
       impatient: true,

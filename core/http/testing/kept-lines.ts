@@ -2,7 +2,6 @@
 import { portableSearch } from "../../bytes/search.ts";
 import { portableCodecs } from "../../compress/table.ts";
 import { Flusher } from "../../ingester/flush.ts";
-import { HeldSkipFiles } from "../../ingester/held-skip-files.ts";
 import { Ingester } from "../../ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../../ingester/settings.ts";
 import { IngesterSource } from "../../ingester/source.ts";
@@ -13,18 +12,17 @@ import { SINGLE_TENANT, type Tenant } from "../../model/tenant.ts";
 import { SILENT } from "../../ports/journal.ts";
 import { UNMETERED } from "../../ports/meter.ts";
 import { inlineWorkers } from "../../ports/workers.ts";
-import { doPart } from "../../query/exchange/run-task.ts";
+import { runTask } from "../../query/exchange/run-task.ts";
 import { sharedTask } from "../../query/exchange/shared-task.ts";
-import type { PartWorkers } from "../../query/exchange/tasks.ts";
+import type { TaskWorkers } from "../../query/exchange/tasks.ts";
 import { Querier } from "../../query/service.ts";
-import { doSkipPart } from "../../query/skip-part.ts";
 import { isClose } from "../../query/testing/close.ts";
 import { blockOf, type TestEntry } from "../../query/testing/memory-scanner.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { SIM_SCHEMA } from "../../sim/schema.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
-import { makeSkipFile } from "../../skip/make-file.ts";
 import { Bucket } from "../../store/bucket.ts";
+import { startInlineBuild } from "../../store/segments/build.ts";
 
 export const SECOND = 1_000_000_000n;
 export const EPOCH = 1_700_002_800n * SECOND;
@@ -46,7 +44,7 @@ export interface Cut {
   readonly flushed: number;
   /** Whether what is flushed stays in memory, too, so that both places have it. */
   readonly twice: boolean;
-  /** Whether chunks have skip files. */
+  /** Whether chunks have index segments. */
   readonly skips: boolean;
   /** Lines come in as they are given, so that blocks and chunks may overlap. */
   readonly asGiven?: boolean;
@@ -63,11 +61,11 @@ export const MEMORY: Cut = {
 };
 
 /** What parts are given and give goes through here as it would to another thread. */
-export function elsewhere(clock: SimClock): PartWorkers {
+export function elsewhere(clock: SimClock): TaskWorkers {
   const tools = { codecs: portableCodecs, search: portableSearch, clock };
   return inlineWorkers(
     async (task, signal) =>
-      structuredClone(await doPart(structuredClone(sharedTask(task)), tools, signal)),
+      structuredClone(await runTask(structuredClone(sharedTask(task)), tools, signal)),
     3,
   );
 }
@@ -76,7 +74,7 @@ export function elsewhere(clock: SimClock): PartWorkers {
 export async function querierOf(
   given: readonly TestEntry[],
   cut: Cut,
-  partBytes?: number,
+  taskBytes?: number,
 ): Promise<Querier> {
   const clock = new SimClock(EPOCH + 120n * SECOND);
   const parts = {
@@ -93,8 +91,7 @@ export async function querierOf(
     indexPrefix: "index/",
     uploader: "m-1",
     ...(cut.skips && {
-      makeSkipFile: (chunk, filters) =>
-        makeSkipFile(chunk, { codecs: portableCodecs, search: portableSearch }, filters),
+      segments: { startBuild: () => startInlineBuild(portableCodecs) },
     }),
   });
   const { blockSize: chunkBlockSize, targetSize: chunkTargetSize } = cut;
@@ -106,30 +103,13 @@ export async function querierOf(
   await push(ingester, first, cut);
   await new Flusher(ingester, bucket).sweep({ force: true });
   if (cut.twice) await push(ingester, first, cut);
-  const memory = new IngesterSource(ingester, cut.skips ? heldSkips(ingester, bucket) : undefined);
-  const middle = (count + given.length) >> 1;
-  for (const some of [given.slice(count, middle), given.slice(middle)]) {
-    await push(ingester, some, cut);
-    if (!cut.skips) continue;
-    // Blocks in memory get theirs after a query.
-    const all = { matchers: [], from: 0n, through: 2n * EPOCH, isCounting: true };
-    await memory.streams({ tenant: SINGLE_TENANT, ...all });
-    await clock.advance(2000);
-  }
+  const memory = new IngesterSource(ingester);
+  await push(ingester, given.slice(count), cut);
   // What is flushed stays in memory for a while. Without it all lines come from the bucket.
   const isGone = cut.flushed === 10 && !cut.twice && !cut.retained;
   const sources = [...(isGone ? [] : [memory]), bucket.source];
-  const inParts = partBytes === undefined ? {} : { partBytes, workers: elsewhere(clock) };
+  const inParts = taskBytes === undefined ? {} : { taskBytes, workers: elsewhere(clock) };
   return new Querier({ sources, limits: LIMITS, clock, search: portableSearch, ...inParts });
-}
-
-export function heldSkips(ingester: Ingester, bucket: Bucket): HeldSkipFiles {
-  const tools = { codecs: portableCodecs, search: portableSearch };
-  return new HeldSkipFiles(ingester, {
-    make: async (lines, filters) => (await doSkipPart({ lines, filters }, tools)).bytes,
-    stored: () => bucket.chunks.skips,
-    bytesMax: 1 << 24,
-  });
 }
 
 /** Pushes lines in the order of time, so that those of one moment come in the order given. */

@@ -16,9 +16,9 @@ import { SCHEMA_V13, TestIngesters, type TestOptions } from "../../roles/testing
 import { SimClock } from "../../sim/clock.ts";
 import type { Random } from "../../sim/random.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
-import { makeSkipFile } from "../../skip/make-file.ts";
 import { Bucket } from "../../store/bucket.ts";
-import { EPOCH, elsewhere, heldSkips, push, SECOND } from "./kept-lines.ts";
+import { startInlineBuild } from "../../store/segments/build.ts";
+import { EPOCH, elsewhere, push, SECOND } from "./kept-lines.ts";
 
 /** What an ingester is sent, in this order. After so many entries it stores all that it has. */
 export interface Replica {
@@ -56,12 +56,11 @@ export async function clusterOf(replicas: readonly Replica[], options: ReplicaOp
   const bucket = new Bucket({
     ...{ schema: SCHEMA_V13, limits, codecs, clock: new SimClock(now), journal: SILENT },
     ...{ objects: new MemoryObjectStore(), form: "plain", indexPrefix: "index/", uploader: "a" },
-    ...(hasSkipFiles && { makeSkipFile: (chunk) => makeSkipFile(chunk, { codecs, search }) }),
+    ...(hasSkipFiles && { segments: { startBuild: () => startInlineBuild(codecs) } }),
   });
   const ingesters = new TestIngesters(replicas.length, {
     ...{ now, sliceBytes: 8000, ...options },
     settings: { chunkBlockSize: 12_000, chunkEncoding: "none", ...options.settings },
-    ...(hasSkipFiles && { skipsOf: (ingester) => heldSkips(ingester, bucket) }),
   });
   for (const [index, { entries, flushes = [] }] of replicas.entries()) {
     const { ingester } = ingesters.members[index]!;
@@ -78,6 +77,6 @@ export async function clusterOf(replicas: readonly Replica[], options: ReplicaOp
   const filters = { of: async () => filter, problemsOf: async () => [] };
   const sources = [ingesters.source, bucket.source].map((one) => new FilteredSource(one, filters));
   const workers = elsewhere(clock);
-  const querier = new Querier({ sources, limits, clock, search, workers, partBytes: 30_000 });
+  const querier = new Querier({ sources, limits, clock, search, workers, taskBytes: 30_000 });
   return { ingesters, querier, bucket };
 }

@@ -29,7 +29,14 @@ export interface Program {
   readonly work: readonly RowStage[];
 }
 
+/** Replaces a stage that runs row by row; undefined keeps it. Called in the order of execution. */
+export type Substitute = (
+  stage: LokiStage,
+  context: { readonly hints: Hints; readonly names: Names },
+) => RowStage | undefined;
+
 interface Context {
+  readonly substitute: Substitute | undefined;
   readonly search: ByteSearch;
   readonly hints: Hints;
   readonly names: Names;
@@ -42,7 +49,8 @@ export function compileStages(stages: readonly LokiStage[], context: Context): P
   const filters = filtersOf(first!, context);
   const work = workOf(first!, context);
   for (const segment of rest) {
-    work.push(...filtersOf(segment, context).map((filter) => new LineFilterRun(filter)));
+    for (const [at, filter] of filtersOf(segment, context).entries())
+      work.push(context.substitute?.(segment.filters[at]!, context) ?? new LineFilterRun(filter));
     work.push(...workOf(segment, context));
   }
   return { filters, work };
@@ -55,9 +63,11 @@ function filtersOf({ filters }: Segment, { search }: Context): LineFilter[] {
 function workOf({ work }: Segment, context: Context): RowStage[] {
   return work.flatMap((stage) => {
     const built = makeOf([stage], () => build(stage, context));
-    if (!TRAITS[stage.kind].isParser) return [built];
+    const { isParser } = TRAITS[stage.kind];
     // Parsers whose labels nobody asks for are built, to see whether they can be, and left out.
-    return context.hints.skip ? [] : [new EarlyFilters(earlyTests(stage, context)), built];
+    if (isParser && context.hints.skip) return [];
+    const own = context.substitute?.(stage, context) ?? built;
+    return isParser ? [new EarlyFilters(earlyTests(stage, context)), own] : [own];
   });
 }
 

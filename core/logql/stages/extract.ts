@@ -7,6 +7,7 @@ import type { Block, StreamId } from "../../model/block.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Grouping, RangeAggregation, RangeOp, VectorAggregation } from "../syntax/ast.ts";
 import { countsBytes } from "../syntax/ast.ts";
+import type { Hints } from "./hints.ts";
 import { metricHints } from "./hints.ts";
 import type { LabelSet } from "./label-set.ts";
 import type { Projection } from "./label-shape.ts";
@@ -15,6 +16,7 @@ import { MetadataNeed } from "./metadata.ts";
 import { Names } from "./names.ts";
 import { splitTail } from "./pipeline.ts";
 import { PipelineError } from "./pipeline-error.ts";
+import type { LokiStage } from "./reorder.ts";
 import { withoutIdleFormats } from "./reorder.ts";
 import type { Row } from "./row.ts";
 import { lineSizes, NO_SAMPLES, ones, type Samples } from "./samples.ts";
@@ -31,6 +33,8 @@ export interface ExtractorOptions extends MachineOptions {
   readonly counts?: Counts;
   /** A row that failed in a stage gives a sample all the same: the failure is in its labels. */
   readonly keepsFailures?: boolean;
+  /** The labels that samples keep, in place of the aggregation's grouping. Parsers are not affected. */
+  readonly output?: Grouping | undefined;
 }
 
 const PUSHED: ReadonlySet<RangeOp> = new Set<RangeOp>([
@@ -72,17 +76,13 @@ export class Extractor {
   readonly #streams = new WeakMap<StreamId, StreamExtractor>();
 
   constructor(aggregation: RangeAggregation, options: ExtractorOptions) {
-    const { range } = aggregation;
-    const { stages: all, tail } = splitTail(range.log.stages);
-    if (tail.length > 0) throw new BadRequest(`${tail[0]!.kind} cannot be part of a metric query`);
+    const { unwrap } = aggregation.range;
     const isBytes = countsBytes(aggregation.op);
-    const stages = isBytes ? all : withoutIdleFormats(all);
-    const grouping = sampleGrouping(aggregation);
-    const { unwrap } = range;
+    const stages = sampleStages(aggregation);
     const names = new Names();
-    const hints = metricHints({ stages, unwrap, grouping, fieldsOf: templateFields });
+    const hints = sampleHints(aggregation);
     this.#value = unwrap !== undefined ? new UnwrapValue(unwrap, names) : isBytes ? "bytes" : "one";
-    this.#projection = projectionOf(grouping, names);
+    this.#projection = projectionOf(options.output ?? sampleGrouping(aggregation), names);
     this.#machine = new Machine(names, stages, hints, options);
     const onlyFilters = stages.every(({ kind }) => TRAITS[kind].isFilter);
     this.#metadata = new MetadataNeed(onlyFilters ? hints.wanted : undefined);
@@ -203,7 +203,23 @@ export function sampleGrouping({ op, grouping, range }: RangeAggregation): Group
   return { without: true, names: [...(grouping?.names ?? []), range.unwrap.name] };
 }
 
-function projectionOf(grouping: Grouping | undefined, names: Names): Projection {
+/** The stages that run for an aggregation. */
+export function sampleStages({ op, range }: RangeAggregation): LokiStage[] {
+  const { stages, tail } = splitTail(range.log.stages);
+  if (tail.length > 0) throw new BadRequest(`${tail[0]!.kind} cannot be part of a metric query`);
+  return countsBytes(op) ? stages : withoutIdleFormats(stages);
+}
+
+export function sampleHints(aggregation: RangeAggregation): Hints {
+  return metricHints({
+    stages: sampleStages(aggregation),
+    unwrap: aggregation.range.unwrap,
+    grouping: sampleGrouping(aggregation),
+    fieldsOf: templateFields,
+  });
+}
+
+export function projectionOf(grouping: Grouping | undefined, names: Names): Projection {
   if (grouping === undefined) return { kind: "all" };
   const ids = grouping.names.map((name) => names.id(name));
   return grouping.without

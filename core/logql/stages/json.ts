@@ -38,7 +38,7 @@ export interface JsonOptions {
 }
 
 /** Objects deeper than this are passed over: names grow with the depth, and so would memory with its square. */
-const DEPTH_MAX = 128;
+export const DEPTH_MAX = 128;
 
 /** Instead of an offset: how the line ended, or the complement of an index into what went wrong. */
 const DONE = -100;

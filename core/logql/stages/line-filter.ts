@@ -98,7 +98,7 @@ function requiredOf(regex: Regex, search: ByteSearch): LineTest[] {
 }
 
 /** Single texts that every match has, besides those that tell most. */
-export function furtherTextsOf(regex: Regex): (readonly string[])[] {
+function furtherTextsOf(regex: Regex): (readonly string[])[] {
   return regex
     .literalSets()
     .slice(1)

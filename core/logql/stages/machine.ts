@@ -2,6 +2,7 @@
 import { TemplateEffort } from "../../golang/template/limits.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
+import type { Substitute } from "./compile.ts";
 import { builderHints, compileStages } from "./compile.ts";
 import { DETAILS, ERROR } from "./error-labels.ts";
 import { Growth } from "./growth.ts";
@@ -28,6 +29,7 @@ export interface MachineOptions {
   readonly categorize?: boolean;
   /** Memory that the different label sets of the query may take. */
   readonly labelBytesMax?: number;
+  readonly substitute?: Substitute;
 }
 
 /** Rows of a block: [first, end). */
@@ -60,6 +62,7 @@ export class Machine {
     this.names = names;
     const { filters, work } = compileStages(stages, {
       search: options.search,
+      substitute: options.substitute,
       templates: {
         growth: new Growth(),
         effort: this.#effort,
@@ -104,6 +107,11 @@ export class Machine {
   /** Runs the other stages on one row. False when one of them drops it. */
   process(block: Block, index: number, base: StreamBase): boolean {
     this.row.reset(block, index, base);
+    return this.runStages();
+  }
+
+  /** The same for the row as the caller has set it up. */
+  runStages(): boolean {
     this.#effort.begin(this.row.storedSize);
     for (const stage of this.work) if (!stage.run(this.row)) return false;
     return true;

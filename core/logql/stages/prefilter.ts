@@ -98,7 +98,7 @@ function needsOf(filter: LabelFilter): Need[] {
   return literals === undefined ? [] : [{ name, literals }];
 }
 
-export function literalsOf(simplified: Simplified): string[] | undefined {
+function literalsOf(simplified: Simplified): string[] | undefined {
   switch (simplified.kind) {
     case "contains":
     case "equals":

@@ -14,6 +14,10 @@ const CONVERSIONS: Readonly<Record<NonNullable<Unwrap["conversion"]>, Quantity>>
   duration_seconds: QUANTITIES.duration,
 };
 
+export function unwrapQuantity({ conversion }: Unwrap): Quantity {
+  return conversion === undefined ? QUANTITIES.number : CONVERSIONS[conversion];
+}
+
 export class UnwrapValue {
   readonly #id: number;
   readonly #conversion: Quantity;
@@ -21,8 +25,7 @@ export class UnwrapValue {
 
   constructor(unwrap: Unwrap, names: Names) {
     this.#id = names.id(unwrap.name);
-    this.#conversion =
-      unwrap.conversion === undefined ? QUANTITIES.number : CONVERSIONS[unwrap.conversion];
+    this.#conversion = unwrapQuantity(unwrap);
     this.#filters = unwrap.filters.map((filter) => compileLabelFilter(filter, names));
   }
 

@@ -1,21 +1,13 @@
-/**
- * Leaves lines of a metric query to the process that has them, for the times in which nobody else has any that it lacks. Copies
- * are left out before (without-copies.ts), so that this is nearly all:
- *
- *     stored      |-----------|
- *     ingester a           |~~|========= collected by a =========|~~|
- *     ingester b                                                 |~~|        ~~ fetched, and told apart by their text
- */
-import { decodePlain, encodePlain } from "../../bytes/plain-data.ts";
 import type { RemoteReader, Span, StreamWindow } from "../../ports/log-source.ts";
-import type { MetricWork } from "../metric-work.ts";
+import type { MetricResult } from "../operators/partial-aggregate.ts";
+import { decodeMessage, encodeMessage } from "../plan/message.ts";
+import type { MetricFragment } from "../plan/physical.ts";
 import { byLow, cutTo, inWholeMs, type OrderedSpan, type ScanBounds } from "../scan/scan-order.ts";
 import type { SpansInOrder } from "./partition.ts";
-import type { MetricResult } from "./tasks.ts";
 
 type Remote = NonNullable<Span["remote"]>;
 
-export class Delegation {
+export class Pushdown {
   readonly #windows = new Map<RemoteReader, StreamWindow[]>();
 
   /** Gives what is left to be read here. */
@@ -36,9 +28,10 @@ export class Delegation {
   }
 
   /** Has all that was taken collected, by each reader at once. */
-  start(work: MetricWork): Promise<MetricResult>[] {
+  start({ scan, leaves, steps }: MetricFragment): Promise<MetricResult>[] {
     return Array.from(this.#windows, async ([reader, windows]) => {
-      return decodePlain(await reader.collect(encodePlain(work), windows)) as MetricResult;
+      const fragment = encodeMessage({ scan, leaves, steps });
+      return decodeMessage<MetricResult>(await reader.collect(fragment, windows));
     });
   }
 

@@ -1,27 +1,27 @@
 /** Runs one task of a query, of any kind (tasks.ts), here or on another thread. */
 
-import { doTextPart } from "../files/text-part.ts";
-import { doFilterPart } from "../filter-part.ts";
-import { doMetricPart } from "../metric-part.ts";
-import { doSkipPart } from "../skip-part.ts";
-import type { PartTools } from "./part-source.ts";
-import type { PartResult, PartTask } from "./tasks.ts";
+import { inlineWorkers } from "../../ports/workers.ts";
+import { runTextTask } from "../files/text-part.ts";
+import { runFilterTask, runMetricTask } from "./scan-tasks.ts";
+import type { TaskTools } from "./task-spans.ts";
+import type { QueryTask, TaskResult, TaskWorkers } from "./tasks.ts";
 
-export async function doPart(
-  task: PartTask,
-  tools: PartTools,
+export async function runTask(
+  task: QueryTask,
+  tools: TaskTools,
   signal: AbortSignal,
-): Promise<PartResult> {
+): Promise<TaskResult> {
   switch (task.kind) {
     case "metric":
-      return await doMetricPart(task, tools, signal);
+      return await runMetricTask(task, tools, signal);
     case "filter":
-      return await doFilterPart(task, tools, signal);
+      return await runFilterTask(task, tools, signal);
     case "text":
-      return await doTextPart(task, tools, signal);
-    case "skip":
-      return await doSkipPart(task, tools);
-    case "pack":
-      return { packed: await tools.codecs.compress(task.encoding, task.bytes, task) };
+      return await runTextTask(task, tools, signal);
   }
+}
+
+/** Runs tasks on the calling thread. */
+export function inlineExchange(tools: TaskTools): TaskWorkers {
+  return inlineWorkers((task, signal) => runTask(task, tools, signal));
 }

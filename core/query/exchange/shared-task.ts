@@ -5,21 +5,19 @@
 import { shared } from "../../bytes/copy.ts";
 import { sharedSymbols, withSymbols } from "../../chunk/shared-symbols.ts";
 import type { HeldBlock } from "../../ports/log-source.ts";
-import type { PartSpan, PartTask } from "./tasks.ts";
+import type { QueryTask, TaskSpan } from "./tasks.ts";
 
 /** A smaller buffer is copied sooner than shared memory is made. */
 const SHARED_MIN = 32 << 10;
 const SYMBOLS_MIN = 256;
 
-export function sharedTask(task: PartTask): PartTask {
-  if (task.kind === "skip" && !(task.lines instanceof Uint8Array))
-    return { ...task, lines: task.lines.map(withSharedSymbols) };
+export function sharedTask(task: QueryTask): QueryTask {
   if (task.kind !== "metric" && task.kind !== "filter") return task;
   const streams = task.streams.map((one) => ({ ...one, spans: one.spans.map(sharedSpan) }));
   return { ...task, streams };
 }
 
-function sharedSpan(span: PartSpan): PartSpan {
+function sharedSpan(span: TaskSpan): TaskSpan {
   const { data } = span;
   if (data.kind !== "held") return span;
   return { ...span, data: { ...data, blocks: data.blocks.map(sharedBlock) } };

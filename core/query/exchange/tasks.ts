@@ -1,33 +1,30 @@
-/**
- * Parts of queries as plain data: which lines, where their bytes lie, what is asked of them. A part is done on
- * this thread, on another one, or on another member; what comes back is plain data too.
- */
+/** Tasks: parts of a scan as plain data, which run on this thread or on another. */
 
 import type { MemoryClaim } from "../../concurrency/memory-pool.ts";
 import type { ClockState } from "../../logfile/line-clock.ts";
 import type { LogExpr } from "../../logql/syntax/ast.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import type { ScanStats } from "../../model/stats.ts";
-import type { Encoding } from "../../ports/codecs.ts";
-import type { HeldBlock, Span, SpanData } from "../../ports/log-source.ts";
+import type { Span, SpanData } from "../../ports/log-source.ts";
 import type { Workers } from "../../ports/workers.ts";
-import type { Filters } from "../../skip/block-filters.ts";
-import type { MetricPart, MetricWork } from "../metric-work.ts";
+import type { MetricResult } from "../operators/partial-aggregate.ts";
+import type { MetricScan } from "../plan/physical.ts";
+import type { LiteralSet } from "../plan/predicate.ts";
 
-export type PartTask = MetricTask | FilterTask | SkipTask | PackTask | TextTask;
-export type PartResult = MetricResult | FilterResult | SkipResult | PackResult | TextResult;
-export type PartWorkers = Workers<PartTask, PartResult>;
+export type QueryTask = MetricTask | FilterTask | TextTask;
+export type TaskResult = MetricResult | FilterResult | TextResult;
+export type TaskWorkers = Workers<QueryTask, TaskResult>;
 
-/** Bytes of lines that a part has: enough that telling a thread of it is nothing beside the work. */
-export const PART_BYTES = 8 << 20;
+/** Bytes of lines in a task: enough that sending it to a thread costs little beside the work. */
+export const TASK_BYTES = 8 << 20;
 
-export interface PartStream {
+export interface TaskStream {
   readonly stream: StreamId;
   /** Oldest data first: of entries of one moment it tells which came before. */
-  readonly spans: readonly PartSpan[];
+  readonly spans: readonly TaskSpan[];
 }
 
-export type PartSpan = Pick<Span, "minTime" | "maxTime" | "isFilling"> & {
+export type TaskSpan = Pick<Span, "minTime" | "maxTime" | "isFilling"> & {
   readonly data: SpanData;
   /** It may have rows beyond its bounds, which are another part's. */
   readonly isCut?: boolean;
@@ -36,8 +33,8 @@ export type PartSpan = Pick<Span, "minTime" | "maxTime" | "isFilling"> & {
 /** Lines of a metric query, to be collected. */
 export interface MetricTask {
   readonly kind: "metric";
-  readonly work: MetricWork;
-  readonly streams: readonly PartStream[];
+  readonly plan: MetricScan;
+  readonly streams: readonly TaskStream[];
   /** Roughly: what reading them takes. */
   readonly lineBytes: number;
   /** The memory that it may hold; 0 is no limit. */
@@ -46,63 +43,31 @@ export interface MetricTask {
   readonly claim?: MemoryClaim;
 }
 
-export interface MetricResult {
-  readonly part: MetricPart;
-  readonly stats: ScanStats;
-}
-
-/** A span of which a log query wants some rows: all others stay where they were read. */
+/** Spans of a log query, of which only the rows that pass its pipeline are returned. */
 export interface FilterTask {
   readonly kind: "filter";
   readonly log: LogExpr;
+  readonly literals: readonly LiteralSet[];
   /** First nanosecond wanted, and the first that is not any more. */
   readonly from: bigint;
   readonly through: bigint;
-  /** One stream with one span. */
-  readonly streams: readonly PartStream[];
+  /** Each has one span at most. */
+  readonly streams: readonly TaskStream[];
   readonly lineBytes: number;
 }
 
 export interface FilterResult {
-  /** In the order of the span's blocks; those without such rows are left out. */
-  readonly blocks: readonly Block[];
+  /** For each of the task's streams, the matches of each block that has any. */
+  readonly blocks: Block[][];
   /** Rows that were looked at. */
   readonly rows: number;
   readonly stats: ScanStats;
 }
 
-/** A chunk that gets a skip file, or blocks in memory. */
-export interface SkipTask {
-  readonly kind: "skip";
-  readonly lines: Uint8Array | readonly HeldBlock[];
-  /** Those that blocks have already. */
-  readonly filters?: Filters | undefined;
-  /** Nobody waits for it: it has the time that others leave. */
-  readonly isIdle: boolean;
-  readonly lineBytes: number;
-}
-
-export interface SkipResult {
-  readonly bytes: Uint8Array | undefined;
-}
-
-/** A block that is compressed. */
-export interface PackTask {
-  readonly kind: "pack";
-  readonly encoding: Encoding;
-  readonly hard: boolean;
-  readonly bytes: Uint8Array;
-  readonly lineBytes: number;
-}
-
-export interface PackResult {
-  readonly packed: Uint8Array;
-}
-
 /** Whole lines of a log file for a metric query. */
 export interface TextTask {
   readonly kind: "text";
-  readonly work: MetricWork;
+  readonly plan: MetricScan;
   readonly stream: StreamId;
   readonly text: Uint8Array;
   /** What is known of the log's times where the text begins. */

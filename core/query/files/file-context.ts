@@ -3,10 +3,9 @@
 import { Pacer } from "../../concurrency/pacer.ts";
 import { joinEvents } from "../../logfile/events.ts";
 import { LineBounds } from "../../logfile/line-pieces.ts";
-import { compilePipeline, type Pipeline } from "../../logql/stages/pipeline.ts";
 import type { LogExpr } from "../../logql/syntax/ast.ts";
 import type { Around } from "../../ports/query-service.ts";
-import { Stretches } from "../operators/pipeline.ts";
+import { LinePipeline } from "../operators/pipeline.ts";
 import type { QueryContext } from "../runtime/context.ts";
 import { blockOf, entriesOf, type FileStream } from "./file-lines.ts";
 import { type FileLine, inOneOrder, type LineQueue } from "./file-order.ts";
@@ -26,11 +25,9 @@ export async function* fileContext(
   options: FileContextOptions,
 ): AsyncGenerator<readonly FileLine[]> {
   const { log, context } = options;
-  const { search, clock } = context;
-  const now = () => clock.now();
   const pipelines = {
-    matching: compilePipeline(log, { search, now, categorize: true }),
-    plain: compilePipeline({ ...log, stages: [] }, { search, categorize: true }),
+    matching: new LinePipeline(log, context),
+    plain: new LinePipeline({ ...log, stages: [] }, context),
   };
   // Numbers tell groups apart, so each log has numbers of its own.
   const queues = files.map((file, index): LineQueue => {
@@ -41,7 +38,7 @@ export async function* fileContext(
 }
 
 interface GroupsOptions extends FileContextOptions {
-  readonly pipelines: { readonly matching: Pipeline; readonly plain: Pipeline };
+  readonly pipelines: { readonly matching: LinePipeline; readonly plain: LinePipeline };
   readonly groups: { readonly first: number; readonly step: number };
 }
 
@@ -51,9 +48,7 @@ async function* groupsOf(
 ): AsyncGenerator<readonly FileLine[]> {
   const { clock, signal, stats } = context;
   const pacer = new Pacer(clock, signal);
-  const stretches = new Stretches({ clock, pacer });
-  const matching = pipelines.matching.forStream(file.stream);
-  const plain = pipelines.plain.forStream(file.stream);
+  const { matching, plain } = pipelines;
   const bounds = new LineBounds();
   const neighbours = new Neighbours(around, groups);
   const reader = await file.open();
@@ -70,7 +65,8 @@ async function* groupsOf(
       const block = blockOf(text, bounds, reader.clock);
       stats.headLines += count;
       stats.headBytes += text.length;
-      const found = await stretches.survivors(matching, block, { first: 0, end: block.rows });
+      const input = { stream: file.stream, block };
+      const found = await matching.run(input);
       const matches = [...entriesOf(found, file.stream, numberOf)]
         .map((line, index) => ({ row: found.rows[index]!, line }))
         .filter(({ line }) => line.time >= from && line.time < through);
@@ -78,7 +74,7 @@ async function* groupsOf(
       yield neighbours.take({ rows: block.rows, matches }, (first, end) =>
         first === end
           ? []
-          : [...entriesOf(plain.run(block, { first, end }), file.stream, numberOf)],
+          : [...entriesOf(plain.runSync(input, { first, end }), file.stream, numberOf)],
       );
       before += count;
     }

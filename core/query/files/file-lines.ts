@@ -3,6 +3,7 @@
  * lines. Lines get times and labels when they have passed the search.
  */
 import { rawText } from "../../bytes/raw-text.ts";
+import { Pacer } from "../../concurrency/pacer.ts";
 import { joinEvents } from "../../logfile/events.ts";
 import type { LineClock } from "../../logfile/line-clock.ts";
 import { LineBounds } from "../../logfile/line-pieces.ts";
@@ -10,10 +11,8 @@ import type { LogReader } from "../../logfile/log-reader.ts";
 import type { Survivors } from "../../logql/stages/pipeline.ts";
 import type { LogExpr } from "../../logql/syntax/ast.ts";
 import type { Block, StreamId } from "../../model/block.ts";
-import { newScanStats } from "../../model/stats.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
-import type { OrderedParts } from "../operators/ordered-lines.ts";
-import { Stretches } from "../operators/pipeline.ts";
+import type { LinesInput } from "../operators/ordered-rows.ts";
 import { type FileLine, inOneOrder, type LineQueue } from "./file-order.ts";
 import { candidatesOf } from "./line-candidates.ts";
 import { levelsOf } from "./line-level.ts";
@@ -48,7 +47,7 @@ export interface FileLinesOptions {
 export function fileLines(
   files: readonly FileStream[],
   options: FileLinesOptions,
-): (parts: OrderedParts) => AsyncGenerator<readonly FileLine[]> {
+): (parts: LinesInput) => AsyncGenerator<readonly FileLine[]> {
   return async function* (parts) {
     const queues = files.map((file): LineQueue => {
       return { first: file.first, read: () => linesOf(file, options, parts) };
@@ -62,11 +61,11 @@ export function fileLines(
 async function* linesOf(
   file: FileStream,
   { log, search, numbered, isMeasured }: FileLinesOptions,
-  { pipeline, request, clock, pacer }: OrderedParts,
+  { pipeline, request, context }: LinesInput,
 ): AsyncGenerator<readonly FileLine[]> {
-  const { stats = newScanStats(), from, through } = request;
-  const stretches = new Stretches({ clock, pacer });
-  const stages = pipeline.forStream(file.stream);
+  const { from, through } = request;
+  const { stats, clock, signal } = context;
+  const pacer = new Pacer(clock, signal);
   const isSplit = numbered || isMeasured || file.isMultiline === true;
   const candidates = isSplit ? undefined : candidatesOf(log.stages, { search, clock });
   const bounds = new LineBounds();
@@ -86,7 +85,7 @@ async function* linesOf(
       const { count } = bounds;
       const firsts = file.isMultiline ? joinEvents(text, bounds, reader.clock) : undefined;
       const block = blockOf(text, bounds, reader.clock);
-      const found = stretches.survivors(stages, block, { first: 0, end: block.rows });
+      const found = pipeline.run({ stream: file.stream, block });
       const survivors = found instanceof Promise ? await found : found;
       const numberOf = (row: number) => before + (firsts?.[row] ?? row) + 1;
       const lines = [...entriesOf(survivors, file.stream, numbered ? numberOf : undefined)].filter(
@@ -138,7 +137,7 @@ export function* entriesOf(
 /** The last lines first. Of so many as nobody wants only the last are kept. */
 async function* fromTheEnd(
   batches: AsyncIterable<readonly FileLine[]>,
-  { wanted, budget }: OrderedParts,
+  { limit: wanted, budget }: LinesInput,
 ): AsyncGenerator<readonly FileLine[]> {
   const held: FileLine[] = [];
   for await (const batch of batches) {

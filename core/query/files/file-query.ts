@@ -4,13 +4,14 @@ import { isBeyond } from "../../logql/stages/reorder.ts";
 import type { LogExpr } from "../../logql/syntax/ast.ts";
 import type { Around } from "../../ports/query-service.ts";
 import { checkAround } from "../operators/context-of-matches.ts";
-import { LineRun } from "../operators/log-query.ts";
+import { LogQuery } from "../operators/log-query.ts";
 import type { QueryParams } from "../plan/params.ts";
-import type { QueryContext } from "../runtime/context.ts";
+import { logPlan } from "../plan/plan.ts";
+import type { QueryContext, ScanContext } from "../runtime/context.ts";
 import { fileContext, firstMatches, lastMatches } from "./file-context.ts";
 import { type FileStream, fileLines } from "./file-lines.ts";
 import type { FileLine } from "./file-order.ts";
-import { filesFor, scannerOfFiles } from "./file-parts.ts";
+import { fileScanner, filesFor } from "./file-parts.ts";
 
 export interface FileQuery {
   readonly expr: LogExpr;
@@ -33,10 +34,10 @@ export interface FileAnswer {
 export function queryFiles(
   all: readonly FileStream[],
   query: FileQuery,
-  context: Omit<QueryContext, "scanner">,
+  context: ScanContext,
 ): FileAnswer {
   const files = filesFor(all, query.expr.matchers);
-  const own = { ...context, scanner: scannerOfFiles(files) };
+  const own = { ...context, scanner: fileScanner(files) };
   return query.around === undefined
     ? plainLines(files, query, own)
     : withNeighbours(files, { ...query, around: query.around }, own);
@@ -50,13 +51,15 @@ function plainLines(
   // Where lines are sorted, the first of that order are meant.
   const isTurned = isLast && Number.isFinite(params.limit) && !expr.stages.some(isSort);
   const direction = isTurned ? "backward" : params.direction;
-  const readOrdered = fileLines(files, {
+  const read = fileLines(files, {
     log: expr,
     search: context.search,
     numbered,
     isMeasured,
   });
-  const run = new LineRun(expr, { ...params, direction }, context, { readOrdered });
+  const run = new LogQuery(logPlan(expr, { ...params, direction }), params.limits, context, {
+    read,
+  });
   const batches = run.lines() as AsyncGenerator<readonly FileLine[]>;
   return {
     batches: isTurned ? turned(batches) : batches,

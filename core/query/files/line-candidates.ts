@@ -4,13 +4,14 @@
  */
 import { utf8 } from "../../bytes/text.ts";
 import type { LineBounds } from "../../logfile/line-pieces.ts";
-import { type Needles, needlesOf } from "../../logql/stages/needles.ts";
-import { isBeyond, type LokiStage, reorder } from "../../logql/stages/reorder.ts";
 import type { LineFilterStage, Stage } from "../../logql/syntax/ast-stages.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { type BytePattern, bytePattern } from "../../regex/byte-pattern.ts";
 import { simplifyRegex } from "../../regex/simplify.ts";
+import type { LiteralSet } from "../plan/predicate.ts";
+import { linePredicate, requiredLiterals } from "../plan/predicate.ts";
+import { splitLineFilters } from "../plan/rewrite.ts";
 
 /** Puts the bounds of such lines, in order, in place of what is there. False when all lines must be looked at. */
 export type FindCandidates = (text: Uint8Array, bounds: LineBounds) => boolean;
@@ -29,11 +30,10 @@ export function candidatesOf(
   stages: readonly Stage[],
   { search, clock }: CandidateTools,
 ): FindCandidates | undefined {
-  const own = stages.filter((stage): stage is LokiStage => !isBeyond(stage));
-  const { filters } = reorder(own)[0]!;
+  const { filters } = splitLineFilters(stages);
   const pattern = filters.flatMap((filter) => patternOf(filter) ?? [])[0];
   const texts = filters.filter((filter) => patternOf(filter) === undefined);
-  const [best] = needlesOf(texts)
+  const [best] = requiredLiterals(linePredicate(texts))
     .filter((some) => some.length > 0 && some.length <= NEEDLES_MAX && !some.some(isUseless))
     .sort((a, b) => a.length - b.length || shortest(b) - shortest(a));
   if (best !== undefined) return byTexts(best, search);
@@ -48,7 +48,7 @@ function patternOf({ op, match, ip, or }: LineFilterStage): BytePattern | undefi
   return isText ? undefined : bytePattern(match);
 }
 
-function byTexts(texts: Needles, search: ByteSearch): FindCandidates {
+function byTexts(texts: LiteralSet, search: ByteSearch): FindCandidates {
   const needles = texts.map(utf8);
   return (text, bounds) => {
     bounds.count = 0;
@@ -121,6 +121,6 @@ function isUseless(text: string): boolean {
   return text === "" || text.includes("\n");
 }
 
-function shortest(texts: Needles): number {
+function shortest(texts: LiteralSet): number {
   return Math.min(...texts.map(({ length }) => length));
 }

@@ -1,8 +1,6 @@
 /** The neighbours of a line: those just before and after it in the same stream. */
 import { fnv1 } from "../../bytes/fnv1.ts";
-import { Pacer } from "../../concurrency/pacer.ts";
 import { printLabels, sameLabels } from "../../labels/labels.ts";
-import { compilePipeline } from "../../logql/stages/pipeline.ts";
 import { BadRequest, LimitExceeded } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { Limits } from "../../model/limits.ts";
@@ -13,7 +11,9 @@ import type { ContextRequest, Direction } from "../../ports/query-service.ts";
 import { Budget } from "../runtime/budget.ts";
 import type { QueryContext } from "../runtime/context.ts";
 import { groupLines } from "./group-by-stream.ts";
-import { type OrderedLine, orderedLines } from "./ordered-lines.ts";
+import type { OrderedLine } from "./ordered-rows.ts";
+import { lineMemory, orderedLines } from "./ordered-rows.ts";
+import { LinePipeline } from "./pipeline.ts";
 
 /** Neighbours are looked for so far from a line, nanoseconds, unless queries must be shorter. */
 const REACH = 86_400_000_000_000n;
@@ -46,7 +46,7 @@ export class ContextRun {
     const from = time < this.#bounds.from ? this.#bounds.from : time;
     const here = { matchers, from, through: time + 1n, direction: "forward" } as const;
     const byStream = new Map<string, { labels: Labels; lines: OrderedLine[] }>();
-    for await (const found of this.#lines(here, Number.POSITIVE_INFINITY)) {
+    for await (const found of this.#lines(here)) {
       const { labels } = found.stream;
       const key = printLabels(labels);
       const known = byStream.get(key);
@@ -100,7 +100,7 @@ export class ContextRun {
   async #same(labels: Labels, wanted: number, window: Window): Promise<OrderedLine[]> {
     const lines: OrderedLine[] = [];
     if (wanted <= 0) return lines;
-    for await (const line of this.#lines(window, wanted)) {
+    for await (const line of this.#lines(window)) {
       if (!sameLabels(line.stream.labels, labels)) continue;
       lines.push(line);
       if (lines.length >= wanted) break;
@@ -108,22 +108,20 @@ export class ContextRun {
     return lines;
   }
 
-  async *#lines(window: Window, wanted: number): AsyncGenerator<OrderedLine> {
+  async *#lines(window: Window): AsyncGenerator<OrderedLine> {
     if (window.from >= window.through) return;
-    const { search, scanner, clock, stats, signal } = this.#context;
+    const context = this.#context;
     const log = { kind: "log", matchers: window.matchers, stages: [] } as const;
     const batches = orderedLines({
-      scanner,
-      wanted,
+      pipeline: new LinePipeline(log, context),
+      request: window,
+      limit: Infinity,
       budget: this.#budget,
-      clock,
-      pacer: new Pacer(clock, signal),
-      pipeline: compilePipeline(log, { search, now: () => clock.now(), categorize: true }),
-      request: { ...window, stats, ...(signal === undefined ? {} : { signal }) },
+      context,
     });
     for await (const batch of batches) {
       for (const line of batch) {
-        this.#budget.hold(120 + 2 * line.line.length);
+        this.#budget.hold(lineMemory(line));
         yield line;
       }
     }

@@ -1,7 +1,7 @@
 /** Which lines of the sequence are taken when lines must be `interval` apart (spec query-evaluation §2.4). */
 import { pieceOf } from "../plan/time-splits.ts";
 
-export class Thinning {
+export class IntervalSampler {
   readonly #interval: bigint;
   readonly #splitMs: number;
   #last: bigint | undefined;

@@ -7,6 +7,7 @@ import { test } from "node:test";
 import { portableSearch } from "../../bytes/search.ts";
 import { fingerprint } from "../../labels/fingerprint.ts";
 import { labelsOf, labelValue } from "../../labels/labels.ts";
+import type { LogExpr } from "../../logql/syntax/ast.ts";
 import { parseLogQuery } from "../../logql/syntax/parse.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { BadRequest } from "../../model/errors.ts";
@@ -16,10 +17,11 @@ import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
 import { type Position, parseCursor, printCursor } from "../cursor.ts";
 import type { QueryParams } from "../plan/params.ts";
+import { logPlan } from "../plan/plan.ts";
 import type { QueryContext } from "../runtime/context.ts";
 import { MemoryScanner, type TestEntry } from "../testing/memory-scanner.ts";
 import { linesAround } from "./context-of-matches.ts";
-import { LineRun } from "./log-query.ts";
+import { LogQuery } from "./log-query.ts";
 
 const BASE = 1_700_000_000_000_000_000n;
 const RUNS = 150;
@@ -84,6 +86,10 @@ async function all<T>(batches: AsyncIterable<readonly T[]>): Promise<T[]> {
   return items;
 }
 
+function logQuery(log: LogExpr, params: QueryParams, context: QueryContext, options = {}) {
+  return new LogQuery(logPlan(log, params), params.limits, context, options);
+}
+
 const textsOf = (lines: readonly { readonly line: string }[]) => lines.map(({ line }) => line);
 const ALL = parseLogQuery('{app=~".+"}');
 const HITS = parseLogQuery('{app=~".+"} |= "hit"');
@@ -92,12 +98,12 @@ test("lines come in the order of time, hash and arrival, and up to the limit", a
   for (let seed = 1; seed <= RUNS; seed++) {
     const one = given(seed, 15);
     const wanted = inOrder(one);
-    const run = new LineRun(ALL, one.params, one.context());
+    const run = logQuery(ALL, one.params, one.context());
     assert.deepEqual(textsOf(await all(run.lines())), textsOf(wanted), `seed ${seed}`);
     assert.equal(run.rest, undefined);
     const limit = one.random.int(1, 40);
     const hits = wanted.filter(({ line }) => line.endsWith("hit"));
-    const few = new LineRun(HITS, { ...one.params, limit }, one.context());
+    const few = logQuery(HITS, { ...one.params, limit }, one.context());
     assert.deepEqual(
       textsOf(await all(few.lines())),
       textsOf(hits.slice(0, limit)),
@@ -114,7 +120,7 @@ test("pages from position to position are the whole, however many lines share a 
     const found: LineEntry[] = [];
     let after: Position | undefined;
     do {
-      const run = new LineRun(
+      const run = logQuery(
         HITS,
         { ...one.params, limit },
         one.context(),

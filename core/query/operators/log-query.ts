@@ -1,186 +1,135 @@
-/**
- * The answer of a log query line by line: what is in the scan's order goes through as it comes, and
- * only stages that look at all lines (`sort`, `last` and their like) make it wait for them.
- */
-
+/** The operators of a log query above the merge: cursor, interval, global stages and limit. */
 import { Pacer } from "../../concurrency/pacer.ts";
-import { compilePipeline } from "../../logql/stages/pipeline.ts";
 import { isBeyond } from "../../logql/stages/reorder.ts";
 import type { LogExpr } from "../../logql/syntax/ast.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Position } from "../cursor.ts";
-import type { QueryParams } from "../plan/params.ts";
-import { withMatchers } from "../plan/scans.ts";
-import { indexMatchers } from "../plan/stream-matchers.ts";
+import { planLogScan } from "../plan/physical.ts";
+import type { LogPlan } from "../plan/plan.ts";
 import { Budget } from "../runtime/budget.ts";
 import type { QueryContext } from "../runtime/context.ts";
 import { Distinct, orderLines, scanOrder } from "./global-stages.ts";
-import { Thinning } from "./interval.ts";
-import { type OrderedLine, type OrderedParts, orderedLines } from "./ordered-lines.ts";
+import { IntervalSampler } from "./interval.ts";
+import { type LinesInput, lineMemory, type OrderedLine, orderedLines } from "./ordered-rows.ts";
+import { LinePipeline } from "./pipeline.ts";
 
-/** Lines handed out together when all had to be waited for. */
+type LineBatches = AsyncIterable<readonly OrderedLine[]>;
+
+export interface LogQueryOptions {
+  /** Continues behind this position. */
+  readonly after?: Position | undefined;
+  /** Replaces the merge by time, for a source with an order of its own. */
+  readonly read?: (input: LinesInput) => LineBatches;
+  /** Saves the search for one line past the limit; `rest` is then not set. */
+  readonly ignoresRest?: boolean;
+}
+
 const BATCH_LINES = 1024;
 
-/** Gives the lines that the stages leave, in the direction of the request. */
-export type ReadOrdered = (parts: OrderedParts) => AsyncIterable<readonly OrderedLine[]>;
-
-export class LineRun {
-  /** Where the lines go on; known when all have been taken. */
+export class LogQuery {
+  /** Where the next page starts, if there is one. Known once all lines have been taken. */
   rest: Position | undefined;
-  readonly #expr: LogExpr;
-  readonly #params: QueryParams;
+  readonly budget: Budget;
+  readonly #plan: LogPlan;
   readonly #context: QueryContext;
-  readonly #after: Position | undefined;
-  readonly #readOrdered: ReadOrdered;
+  readonly #options: LogQueryOptions;
 
-  /**
-   * Lines after a position are those that a query without it would give after that one. They come from the context's
-   * scanner, or from whoever has another order for them than that of time.
-   */
   constructor(
-    expr: LogExpr,
-    params: QueryParams,
+    plan: LogPlan,
+    limits: { readonly maxQueryMemoryBytes: number },
     context: QueryContext,
-    { after, readOrdered = orderedLines }: { after?: Position; readOrdered?: ReadOrdered } = {},
+    options: LogQueryOptions = {},
   ) {
-    this.#expr = expr;
-    this.#params = params;
+    this.budget = new Budget(limits.maxQueryMemoryBytes, context.memory);
+    this.#plan = plan;
     this.#context = context;
-    this.#after = after;
-    this.#readOrdered = readOrdered;
+    this.#options = options;
   }
 
+  /** Streams the lines, unless a stage such as `sort` needs all of them first. */
   async *lines(): AsyncGenerator<readonly OrderedLine[]> {
-    const { search, clock, signal, scanner, stats, memory } = this.#context;
-    const { limits, direction, limit } = this.#params;
-    const budget = new Budget(limits.maxQueryMemoryBytes, memory);
-    const now = () => clock.now();
-    const pipeline = compilePipeline(this.#expr, { search, now, categorize: true });
-    const { tail } = pipeline;
-    const order = scanOrder(tail, { direction, limit });
-    const distinct = new Distinct(tail, (bytes) => budget.hold(bytes));
-    const { from, through } = this.#bounds();
+    const { log, matchers, direction, limit, interval } = this.#plan;
+    const { after, read = orderedLines, ignoresRest } = this.#options;
+    const { budget } = this;
+    const context = this.#context;
+    const consumer = planLogScan(log);
+    const pipeline = new LinePipeline(consumer.log, context);
+    const { from, through } = this.#range();
     if (from >= through) return;
-
-    const isThinned = distinct.count > 0 || this.#params.interval > 0n;
-    const request = {
-      matchers: withMatchers(this.#expr.matchers, indexMatchers(this.#expr.stages)),
-      from,
-      through,
-      direction: order.direction,
-      stats,
-      reader: this.#expr,
-      ...(memory && { memory }),
-      ...(signal === undefined ? {} : { signal }),
-    };
-    const pacer = new Pacer(clock, signal);
-    const scanned = this.#readOrdered({
+    const order = scanOrder(pipeline.globalStages, this.#plan);
+    const enough = order.enough ?? Infinity;
+    const distinct = new Distinct(pipeline.globalStages, (bytes) => budget.hold(bytes));
+    const dropsLines = distinct.count > 0 || interval > 0n;
+    const merged = read({
       pipeline,
-      scanner,
-      request,
+      request: { matchers, from, through, direction: order.direction, consumer },
+      limit: dropsLines ? Infinity : enough + (after?.count ?? 0) + (ignoresRest ? 0 : 1),
       budget,
-      clock,
-      pacer,
-      // One more tells whether there are more.
-      wanted: isThinned ? Number.POSITIVE_INFINITY : enoughOf(order) + this.#skipped + 1,
+      context,
     });
-    const kept = this.#keep(scanned, distinct);
-    const rest = tail.slice(distinct.count);
-    if (rest.length === 0) {
-      yield* this.#upTo(limit, kept);
-      return;
-    }
+    const lines = this.#filter(merged, distinct);
+    const blocking = pipeline.globalStages.slice(distinct.count);
+    if (blocking.length === 0) return yield* this.#limit(lines, limit, !ignoresRest);
+
     const all: OrderedLine[] = [];
-    for await (const batch of upTo(enoughOf(order), kept)) {
-      for (const line of batch) budget.hold(120 + 2 * line.line.length);
-      all.push(...batch);
+    for await (const batch of this.#limit(lines, enough, false)) {
+      for (const line of batch) {
+        budget.hold(lineMemory(line));
+        all.push(line);
+      }
     }
-    const ordered = await orderLines(all, rest, {
-      scanned: order.direction,
-      wanted: direction,
-      pacer,
-    });
-    for (let at = 0; at < ordered.length && at < limit; at += BATCH_LINES) {
-      yield ordered.slice(at, Math.min(limit, at + BATCH_LINES));
-    }
+    const pacer = new Pacer(context.clock, context.signal);
+    const directions = { scanned: order.direction, wanted: direction, pacer };
+    const result = (await orderLines(all, blocking, directions)).slice(0, limit);
+    for (const line of all.splice(0)) budget.release(lineMemory(line));
+    for (let at = 0; at < result.length; at += BATCH_LINES)
+      yield result.slice(at, at + BATCH_LINES);
   }
 
-  get #skipped(): number {
-    return this.#after?.count ?? 0;
-  }
-
-  #bounds(): { from: bigint; through: bigint } {
-    const { start: from, end: through, direction } = this.#params;
-    if (this.#after === undefined) return { from, through };
-    const { time } = this.#after;
-    if (time < from || time >= through) {
+  #range(): { from: bigint; through: bigint } {
+    const { from, through, direction } = this.#plan;
+    const time = this.#options.after?.time;
+    if (time === undefined) return { from, through };
+    if (time < from || time >= through)
       throw new BadRequest(`cursor is at ${time}, outside of the time asked for`);
-    }
     return direction === "forward" ? { from: time, through } : { from, through: time + 1n };
   }
 
-  /** Without what the cursor has seen, repeats, and lines that are too close. */
-  async *#keep(
-    batches: AsyncIterable<readonly OrderedLine[]>,
-    distinct: Distinct,
-  ): AsyncGenerator<readonly OrderedLine[]> {
-    const thinning = new Thinning(
-      this.#params.interval,
-      this.#params.limits.splitQueriesByIntervalMs,
-    );
-    let skip = this.#skipped;
+  /** Drops the lines before the cursor, those within the interval, and repeated values. */
+  async *#filter(batches: LineBatches, distinct: Distinct): LineBatches {
+    const { after } = this.#options;
+    const sampling = new IntervalSampler(this.#plan.interval, this.#plan.splitMs);
+    let skipped = 0;
     for await (const batch of batches) {
-      let seen = 0;
-      while (seen < batch.length && skip > 0 && batch[seen]!.time === this.#after!.time) {
-        seen++;
-        skip--;
-      }
-      const rows = seen === 0 ? batch : batch.slice(seen);
-      yield rows.filter(({ time, labels }) => thinning.takes(time) && distinct.takes(labels));
+      yield batch.filter(({ time, labels }) => {
+        if (time === after?.time && skipped++ < after.count) return false;
+        return sampling.takes(time) && distinct.takes(labels);
+      });
     }
   }
 
-  /** Up to the limit; leaves in `rest` where the lines go on. */
-  async *#upTo(
-    limit: number,
-    batches: AsyncIterable<readonly OrderedLine[]>,
-  ): AsyncGenerator<readonly OrderedLine[]> {
-    let left = limit;
-    let last = this.#after ?? { time: 0n, count: 0 };
+  async *#limit(batches: LineBatches, limit: number, findsRest: boolean): LineBatches {
+    let remaining = limit;
+    let { time: last, count } = this.#options.after ?? { time: 0n, count: 0 };
     for await (const batch of batches) {
-      const given = batch.length <= left ? batch : batch.slice(0, left);
-      for (const { time } of given) {
-        last = { time, count: time === last.time ? last.count + 1 : 1 };
+      const taken = batch.length <= remaining ? batch : batch.slice(0, remaining);
+      remaining -= taken.length;
+      if (taken.length > 0) yield taken;
+      if (!findsRest && remaining <= 0) return;
+      for (const { time } of taken) {
+        count = time === last ? count + 1 : 1;
+        last = time;
       }
-      left -= given.length;
-      if (given.length > 0) yield given;
-      if (given.length < batch.length) {
-        this.rest = last;
-        return;
-      }
+      if (taken.length === batch.length) continue;
+      this.rest = { time: last, count };
+      return;
     }
   }
 }
 
-/** A cursor is a place in the lines as they are stored: an order that the query makes has none. */
+/** A cursor is a position in the stored order, so it cannot follow an order that the query makes. */
 export function checkCursor(expr: LogExpr, interval: bigint): void {
-  const beyond = expr.stages.find(isBeyond);
-  if (beyond !== undefined) throw new BadRequest(`a cursor cannot go with | ${beyond.kind}`);
+  const global = expr.stages.find(isBeyond);
+  if (global !== undefined) throw new BadRequest(`a cursor cannot go with | ${global.kind}`);
   if (interval > 0n) throw new BadRequest("a cursor cannot go with an interval");
-}
-
-function enoughOf({ enough }: { enough: number | undefined }): number {
-  return enough ?? Number.POSITIVE_INFINITY;
-}
-
-async function* upTo<T>(
-  limit: number,
-  batches: AsyncIterable<readonly T[]>,
-): AsyncGenerator<readonly T[]> {
-  let left = limit;
-  for await (const batch of batches) {
-    yield batch.length <= left ? batch : batch.slice(0, left);
-    left -= batch.length;
-    if (left <= 0) return;
-  }
 }

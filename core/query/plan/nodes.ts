@@ -133,8 +133,20 @@ function aggregateNode(expr: VectorAggregation, leaves: LeafSet): VectorNode {
     ...(parameter === undefined ? {} : { parameter }),
     grouping,
     // Adding up by stream and then by group is adding up by group, which needs fewer labels.
-    inner: vectorOf(pushGrouping(expr) ?? expr.inner, leaves),
+    inner: extremeLeaf(expr, leaves) ?? vectorOf(pushGrouping(expr) ?? expr.inner, leaves),
   };
+}
+
+/**
+ * The maximum of maxima is the maximum, so the leaf can group its samples at once. Unlike a written
+ * `by`, this does not change what parsers extract, and so not which lines fail.
+ */
+function extremeLeaf(expr: VectorAggregation, leaves: LeafSet): VectorNode | undefined {
+  const { op, inner, grouping = EVERYTHING } = expr;
+  if ((op !== "min" && op !== "max") || inner.kind !== "range") return undefined;
+  if (inner.op !== `${op}_over_time` || inner.grouping || grouping.without) return undefined;
+  const names = grouping.names.filter((name) => name !== inner.range.unwrap?.name);
+  return { kind: "leaf", leaf: leaves.add(inner, { without: false, names }) };
 }
 
 /** One group. */

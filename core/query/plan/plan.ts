@@ -1,7 +1,7 @@
 /**
  * A plan is a query made into work: which streams are read once and over what time, what is taken
  * from their lines, and how the numbers are put together. It is a plain value, so tests and
- * `explain` can look at it; core/logql/exec runs it.
+ * `explain` can look at it; physical.ts refines its scans, and ../execute.ts runs it.
  */
 
 import { printPromDuration } from "../../golang/duration.ts";
@@ -56,7 +56,7 @@ export function makePlan(expr: Expr, params: QueryParams): Plan {
   return expr.kind === "log" ? logPlan(expr, params) : metricPlan(expr, params);
 }
 
-function logPlan(log: LogExpr, params: QueryParams): LogPlan {
+export function logPlan(log: LogExpr, params: QueryParams): LogPlan {
   if (params.instant) {
     throw new BadRequest(
       "log queries are not supported as an instant query type, please change your query to a range query type",

@@ -30,6 +30,8 @@ export interface Leaf {
 export interface Read {
   /** What to extract. Leaves that share a read differ only in what they make of the samples. */
   readonly aggregation: RangeAggregation;
+  /** The only labels of the samples that the operator above uses. */
+  readonly output?: Grouping;
   /** First nanosecond wanted, and the first that is not any more. */
   readonly from: bigint;
   readonly through: bigint;
@@ -56,12 +58,12 @@ export class LeafSet {
   }
 
   /** The index of the leaf; an equal one that is known already serves again. */
-  add(aggregation: RangeAggregation): number {
+  add(aggregation: RangeAggregation, output?: Grouping): number {
     const { op, parameter, range: logRange } = aggregation;
     const { log, unwrap, range, offset } = logRange;
     const leaf = { op, ...(parameter === undefined ? {} : { parameter }), range, offset };
     const grouping = op === "absent_over_time" ? NO_NAMES : aggregation.grouping;
-    const readKey = keyOf({ log, unwrap, grouping, bytes: countsBytes(op) });
+    const readKey = keyOf({ log, unwrap, grouping, output, bytes: countsBytes(op) });
     const key = `${readKey}${keyOf(leaf)}`;
     const known = this.#demands.findIndex((demand) => demand.key === key);
     if (known >= 0) return known;
@@ -71,6 +73,7 @@ export class LeafSet {
       readKey,
       selector: printMatchers(log.matchers),
       aggregation,
+      output,
       from: first - offset - range + 1n,
       through: lastStep(this.#steps) - offset + 1n,
       leaf: this.leaves.length,
@@ -91,6 +94,7 @@ interface Demand {
   readonly key: string;
   readonly readKey: string;
   readonly selector: string;
+  readonly output: Grouping | undefined;
   readonly aggregation: RangeAggregation;
   readonly from: bigint;
   readonly through: bigint;
@@ -122,6 +126,7 @@ function readsOf(demands: readonly Demand[]): Read[] {
   }
   return [...groups.values()].map((group) => ({
     aggregation: group[0]!.aggregation,
+    ...(group[0]!.output && { output: group[0]!.output }),
     ...boundsOf(group),
     leaves: group.map(({ leaf }) => leaf),
   }));

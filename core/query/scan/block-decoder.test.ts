@@ -9,17 +9,18 @@ import { HeadBlock } from "../../chunk/head.ts";
 import type { WrittenFormat } from "../../chunk/layout.ts";
 import { SymbolTable } from "../../chunk/symbols.ts";
 import { portableCodecs } from "../../compress/table.ts";
-import { type Needles, needlesOf } from "../../logql/stages/needles.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";
-import { BlockTexts } from "./block-decoder.ts";
+import { planLogScan } from "../plan/physical.ts";
+import type { LiteralSet } from "../plan/predicate.ts";
+import { BlockDecoder } from "./block-decoder.ts";
 
 const NOW = 1_700_000_000_000_000_000n;
 
 /** Reads blocks of these rows as one part does, each without its last `cut` bytes. */
-function reader(needles: readonly Needles[], format: WrittenFormat = 4) {
-  const { codecs } = new BlockTexts({ codecs: portableCodecs, search }, needles);
+function reader(needles: readonly LiteralSet[], format: WrittenFormat = 4) {
+  const { codecs } = new BlockDecoder({ codecs: portableCodecs, search }, needles);
   return async (rows: readonly GivenRow[], cut = 0) => {
     const symbols = new SymbolTable();
     const [head, given] = [new HeadBlock(format, symbols), blockOf(rows)];
@@ -41,7 +42,7 @@ const row = fc.tuple(
   ),
   fc.array(fc.tuple(fc.constantFrom("k", "l"), fc.string({ minLength: 1 })), { maxLength: 2 }),
 );
-const needles = fc.constantFrom<Needles[]>(
+const needles = fc.constantFrom<LiteralSet[]>(
   [["ab"]],
   [["x"], ["ab"], ["c"]],
   [["a", "b"]],
@@ -73,7 +74,7 @@ const lines = Array.from({ length: 100 }, (_, at): GivenRow => {
 test("of the texts that a pattern must have, the rarest decides which rows are split", async () => {
   const query = parseQuery('{app="a"} |~ "POST /orders/[0-9]+ 50[03] "');
   assert.ok(query.kind === "log");
-  const { seen } = await reader(needlesOf(query.stages))(lines);
+  const { seen } = await reader(planLogScan(query).literals)(lines);
   assert.deepEqual(seen, [lines[0], lines[50]]);
   assert.equal((await reader([["GET"]])(lines)).seen.length, lines.length);
 });

@@ -7,16 +7,16 @@ import { utf8 } from "../../bytes/text.ts";
 import type { BlockCodecs } from "../../chunk/decode.ts";
 import type { RowTail } from "../../chunk/rows.ts";
 import { type RowBytes, siftRows } from "../../chunk/sift-rows.ts";
-import type { Needles } from "../../logql/stages/needles.ts";
 import type { Block } from "../../model/block.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { Codecs } from "../../ports/codecs.ts";
+import type { LiteralSet } from "../plan/predicate.ts";
 
 const NO_ROWS: RowBytes = { text: new Uint8Array(0), rows: 0 };
 /** Where more of the rows have a text, all are split. */
 const SIFTED_SHARE = 1 / 8;
 
-export class BlockTexts {
+export class BlockDecoder {
   /** For the text of blocks, and nothing else. */
   readonly codecs: BlockCodecs;
   readonly #search: ByteSearch;
@@ -28,7 +28,7 @@ export class BlockTexts {
 
   constructor(
     { codecs, search }: { codecs: Codecs; search: ByteSearch },
-    needles: readonly Needles[],
+    needles: readonly LiteralSet[],
   ) {
     this.#search = search;
     this.#needles = needles.map((texts) => texts.map((text) => utf8(text)));

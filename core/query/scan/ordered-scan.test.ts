@@ -1,11 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { portableSearch } from "../../bytes/search.ts";
 import { labelsOf } from "../../labels/labels.ts";
 import { parseLogQuery } from "../../logql/syntax/parse.ts";
+import { newScanStats } from "../../model/stats.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import type { Span } from "../../ports/log-source.ts";
+import { SimClock } from "../../sim/clock.ts";
 import { handleOf } from "../../store/open-span.ts";
-import { SourceScanner } from "./ordered-scan.ts";
+import { planLogScan } from "../plan/physical.ts";
+import { SourceScanner } from "./scanner.ts";
 
 const CHUNKS = 100;
 
@@ -31,7 +35,9 @@ async function fetched(query: string, direction: "forward" | "backward", streams
   const scanner = new SourceScanner(SINGLE_TENANT, [{ streams: async () => found }]);
   const window = { from: 0n, through: BigInt(10 * CHUNKS), direction };
   const counts: number[] = [];
-  for await (const _ of scanner.scan({ ...window, matchers: [], reader: parseLogQuery(query) }))
+  const consumer = planLogScan(parseLogQuery(query));
+  const context = { search: portableSearch, clock: new SimClock(0n), stats: newScanStats() };
+  for await (const _ of scanner.scan({ ...window, matchers: [], consumer }, context))
     counts.push(count);
   return counts;
 }

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { MemoryPool } from "../../concurrency/memory-pool.ts";
 import { MemoryShort } from "../../model/errors.ts";
 import type { Span } from "../../ports/log-source.ts";
-import { FETCH_BOUNDS, FetchAhead } from "./prefetch.ts";
+import { FETCH_BOUNDS, Prefetcher } from "./prefetch.ts";
 
 const MB = 1 << 20;
 
@@ -23,7 +23,7 @@ test("what is fetched counts in the memory of all queries, and less is fetched a
   const { spans, opened } = spansOf(20, 4 * MB);
   const pool = new MemoryPool(64 * MB);
   const share = pool.share();
-  const ahead = new FetchAhead(spans, FETCH_BOUNDS, share);
+  const ahead = new Prefetcher(spans, FETCH_BOUNDS, share);
   await ahead.take(spans[0]!);
   // Half of the memory, and not the 48 MB that one scan may have.
   assert.equal(opened(), 8);
@@ -37,6 +37,6 @@ test("a span that others leave no room for ends the query, which then waits for 
   const { spans } = spansOf(2, 16 * MB);
   const pool = new MemoryPool(64 * MB);
   pool.share().hold(48 * MB);
-  const ahead = new FetchAhead(spans, FETCH_BOUNDS, pool.share());
+  const ahead = new Prefetcher(spans, FETCH_BOUNDS, pool.share());
   await assert.rejects(ahead.take(spans[0]!), MemoryShort);
 });

@@ -25,7 +25,7 @@ interface Opening {
   bytes: number;
 }
 
-export class FetchAhead {
+export class Prefetcher {
   readonly #spans: readonly Span[];
   readonly #bounds: FetchBounds;
   readonly #memory: MemoryShare | undefined;
@@ -37,7 +37,7 @@ export class FetchAhead {
   #openedBytes = 0;
   #takenBytes = 0;
 
-  /** Spans in the order in which they will be taken, more or less. */
+  /** Spans in roughly the order in which they will be taken. The caller may append more. */
   constructor(spans: readonly Span[], bounds = FETCH_BOUNDS, memory?: MemoryShare) {
     this.#spans = spans;
     this.#bounds = bounds;

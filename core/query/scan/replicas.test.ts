@@ -25,8 +25,8 @@ import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
 import { SIM_SCHEMA } from "../../sim/schema.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
-import { makeSkipFile } from "../../skip/make-file.ts";
 import { Bucket } from "../../store/bucket.ts";
+import { startInlineBuild } from "../../store/segments/build.ts";
 import { Querier } from "../service.ts";
 import { blockOf, type TestEntry } from "../testing/memory-scanner.ts";
 
@@ -55,7 +55,7 @@ async function stored(replicas: readonly { entries: TestEntry[]; chunkRows: numb
   const parts = { schema: SIM_SCHEMA, limits, codecs, clock, journal: SILENT };
   const bucket = new Bucket({
     ...{ ...parts, objects: new MemoryObjectStore(), form: "plain", indexPrefix: "index/" },
-    ...{ uploader: "a", makeSkipFile: (chunk) => makeSkipFile(chunk, { codecs, search }) },
+    ...{ uploader: "a", segments: { startBuild: () => startInlineBuild(codecs) } },
   });
   for (const { entries, chunkRows } of replicas) {
     const settings = { ...DEFAULT_INGESTER, chunkBlockSize: 2000, chunkEncoding: "none" } as const;
@@ -68,7 +68,7 @@ async function stored(replicas: readonly { entries: TestEntry[]; chunkRows: numb
     }
   }
   const workers = elsewhere(clock);
-  return new Querier({ sources: [bucket.source], limits, clock, search, workers, partBytes: 9000 });
+  return new Querier({ sources: [bucket.source], limits, clock, search, workers, taskBytes: 9000 });
 }
 
 async function counted(querier: Querier, query: string, time = EPOCH + 60n * SECOND) {
@@ -94,7 +94,7 @@ test("a short time within chunks has no text read for their ends, which lie outs
   const within = entries.filter((entry) => entry.time > time - SECOND && entry.time <= time);
   const found = await counted(querier, 'sum(count_over_time({app="x"}[1s]))', time);
   assert.deepEqual(
-    [found.count, found.decompressedLines, found.chunksDownloaded],
+    [found.count, found.indexedLines, found.chunksDownloaded],
     [within.length, within.length, 0],
   );
 });

@@ -9,7 +9,7 @@
  */
 import type { Pacer } from "../../concurrency/pacer.ts";
 import { type Digest, type Digests, digestOf, timeOf } from "../../model/digests.ts";
-import { msCeilOf, nsOf } from "../../model/time.ts";
+import { msCeilOf, NS_PER_MS, nsOf } from "../../model/time.ts";
 import { byLow, cutTo, type OrderedSpan } from "./scan-order.ts";
 
 /** Of more spans than these in some time, its halves are looked at. */
@@ -37,7 +37,7 @@ interface Copy extends Time {
  * The spans, by where they begin, some with narrower bounds or in several pieces. Where they are cut already, all are cut alike: one
  * stands in for another with all that its digests have.
  */
-export async function withoutCopies(
+export async function dropCopies(
   spans: readonly OrderedSpan[],
   found: ReadonlyMap<OrderedSpan, Digests | undefined>,
   pacer: Pacer,
@@ -58,6 +58,21 @@ export async function withoutCopies(
   }
   const others = spans.filter((span) => found.get(span) === undefined);
   return [...others, ...copies.flatMap(leftOf)].sort(byLow);
+}
+
+/** The spans, sorted by start, whose digests are worth reading. */
+export function likelyReplicas(spans: readonly OrderedSpan[]): readonly OrderedSpan[] {
+  if (spans.every((span, at) => at === 0 || spans[at - 1]!.high < span.low)) return [];
+  let reached = spans[0]!.low;
+  // Shares more than half of its time, beyond a millisecond at each end.
+  const isShared = spans.map(({ low, high }, at) => {
+    const next = spans[at + 1]?.low ?? high;
+    const alone = (next < high ? next : high) - (reached > low ? reached : low);
+    if (high > reached) reached = high;
+    return alone + 2n * NS_PER_MS < (high - low) / 2n;
+  });
+  // One replica of three may have half of its time alone, and the other half in common.
+  return spans.filter((_, at) => isShared[at - 1] || isShared[at] || isShared[at + 1]);
 }
 
 function copiesOf(

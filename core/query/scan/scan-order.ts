@@ -11,6 +11,7 @@ import { sameLabels } from "../../labels/labels.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { msCeilOf, msOf, nsOf } from "../../model/time.ts";
+import type { IndexedChunk } from "../../ports/chunk-index.ts";
 import type { BlockHandle, Span, StreamSpans } from "../../ports/log-source.ts";
 import { handleOf } from "../../store/open-span.ts";
 
@@ -23,6 +24,8 @@ export interface OrderedSpan extends ScanBounds {
   readonly span: Span;
   /** Place among the spans of the stream by age, oldest first: entries of one moment keep the order they came in. */
   readonly age: number;
+  /** Its entry in the index, once that has been looked up. */
+  readonly chunk?: IndexedChunk;
 }
 
 export interface OrderedHandle extends ScanBounds {
@@ -38,7 +41,7 @@ export interface OrderedHandle extends ScanBounds {
 /** A stream on its way through a scan: spans to open and opened blocks to hand out, both by `low`. */
 export interface StreamProgress {
   readonly stream: StreamId;
-  readonly spans: readonly OrderedSpan[];
+  readonly spans: OrderedSpan[];
   /** Index of the first span that is not open yet. */
   next: number;
   readonly pending: OrderedHandle[];
@@ -74,7 +77,8 @@ export async function joinStreams(
     const wanted: OrderedSpan[] = [];
     for (const span of spans) {
       if (!isInside(span, window)) continue;
-      wanted.push({ span, age: age++, ...boundsOf(span, window) });
+      const { low, high } = boundsOf(span, window);
+      wanted.push({ span, age: age++, low, high });
     }
     if (wanted.length === 0) continue;
     const own = { stream, spans: wanted };
@@ -99,7 +103,7 @@ function withoutTwins(stored: OrderedSpan[], nearer: readonly OrderedSpan[]): Or
     `${fromMs} ${throughMs} ${checksum}`;
   const names = new Set(nearer.flatMap(({ span }) => (span.storedAs ? nameOf(span.storedAs) : [])));
   if (names.size === 0) return stored;
-  return stored.filter(({ span }) => span.ref === undefined || !names.has(nameOf(span.ref)));
+  return stored.filter(({ span }) => !span.stored || !names.has(nameOf(span.stored.ref)));
 }
 
 /** Where a scan meets the stream next. Undefined when it is through. */
@@ -199,7 +203,7 @@ export function cutTo(span: OrderedSpan, bounds: ScanBounds): OrderedSpan[] {
   return low <= high ? [{ ...span, low, high }] : [];
 }
 
-/** Of a forward scan. Outlines know no less: bounds within a millisecond would have a block decoded for the rest of it. */
+/** Of a forward scan. The index knows no less: bounds within a millisecond would have a block decoded for the rest of it. */
 export function inWholeMs({ low, high }: ScanBounds): ScanBounds {
   return { low: nsOf(msOf(low - 1n)) + 1n, high: nsOf(msCeilOf(high)) };
 }

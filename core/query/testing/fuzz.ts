@@ -14,10 +14,12 @@ import type { StreamBlock } from "../../model/block.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { newScanStats } from "../../model/stats.ts";
+import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { Random } from "../../sim/random.ts";
+import { handleOf } from "../../store/open-span.ts";
 import { evaluate } from "../execute.ts";
 import type { QueryParams } from "../plan/params.ts";
-import type { Scanner } from "../scanner.ts";
+import { SourceScanner } from "../scan/scanner.ts";
 import { fuzzText } from "./fuzz-text.ts";
 
 /** What became of one input. */
@@ -121,12 +123,16 @@ const BLOCKS: readonly StreamBlock[] = ["x", "y"].flatMap((app, stream) =>
   })),
 );
 
-const SCANNER: Scanner = {
-  async *scan({ matchers, direction }) {
-    const compiled = matchers.map(compileMatcher);
-    const wanted = BLOCKS.filter(({ stream }) => matchesAll(compiled, stream.labels));
-    const order = direction === "forward" ? 1 : -1;
-    const edge = ({ block }: StreamBlock) => block.times[order > 0 ? 0 : block.rows - 1]!;
-    yield* wanted.sort((a, b) => order * Number(edge(a) - edge(b)));
+const SCANNER = new SourceScanner(SINGLE_TENANT, [
+  {
+    async streams({ matchers }) {
+      const compiled = matchers.map(compileMatcher);
+      return BLOCKS.filter(({ stream }) => matchesAll(compiled, stream.labels)).map(
+        ({ stream, block }) => {
+          const handle = handleOf(block);
+          return { stream, spans: [{ ...handle, open: async () => [handle] }] };
+        },
+      );
+    },
   },
-};
+]);

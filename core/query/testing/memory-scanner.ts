@@ -1,20 +1,29 @@
-/** A scanner over entries in memory, for tests: it cuts streams into blocks of as many rows as asked. */
+/** The production scanner over entries in memory, for tests: it cuts streams into blocks of as many rows as asked. */
+
+import { portableCodecs } from "../../compress/table.ts";
 import { fingerprint } from "../../labels/fingerprint.ts";
 import { printLabels } from "../../labels/labels.ts";
 import { compileMatcher, matchesAll } from "../../labels/matcher.ts";
-import type { Block, Entry, StreamBlock, StreamId } from "../../model/block.ts";
+import type { Block, Entry, StreamId } from "../../model/block.ts";
 import type { Labels } from "../../model/labels.ts";
-import type { Scanner, ScanRequest } from "../scanner.ts";
+import { SINGLE_TENANT } from "../../model/tenant.ts";
+import type { HeldBlock, Select, StreamSpans } from "../../ports/log-source.ts";
+import { handleOf, openSpan } from "../../store/open-span.ts";
+import type { Scanner } from "../runtime/context.ts";
+import { SourceScanner } from "../scan/scanner.ts";
 
 export interface TestEntry extends Entry {
   readonly labels: Labels;
 }
 
 export class MemoryScanner implements Scanner {
-  readonly #blocks: StreamBlock[] = [];
+  readonly #streams: StreamSpans[] = [];
+  readonly #scanner = new SourceScanner(SINGLE_TENANT, [
+    { streams: async (select) => this.#select(select) },
+  ]);
   /** What was asked for, in order. */
-  readonly requests: ScanRequest[] = [];
-  /** Blocks handed out so far. */
+  readonly requests: Select[] = [];
+  /** Blocks read so far. */
   handedOut = 0;
 
   /** Entries of one stream may come in any order; those of equal time keep theirs. */
@@ -34,34 +43,42 @@ export class MemoryScanner implements Scanner {
     }
     for (const { stream, rows } of streams.values()) {
       rows.sort((a, b) => (a.time < b.time ? -1 : a.time > b.time ? 1 : 0));
+      const blocks: HeldBlock[] = [];
       for (let at = 0; at < rows.length; ) {
         const size = typeof blockRows === "number" ? blockRows : blockRows();
-        this.#blocks.push({ stream, block: blockOf(rows.slice(at, at + size)) });
+        blocks.push(counted(blockOf(rows.slice(at, at + size)), () => this.handedOut++));
         at += size;
       }
+      const data = { kind: "held", blocks } as const;
+      const span = {
+        minTime: rows[0]!.time,
+        maxTime: rows.at(-1)!.time,
+        bytes: 0,
+        open: () => openSpan(data, { codecs: portableCodecs }),
+        data: async () => data,
+      };
+      this.#streams.push({ stream, spans: [span] });
     }
   }
 
-  async *scan(request: ScanRequest): AsyncIterable<StreamBlock> {
-    this.requests.push(request);
-    const matchers = request.matchers.map(compileMatcher);
-    const wanted = this.#blocks.filter(
-      ({ stream, block }) =>
-        matchesAll(matchers, stream.labels) &&
-        block.times[0]! < request.through &&
-        block.times[block.rows - 1]! >= request.from,
-    );
-    const forward = request.direction === "forward";
-    const edge = ({ block }: StreamBlock) =>
-      forward ? block.times[0]! : -block.times[block.rows - 1]!;
-    const turned = forward ? wanted : wanted.toReversed();
-    for (const block of turned.sort((a, b) =>
-      edge(a) < edge(b) ? -1 : edge(a) > edge(b) ? 1 : 0,
-    )) {
-      this.handedOut++;
-      yield block;
-    }
+  readonly scan = this.#scanner.scan.bind(this.#scanner);
+  readonly aggregate = this.#scanner.aggregate.bind(this.#scanner);
+
+  #select(select: Select): StreamSpans[] {
+    this.requests.push(select);
+    const matchers = select.matchers.map(compileMatcher);
+    return this.#streams.filter(({ stream }) => matchesAll(matchers, stream.labels));
   }
+}
+
+function counted(block: Block, onRead: () => void): HeldBlock {
+  return {
+    ...handleOf(block),
+    get content() {
+      onRead();
+      return block;
+    },
+  };
 }
 
 /** Entries as a block; they are in ascending order. */

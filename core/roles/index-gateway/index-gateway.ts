@@ -45,7 +45,8 @@ export function serveIndex(all: LogSource, { limits }: { readonly limits: Limits
       const [source, select] = ask(request, call);
       const found = await source.streams(select);
       const refs = found.flatMap(({ stream, spans }) =>
-        spans.flatMap(({ ref }) => {
+        spans.flatMap(({ stored }) => {
+          const ref = stored?.ref;
           if (ref === undefined) return [];
           const { fromMs: from, throughMs: through, checksum } = ref;
           return [
@@ -129,7 +130,8 @@ async function weighed(
   const found = await source.streams({ ...select, uploadedOnly: true });
   return found.map(({ stream, spans }) => {
     let [entries, bytes] = [0, 0];
-    for (const { ref } of spans) {
+    for (const { stored } of spans) {
+      const ref = stored?.ref;
       if (ref === undefined) continue;
       const share = shareOf(ref, from, through);
       entries += Math.floor(ref.entries * share);

@@ -69,7 +69,10 @@ async function saidBy(source: LogSource, matchers: readonly Matcher[]) {
   return {
     chunks: streams
       .flatMap(({ stream, spans }) =>
-        spans.map(({ ref }) => `${printLabels(stream.labels)} ${ref!.fromMs} ${ref!.checksum}`),
+        spans.map(
+          ({ stored }) =>
+            `${printLabels(stream.labels)} ${stored!.ref.fromMs} ${stored!.ref.checksum}`,
+        ),
       )
       .sort(),
     series: (await source.series(select)).map(({ labels }) => printLabels(labels)).sort(),

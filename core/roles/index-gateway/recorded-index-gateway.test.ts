@@ -44,7 +44,7 @@ function indexOf(calls: Calls): LogSource {
       ...{ fromMs, throughMs, checksum, kb: Math.round(bytes / 1024), entries: times.length },
     };
     const span: Span = {
-      ref,
+      stored: { tenant: "fake", fingerprint: stream.fingerprint, ref },
       minTime: nsOf(fromMs),
       maxTime: nsOf(throughMs),
       bytes,

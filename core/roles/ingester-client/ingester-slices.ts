@@ -75,7 +75,7 @@ export class Slices {
     this.#parts = parts;
     this.#filters = filtersOf(select);
     const { release } = parts;
-    const log = release === undefined ? undefined : select.encodedReader?.();
+    const log = release === undefined ? undefined : select.encodedPipeline?.();
     this.#reader = log && { release: release!, log };
     this.#startMs = parts.clock.ticksMs();
   }
@@ -111,8 +111,7 @@ export class Slices {
     if (bytes <= LITTLE_SHARE * sliceBytes) return await all();
     const sent = () => (bytes <= sliceBytes ? this.#inTurn(all) : this.#fewLines());
     // Lines that are sent have no digests: stored chunks of their time could not be counted without their text.
-    if (this.#select.isCounting || this.#filters === "") return (await remote()) ?? (await sent());
-    return (await sent()) ?? (await remote());
+    return (await remote()) ?? (await sent());
   }
 
   /** How many lines pass a filter is only known by trying. */
@@ -225,8 +224,8 @@ function spanOf(block: Block): Span {
 }
 
 /** What a line must have in its text, so that others stay where they are. */
-function filtersOf({ needles = [] }: Select): string {
-  return needles
+function filtersOf({ literals = [] }: Select): string {
+  return literals
     .map((texts) =>
       texts.length === 1
         ? ` |= ${quote(texts[0]!)}`

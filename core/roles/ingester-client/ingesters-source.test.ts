@@ -28,7 +28,7 @@ interface Given {
   readonly asLoki?: boolean;
   readonly hasMetadata?: boolean;
   /** Metric queries are read in parts of so many bytes. */
-  readonly partBytes?: number;
+  readonly taskBytes?: number;
 }
 
 /** None, one pair, or also one that is called like a label. */
@@ -61,7 +61,7 @@ async function given(copies: readonly (readonly number[])[], more: Given = {}) {
     await push(alone, 0, line);
   }
   const { limits, clock } = ingesters;
-  const inParts = more.partBytes && { partBytes: more.partBytes, workers: elsewhere(clock) };
+  const inParts = more.taskBytes && { taskBytes: more.taskBytes, workers: elsewhere(clock) };
   const querier = (source: LogSource) =>
     new Querier({
       sources: [source],
@@ -109,7 +109,7 @@ const WAYS: readonly Given[] = [
   ...[{}, { sliceBytes: 40_000 }].map((way) => ({ ...way, hasMetadata: true, asLoki: true })),
   ...[false, true].map((asLoki) => ({
     sliceBytes: 10_000,
-    partBytes: 5000,
+    taskBytes: 5000,
     hasMetadata: true,
     asLoki,
   })),

@@ -71,9 +71,9 @@ export class IngestersSource implements LogSource {
   /** Undefined where one of those that are needed is Loki's, of another release, or fails: then all are asked for their lines. */
   async #remoteSpans(select: Select, quick: Set<string>): Promise<StreamSpans[] | undefined> {
     const { release, clock } = this.#parts;
-    const { mayDelegate, signal, from, through, shards = [], isCounting = false } = select;
-    if (release === undefined || !mayDelegate || signal === undefined) return undefined;
-    const opening = { release, selector: selectorOf(select), from, through, shards, isCounting };
+    const { allowsPushdown, signal, from, through, shards = [] } = select;
+    if (release === undefined || !allowsPushdown || signal === undefined) return undefined;
+    const opening = { release, selector: selectorOf(select), from, through, shards };
     const failed = new AbortController();
     const wanted = AbortSignal.any([signal, failed.signal]);
     const open: AskPeer<Described[]> = (peer, options) =>

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { ask, isSameMatrix, MEMORY, querierOf } from "../../http/testing/kept-lines.ts";
 import { clusterOf, type ReplicaOptions, replicaEntries } from "../../http/testing/replicas.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
-import type { PartWorkers } from "../../query/exchange/tasks.ts";
+import type { TaskWorkers } from "../../query/exchange/tasks.ts";
 import { settle } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
 import { RELEASE, type TestIngesters } from "../testing/ingesters.ts";
@@ -21,7 +21,7 @@ type Fault = (name: string, ingesters: TestIngesters) => unknown;
 /** Asks, and has something happen to the ingester that has begun to read. Gives how long the answer took, and its traffic. */
 async function askedThrough(fault: Fault, options: ReplicaOptions = {}) {
   let struck = false;
-  const workersOf = (name: string, own: PartWorkers): PartWorkers => ({
+  const workersOf = (name: string, own: TaskWorkers): TaskWorkers => ({
     width: own.width,
     run: async (...task) => {
       const isFirst = !struck;

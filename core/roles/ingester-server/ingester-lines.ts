@@ -5,8 +5,9 @@ import type { Labels } from "../../model/labels.ts";
 import { newScanStats } from "../../model/stats.ts";
 import type { Direction } from "../../ports/query-service.ts";
 import type { ServedCall } from "../../ports/rpc.ts";
-import { LineRun } from "../../query/operators/log-query.ts";
-import type { OrderedLine } from "../../query/operators/ordered-lines.ts";
+import { LogQuery } from "../../query/operators/log-query.ts";
+import type { OrderedLine } from "../../query/operators/ordered-rows.ts";
+import { logPlan } from "../../query/plan/plan.ts";
 import { DIRECTIONS, type QUERY_REQUEST, type QUERY_RESPONSE } from "../../rpc/logproto.ts";
 import type { DraftOf, MessageOf } from "../../rpc/message.ts";
 import { type MemoryParts, scopeOfRequest } from "./ingester-scope.ts";
@@ -33,13 +34,17 @@ export async function* linesOf(
   const context = { ...parts, scanner, stats, signal: call.signal };
   const delta = new DeltaStats(stats);
   let sent = 0;
-  for await (const lines of new LineRun(expr, params, context).lines()) {
-    for (let at = 0; at < lines.length; at += BATCH_ENTRIES) {
-      const batch = lines.slice(at, at + BATCH_ENTRIES);
-      sent += batch.length;
-      yield { streams: streamsOf(batch), stats: delta.next(batch.length) };
-    }
+  const pending: OrderedLine[] = [];
+  const send = (): Response => {
+    const batch = pending.splice(0, BATCH_ENTRIES);
+    sent += batch.length;
+    return { streams: streamsOf(batch), stats: delta.next(batch.length) };
+  };
+  const query = new LogQuery(logPlan(expr, params), limits, context, { ignoresRest: true });
+  for await (const lines of query.lines()) {
+    for (const line of lines) if (pending.push(line) === BATCH_ENTRIES) yield send();
   }
+  if (pending.length > 0) yield send();
   // Loki's ingesters look once more for lines unless they have sent as many as were asked for.
   if (sent < limit) yield { stats: delta.next(0) };
 }

@@ -3,23 +3,19 @@
  * has them, and without a string being made. Loki's ingesters do not know the wish, and send the same lines one by one.
  */
 
-import { decodePlain } from "../../bytes/plain-data.ts";
 import { rowsWithin } from "../../chunk/merge.ts";
 import { pickRows } from "../../chunk/sort.ts";
 import { Pacer } from "../../concurrency/pacer.ts";
 import { encodePush } from "../../distributor/encode-proto.ts";
 import { printLabels } from "../../labels/labels.ts";
-import { neededPairsOf } from "../../logql/stages/needed-pairs.ts";
-import { needlesOf } from "../../logql/stages/needles.ts";
-import { compilePipeline } from "../../logql/stages/pipeline.ts";
 import type { LogExpr } from "../../logql/syntax/ast.ts";
 import { parseLogQuery } from "../../logql/syntax/parse.ts";
 import type { Block, StreamBlock } from "../../model/block.ts";
 import type { PushStream } from "../../model/push.ts";
 import type { LogSource, Select } from "../../ports/log-source.ts";
 import type { ServedCall } from "../../ports/rpc.ts";
-import { Stretches } from "../../query/operators/pipeline.ts";
-import { rowTestOf } from "../../query/row-test.ts";
+import { LinePipeline } from "../../query/operators/pipeline.ts";
+import { decodeMessage } from "../../query/plan/message.ts";
 import type { QUERY_REQUEST } from "../../rpc/logproto.ts";
 import type { MessageOf } from "../../rpc/message.ts";
 import { MESSAGE_BYTES } from "../../rpc/snapshot.ts";
@@ -40,10 +36,9 @@ export async function* rowsOf(
   const { selector, reader } = request;
   const named = parseLogQuery(selector);
   const isOurs = reader !== undefined && reader.release === parts.release;
-  const expr = isOurs ? (decodePlain(reader.log) as LogExpr) : named;
-  const pipeline = compilePipeline(expr, { search, now: () => clock.now() });
+  const expr = isOurs ? decodeMessage<LogExpr>(reader.log) : named;
+  const pipeline = new LinePipeline(expr, { search, clock, signal: call.signal });
   const pacer = new Pacer(clock, call.signal);
-  const stretches = new Stretches({ clock, pacer });
   const { start: from = 0n, end: through = 0n } = request;
   const { source } = scopeOfRequest(request, call, parts);
   const asked = {
@@ -52,17 +47,12 @@ export async function* rowsOf(
     from,
     through,
     signal: call.signal,
-    needles: needlesOf(expr.stages),
-    pairs: neededPairsOf(expr.stages),
-    test: rowTestOf(expr.stages, search),
   };
   let waiting: PushStream[] = [];
   let bytes = 0;
   for await (const { stream, block } of blocksOf(source, asked, pacer)) {
     const within = rowsWithin(block, from, through);
-    const rows = (
-      await stretches.survivors(pipeline.forStream(stream), block, within)
-    ).rows.slice();
+    const rows = (await pipeline.run({ stream, block }, within)).rows.slice();
     const { labels } = stream;
     for (let first = 0, end = 0; first < rows.length; first = end) {
       const labelText = printLabels(labels) + AS_PUSHED;

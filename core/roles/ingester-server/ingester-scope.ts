@@ -8,7 +8,7 @@ import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { LogSource } from "../../ports/log-source.ts";
 import type { ServedCall } from "../../ports/rpc.ts";
-import { SourceScanner } from "../../query/scan/ordered-scan.ts";
+import { SourceScanner } from "../../query/scan/scanner.ts";
 import { inShards } from "../../store/index/shard.ts";
 import type { UploadedChunks } from "../../store/index/uploaded-chunks.ts";
 import { tenantOfCall } from "../caller.ts";

@@ -12,8 +12,8 @@ import type { Clock } from "../../ports/clock.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type { StreamSpans, StreamWindow } from "../../ports/log-source.ts";
 import type { ServedCall } from "../../ports/rpc.ts";
-import { type CollectingParts, collectWindows } from "../../query/exchange/pushdown-server.ts";
-import { BlockTexts } from "../../query/scan/block-decoder.ts";
+import { aggregateWindows, type PushdownOptions } from "../../query/exchange/pushdown-server.ts";
+import { BlockDecoder } from "../../query/scan/block-decoder.ts";
 import { inWholeMs, type ScanBounds } from "../../query/scan/scan-order.ts";
 import type { DraftOf, MessageOf } from "../../rpc/message.ts";
 import {
@@ -35,7 +35,7 @@ type Answer = DraftOf<typeof SNAPSHOT_ANSWER>;
 const SPAN_BYTES = 50;
 
 /** What an ingester needs beside its lines to read them for a querier. */
-export interface SnapshotParts extends Pick<CollectingParts, "workers" | "memory"> {
+export interface SnapshotParts extends Pick<PushdownOptions, "workers" | "memory"> {
   readonly release: string;
   readonly codecs: Codecs;
 }
@@ -53,12 +53,12 @@ export async function* snapshotOf(
   const { opening } = ((await questions.next()).value ?? {}) as Partial<Question>;
   if (opening?.release !== parts.release)
     throw new BadRequest(`this ingester is of release ${parts.release}, not ${opening?.release}`);
-  const { selector, shards, from, through, isCounting } = opening;
+  const { selector, shards, from, through } = opening;
   const { matchers } = parseLogQuery(selector);
   const [tenant, { signal }, loan] = [tenantOfCall(call), call, new BufferLoan()];
   // The querier's windows reach as far.
   const window = inWholeMs({ low: from, high: through - 1n });
-  const select = { tenant, matchers, from: window.low, through: window.high + 1n, isCounting };
+  const select = { tenant, matchers, from: window.low, through: window.high + 1n };
   try {
     const streams = await inShards(parts.source, shards).streams({ ...select, signal, loan });
     const snapshot = { ...parts, streams, signal };
@@ -70,7 +70,7 @@ export async function* snapshotOf(
       if (!isLast) continue;
       const answers =
         work.length > 0
-          ? inPieces(collectWindows(work, windows, { ...snapshot, memoryBytesMax }))
+          ? inPieces(aggregateWindows(work, windows, { ...snapshot, memoryBytesMax }))
           : rowsIn(windows, snapshot);
       yield* withSignsOfLife(answers, parts.clock);
       yield { isLast: true };
@@ -83,7 +83,7 @@ export async function* snapshotOf(
 
 async function* described(snapshot: Snapshot, window: ScanBounds): AsyncGenerator<Answer> {
   const pacer = new Pacer(snapshot.clock, snapshot.signal);
-  const digesting = { window, pacer, texts: new BlockTexts(snapshot, []) };
+  const digesting = { window, pacer, texts: new BlockDecoder(snapshot, []) };
   let streams: NonNullable<Answer["streams"]>[number][] = [];
   let bytes = 0;
   for (const { stream, spans: own } of snapshot.streams) {

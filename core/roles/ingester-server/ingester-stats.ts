@@ -12,7 +12,7 @@ export class DeltaStats {
   }
 
   next(linesSent: number): DraftOf<typeof INGESTER_STATS> {
-    const since = (name: Exclude<keyof ScanStats, "warnings">) =>
+    const since = (name: Exclude<keyof ScanStats, "warnings" | "textReasons">) =>
       this.#stats[name] - this.#told[name];
     const found = {
       totalChunksMatched: since("ingesterChunks"),

@@ -1,9 +1,9 @@
 /** `Querier/Tail` on an ingester: lines as they are pushed, one message a stream and push. The past is the querier's to ask for. */
 
 import { printLabels } from "../../labels/labels.ts";
-import { compilePipeline } from "../../logql/stages/pipeline.ts";
 import { parseLogQuery } from "../../logql/syntax/parse.ts";
 import type { ServedCall } from "../../ports/rpc.ts";
+import { LinePipeline } from "../../query/operators/pipeline.ts";
 import type { Follow } from "../../query/tail.ts";
 import type { TAIL_REQUEST, TAIL_RESPONSE } from "../../rpc/logproto.ts";
 import type { DraftOf, MessageOf } from "../../rpc/message.ts";
@@ -14,11 +14,11 @@ import type { MemoryParts } from "./ingester-scope.ts";
 export async function* tailOf(
   { query }: MessageOf<typeof TAIL_REQUEST>,
   call: ServedCall,
-  { follow, search }: Pick<MemoryParts, "search"> & { readonly follow: Follow },
+  { follow, search, clock }: Pick<MemoryParts, "search" | "clock"> & { readonly follow: Follow },
 ): AsyncGenerator<DraftOf<typeof TAIL_RESPONSE>> {
   const { signal } = call;
   const expr = parseLogQuery(query);
-  const pipeline = compilePipeline(expr, { search, categorize: true });
+  const pipeline = new LinePipeline(expr, { search, clock, signal });
   const follower = follow(tenantOfCall(call), expr.matchers);
   try {
     while (!signal.aborted) {
@@ -29,7 +29,7 @@ export async function* tailOf(
       });
       if (droppedStreams.length > 0) yield { droppedStreams };
       for (const { stream, block } of rows) {
-        const survivors = pipeline.forStream(stream).run(block, { first: 0, end: block.rows });
+        const survivors = await pipeline.run({ stream, block });
         const lines = Array.from({ length: survivors.count }, (_, index) => {
           const [time, line] = [survivors.time(index), survivors.line(index)];
           return { time, line, labels: survivors.labelsOf(index), stream };

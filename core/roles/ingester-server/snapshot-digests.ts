@@ -6,7 +6,7 @@ import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { type Digests, joinDigests } from "../../model/digests.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { HeldBlock, Span } from "../../ports/log-source.ts";
-import type { BlockTexts } from "../../query/scan/block-decoder.ts";
+import type { BlockDecoder } from "../../query/scan/block-decoder.ts";
 import { inWholeMs, type ScanBounds } from "../../query/scan/scan-order.ts";
 import type { DraftOf } from "../../rpc/message.ts";
 import type { SNAPSHOT_SPAN } from "../../rpc/snapshot.ts";
@@ -23,7 +23,7 @@ const WIDTHS_APART = 4;
 export interface Digesting {
   /** The time that is asked for, in whole milliseconds. */
   readonly window: ScanBounds;
-  readonly texts: BlockTexts;
+  readonly texts: BlockDecoder;
   readonly pacer: Pacer;
 }
 

@@ -1,7 +1,6 @@
 /** Ingesters on a simulated network, with a ring that names them, for tests of whoever asks them. */
 import { portableSearch } from "../../bytes/search.ts";
 import { portableCodecs } from "../../compress/table.ts";
-import type { HeldSkipFiles } from "../../ingester/held-skip-files.ts";
 import { Ingester } from "../../ingester/ingester.ts";
 import { DEFAULT_INGESTER, type IngesterSettings } from "../../ingester/settings.ts";
 import { IngesterSource } from "../../ingester/source.ts";
@@ -13,8 +12,8 @@ import { UNMETERED } from "../../ports/meter.ts";
 import type { RingMembers } from "../../ports/ring.ts";
 import type { RpcPeer } from "../../ports/rpc.ts";
 import { inlineWorkers } from "../../ports/workers.ts";
-import { doPart } from "../../query/exchange/run-task.ts";
-import type { PartWorkers } from "../../query/exchange/tasks.ts";
+import { runTask } from "../../query/exchange/run-task.ts";
+import type { TaskWorkers } from "../../query/exchange/tasks.ts";
 import { MemoryRingStore } from "../../ring/memory-store.ts";
 import { DEFAULT_RING, StoredRing } from "../../ring/ring.ts";
 import { answering, streaming } from "../../rpc/call.ts";
@@ -45,8 +44,7 @@ export interface TestOptions {
   /** Of a member, by its name; the querier's is RELEASE. */
   readonly releaseOf?: (name: string) => string;
   /** Changes how a member does parts of metric queries. */
-  readonly workersOf?: (name: string, own: PartWorkers) => PartWorkers;
-  readonly skipsOf?: (ingester: Ingester) => HeldSkipFiles;
+  readonly workersOf?: (name: string, own: TaskWorkers) => TaskWorkers;
   /** Where each member stores chunks. */
   readonly stored?: (clock: SimClock) => UploadedChunks;
 }
@@ -129,7 +127,7 @@ export class TestIngesters {
   }
 
   #member(name: string, options: TestOptions): Member {
-    const { settings = {}, stored: store, asLoki, releaseOf, workersOf, skipsOf } = options;
+    const { settings = {}, stored: store, asLoki, releaseOf, workersOf } = options;
     const { clock } = this;
     const limits = { of: () => this.limits };
     const ingester = new Ingester({
@@ -137,12 +135,12 @@ export class TestIngesters {
       codecs: portableCodecs,
       ...{ clock, journal: SILENT, meter: UNMETERED },
     });
-    const source = new IngesterSource(ingester, skipsOf?.(ingester));
+    const source = new IngesterSource(ingester);
     const stored = store?.(clock);
     const uploaded = stored === undefined ? {} : { uploaded: stored };
     const parts = { source, limits, search: portableSearch, clock, ...uploaded };
     const tools = { codecs: portableCodecs, search: portableSearch, clock };
-    const own: PartWorkers = inlineWorkers((task, signal) => doPart(task, tools, signal), 2);
+    const own: TaskWorkers = inlineWorkers((task, signal) => runTask(task, tools, signal), 2);
     const workers = workersOf?.(name, own) ?? own;
     const snapshots = { release: releaseOf?.(name) ?? RELEASE, codecs: portableCodecs, workers };
     this.net.listen(name, {

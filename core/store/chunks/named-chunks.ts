@@ -34,7 +34,8 @@ export class NamedChunks implements LogSource {
     const streams = new Map<bigint, StreamId>();
     for (const { stream, spans } of found) {
       streams.set(stream.fingerprint, stream);
-      for (const { ref } of spans) if (ref) indexed.add(keyOf(stream.fingerprint, ref));
+      for (const { stored } of spans)
+        if (stored) indexed.add(keyOf(stream.fingerprint, stored.ref));
     }
     const unnamed = new Map<bigint, ChunkRef[]>();
     for (const name of new Set(names)) {

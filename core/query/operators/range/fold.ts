@@ -131,7 +131,7 @@ const END_WIDTH = 3;
 /** The earliest value; of equal times that of the stream with the smaller hash, then the one that came first. */
 export const firstFold: Fold = {
   ...endFold((time, hash, best, bestHash) => (time !== best ? time < best : hash < bestHash)),
-  // Stretches follow each other, so the earlier one has the earlier value.
+  // TimeSlicer follow each other, so the earlier one has the earlier value.
   join: () => {},
 };
 

@@ -142,9 +142,9 @@ export class LeafRun {
     if (this.panes.live[pane] === 1) this.#collected(set).accumulator.add(pane, sum, NO_ORIGIN);
   }
 
-  /** Adds a sample, for aggregations to which its time is nothing but its pane. */
-  addValue(set: LabelSet, pane: number, value: number): void {
-    if (this.panes.live[pane] === 1) this.#collected(set).accumulator.add(pane, value, NO_ORIGIN);
+  /** Creates the series if it is new, so the caller must have a sample in a live pane. */
+  accumulator(set: LabelSet): Accumulator {
+    return this.#collected(set).accumulator;
   }
 
   #collected(set: LabelSet): Collected {
@@ -190,4 +190,4 @@ const ADDS_UP: ReadonlySet<Leaf["op"]> = new Set([
   "absent_over_time",
 ]);
 
-const NO_ORIGIN = { time: 0, hash: 0 };
+export const NO_ORIGIN = { time: 0, hash: 0 };

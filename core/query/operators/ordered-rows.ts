@@ -1,0 +1,157 @@
+/**
+ * Scan, pipeline and merge: lines or samples in time order. Memory is bounded by one block per
+ * stream, however long the range is. Equal timestamps go by stream fingerprint, then by arrival.
+ */
+import { BufferLoan } from "../../bytes/spare.ts";
+import { rowsWithin } from "../../chunk/merge.ts";
+import { Pacer } from "../../concurrency/pacer.ts";
+import { LabelSet } from "../../logql/stages/label-set.ts";
+import type { RowRange } from "../../logql/stages/machine.ts";
+import type { RangeAggregation } from "../../logql/syntax/ast.ts";
+import type { StreamBlock, StreamId } from "../../model/block.ts";
+import { withMatchers } from "../plan/scans.ts";
+import { indexMatchers } from "../plan/stream-matchers.ts";
+import type { Budget } from "../runtime/budget.ts";
+import type { QueryContext, ScanRequest } from "../runtime/context.ts";
+import type { LabelledLine } from "./global-stages.ts";
+import { mergeRuns, type Run, type SortedBatch } from "./merge.ts";
+import { type LinePipeline, SamplePipeline } from "./pipeline.ts";
+
+export interface OrderedLine extends LabelledLine {
+  readonly stream: StreamId;
+}
+
+export interface OrderedSample {
+  /** Unix nanoseconds. */
+  readonly time: bigint;
+  readonly value: number;
+  readonly labels: LabelSet;
+  readonly stream: StreamId;
+  /** A view of the line that it was taken from. */
+  readonly line: Uint8Array;
+}
+
+export interface LinesInput {
+  readonly pipeline: LinePipeline;
+  readonly request: ScanRequest;
+  readonly limit: number;
+  readonly budget: Budget;
+  readonly context: QueryContext;
+}
+
+/** Under a limit most blocks contribute few lines, so each is evaluated in growing batches. */
+const FIRST_BATCH_LINES = 8;
+const RUN_OVERHEAD_BYTES = 512;
+
+export function lineMemory({ line }: { readonly line: string }): number {
+  return 120 + 2 * line.length;
+}
+
+export async function* orderedLines(input: LinesInput): AsyncGenerator<readonly OrderedLine[]> {
+  const { request, limit, budget, context } = input;
+  const pacer = new Pacer(context.clock, context.signal);
+  const loan = new BufferLoan();
+  const runs = blockRuns({ ...request, loan }, context, (block, rows) =>
+    lineReader(block, rows, input),
+  );
+  try {
+    yield* mergeRuns(runs, {
+      direction: request.direction,
+      size: lineMemory,
+      limit,
+      budget,
+      pacer,
+    });
+  } finally {
+    loan.end();
+  }
+}
+
+function lineReader(
+  input: StreamBlock,
+  { first, end }: RowRange,
+  { pipeline, request, limit: total, context }: LinesInput,
+): Run<OrderedLine>["next"] {
+  const { stream } = input;
+  const backward = request.direction === "backward";
+  let limit = Number.isFinite(total) ? Math.min(total, FIRST_BATCH_LINES) : Infinity;
+  return async () => {
+    if (first >= end) return undefined;
+    const passed = await pipeline.run(input, { first, end }, { limit, backward });
+    const { count, rows } = passed;
+    context.stats.postFilterLines += count;
+    if (count < limit) first = end;
+    else if (backward) end = rows[0]!;
+    else first = rows[count - 1]! + 1;
+    limit *= 2;
+    const position = (index: number) => (backward ? count - 1 - index : index);
+    return {
+      count,
+      time: (index) => passed.time(position(index)),
+      rank: () => stream.fingerprint,
+      item: (index) => {
+        const at = position(index);
+        return {
+          time: passed.time(at),
+          line: passed.line(at),
+          labels: passed.labelsOf(at),
+          stream,
+        };
+      },
+    };
+  };
+}
+
+/** As Loki's queriers expect them of an ingester: pipeline errors stay in the labels. */
+export async function* orderedSamples(
+  aggregation: RangeAggregation,
+  { from, through }: Pick<ScanRequest, "from" | "through">,
+  context: QueryContext,
+): AsyncGenerator<OrderedSample> {
+  const { log } = aggregation.range;
+  const pipeline = new SamplePipeline(aggregation, context, { keepsFailures: true });
+  const matchers = withMatchers(log.matchers, indexMatchers(log.stages));
+  const direction = "forward";
+  const runs = blockRuns({ matchers, from, through, direction }, context, (input, range) => {
+    const { stream, block } = input;
+    let isRead = false;
+    return async (): Promise<SortedBatch<OrderedSample> | undefined> => {
+      if (isRead) return undefined;
+      isRead = true;
+      const { count, rows, labels, values } = await pipeline.run(input, range);
+      context.stats.postFilterLines += count;
+      const time = (index: number) => block.times[rows[index]!]!;
+      const item = (index: number) => ({
+        time: time(index),
+        value: values[index]!,
+        labels: labels instanceof LabelSet ? labels : labels[index]!,
+        stream,
+        line: block.text.subarray(block.starts[rows[index]!], block.ends[rows[index]!]),
+      });
+      return { count, time, rank: () => stream.fingerprint, item };
+    };
+  });
+  const pacer = new Pacer(context.clock, context.signal);
+  for await (const samples of mergeRuns(runs, { direction, size: () => 200, pacer }))
+    yield* samples;
+}
+
+async function* blockRuns<T>(
+  request: ScanRequest,
+  context: QueryContext,
+  reader: (block: StreamBlock, rows: RowRange) => Run<T>["next"],
+): AsyncGenerator<Run<T>> {
+  const isForward = request.direction === "forward";
+  for await (const input of context.scanner.scan(request, context)) {
+    const { times, rows, text, starts, ends, scattered } = input.block;
+    const range = rowsWithin(input.block, request.from, request.through);
+    if (range.first === range.end) continue;
+    yield {
+      watermark: times[isForward ? 0 : rows - 1]!,
+      start: times[isForward ? range.first : range.end - 1]!,
+      // Blocks in memory share their text with others.
+      bytes: RUN_OVERHEAD_BYTES + (scattered ? text.length : ends[rows - 1]! - starts[0]!),
+      next: reader(input, range),
+    };
+  }
+}

@@ -1,0 +1,121 @@
+/** Normalizes a pipeline, so that its cost does not depend on its spelling. No rule changes a result. */
+import { portableSearch } from "../../bytes/search.ts";
+import { compileLineFilter } from "../../logql/stages/line-filter.ts";
+import { patternParts } from "../../logql/stages/pattern-parts.ts";
+import { TRAITS } from "../../logql/stages/traits.ts";
+import type { LabelFilter, LineFilterStage, Stage } from "../../logql/syntax/ast-stages.ts";
+import { BadRequest } from "../../model/errors.ts";
+import { compileRegex } from "../../regex/regex.ts";
+import { type Simplified, simplifyRegex } from "../../regex/simplify.ts";
+import { hasName, hasOpenTemplate, type NameSet, sourceNames } from "./label-usage.ts";
+
+/** What is used of the rows that pass. */
+export interface Demand {
+  readonly labels: NameSet;
+  readonly line: boolean;
+}
+
+export function rewriteStages(stages: readonly Stage[], demand: Demand): readonly Stage[] {
+  const { filters, rest } = splitLineFilters(stages);
+  try {
+    for (const filter of filters) compileLineFilter(filter, portableSearch);
+    const labelStages = dropUnusedStages(rest, demand).map(simplifyLabelStage);
+    return [...filters.flatMap(simplifyLineFilter), ...hoistLabelFilters(labelStages)];
+  } catch (error) {
+    // The compiler reports an invalid stage, and quotes the query as it was written.
+    if (error instanceof BadRequest) return stages;
+    throw error;
+  }
+}
+
+/** The filters that see the stored line, wherever they were written, and all other stages. */
+export function splitLineFilters(stages: readonly Stage[]): {
+  filters: LineFilterStage[];
+  rest: Stage[];
+} {
+  const filters: LineFilterStage[] = [];
+  const rest: Stage[] = [];
+  let isStoredLine = true;
+  for (const stage of stages) {
+    if (isStoredLine && stage.kind === "line-filter") filters.push(stage);
+    else rest.push(stage);
+    if (TRAITS[stage.kind].replacesLine || TRAITS[stage.kind].isBeyond) isStoredLine = false;
+  }
+  return { filters, rest };
+}
+
+/** Turns literal regexes into literals, and drops a filter that every line passes. */
+function simplifyLineFilter(filter: LineFilterStage): LineFilterStage[] {
+  const { op } = filter;
+  const alternatives = [filter, ...filter.or];
+  if (op === "|>" || op === "!>" || alternatives.some(({ ip }) => ip)) return [filter];
+  const literals = alternatives.flatMap(({ match }) =>
+    op.endsWith("~") ? regexLiterals(simplifyRegex(match, "line")) : [match],
+  );
+  if (!literals.every((literal) => literal !== undefined)) return [filter];
+  const isNegated = op.startsWith("!");
+  // As in Loki, an empty alternative of a positive filter is ignored.
+  const [first, ...or] = literals
+    .filter((match) => isNegated || match !== "")
+    .map((match) => ({ match, ip: false }));
+  return first ? [{ kind: "line-filter", op: isNegated ? "!=" : "|=", ...first, or }] : [];
+}
+
+/** One entry per alternative; undefined where that is not a case-sensitive literal. */
+function regexLiterals(regex: Simplified): (string | undefined)[] {
+  if (regex.kind === "or") return regex.filters.flatMap(regexLiterals);
+  if (regex.kind === "true") return [""];
+  return [regex.kind === "contains" && !regex.fold ? regex.literal : undefined];
+}
+
+function simplifyLabelStage(stage: Stage): Stage {
+  if (stage.kind !== "label-filter") return stage;
+  return { kind: "label-filter", filter: simplifyLabelFilter(stage.filter) };
+}
+
+function simplifyLabelFilter(filter: LabelFilter): LabelFilter {
+  if ("left" in filter) {
+    const { kind, left, right } = filter;
+    return { kind, left: simplifyLabelFilter(left), right: simplifyLabelFilter(right) };
+  }
+  if (filter.kind !== "string" || !filter.matcher.op.endsWith("~")) return filter;
+  const { name, op, value } = filter.matcher;
+  const regex = simplifyRegex(value, "label");
+  if (regex.kind !== "equals" || regex.fold || !regex.literal.isWellFormed()) return filter;
+  return { kind: "string", matcher: { name, op: op === "=~" ? "=" : "!=", value: regex.literal } };
+}
+
+/** Only stages that cannot fail: an error is part of the result even when no label is. */
+function dropUnusedStages(stages: readonly Stage[], demand: Demand): readonly Stage[] {
+  if (stages.some(hasOpenTemplate)) return stages;
+  // A `line_format` runs, and may fail, only if a later stage reads the line.
+  const firstFormat = stages.findIndex(({ kind }) => kind === "line-format");
+  const lastReader = stages.findLastIndex(({ kind }) => TRAITS[kind].readsLine);
+  return stages.filter((stage, index) => {
+    if (firstFormat >= 0 && index > firstFormat) return true;
+    if (stage.kind === "decolorize") return demand.line || index < lastReader;
+    return captures(stage)?.some((name) => hasName(demand.labels, name)) ?? true;
+  });
+}
+
+/** Moves string filters in front of a `pattern` or `regexp` that cannot set their label. */
+function hoistLabelFilters(stages: readonly Stage[]): Stage[] {
+  const result: Stage[] = [];
+  const captured = new Map(stages.map((stage) => [stage, captures(stage)]));
+  for (const stage of stages) {
+    let at = result.length;
+    if (stage.kind === "label-filter" && stage.filter.kind === "string") {
+      const names = sourceNames(stage.filter.matcher.name);
+      while (at > 0 && captured.get(result[at - 1]!)?.every((name) => !names.includes(name))) at--;
+    }
+    result.splice(at, 0, stage);
+  }
+  return result;
+}
+
+/** The labels of a parser whose only effect is to set them; undefined for any other stage. */
+function captures(stage: Stage): readonly string[] | undefined {
+  if (stage.kind === "regexp") return compileRegex(stage.pattern).groupNames;
+  if (stage.kind !== "pattern") return undefined;
+  return patternParts(stage.pattern).flatMap((part) => ("name" in part && part.name) || []);
+}

@@ -1,0 +1,404 @@
+/**
+ * The part of a scan that index segments serve. Each row of an indexed chunk ends in exactly one way:
+ * it is dropped, it is aggregated from columns, or it stays selected for the text scan. If one
+ * consumer needs a row's text, all consumers get that row from the text.
+ */
+import { Pacer } from "../../concurrency/pacer.ts";
+import { countsBytes } from "../../logql/syntax/ast.ts";
+import type { StreamId } from "../../model/block.ts";
+import { Away, Corrupt, Unavailable } from "../../model/errors.ts";
+import { addTextReason } from "../../model/stats.ts";
+import { msCeilOf, NS_PER_MS } from "../../model/time.ts";
+import type {
+  ChunkIndex,
+  IndexedChunk,
+  RowGroup,
+  RowMatch,
+  RowSet,
+  Timestamps,
+} from "../../ports/chunk-index.ts";
+import type { RowSelection, Span } from "../../ports/log-source.ts";
+import { ColumnAggregator, lowerBound } from "../operators/columns/aggregate.ts";
+import {
+  type BatchResult,
+  type ColumnBatch,
+  ColumnPipeline,
+} from "../operators/columns/column-pipeline.ts";
+import type { LeafRun } from "../operators/range/leaf.ts";
+import type { Consumer } from "../plan/physical.ts";
+import { and, type Predicate, TRUE } from "../plan/predicate.ts";
+import type { ScanContext } from "../runtime/context.ts";
+import { countRows, hasRow, intersection, listRows, matchRows, union } from "./row-sets.ts";
+
+/** The rows of a span within a time range, both ends inclusive. */
+export interface ScanTarget {
+  readonly stream: StreamId;
+  readonly chunk: IndexedChunk | undefined;
+  readonly minTime: bigint;
+  readonly maxTime: bigint;
+  /** Other targets that may hold the same entries. It matters to aggregation only. */
+  overlaps: ScanTarget[] | "many";
+  /** Replaced by what the text scan still has to read; undefined for nothing. */
+  span: Span | undefined;
+}
+
+type IndexedTarget = ScanTarget & { readonly chunk: IndexedChunk };
+
+/** Targets of one row group whose streams have the same label predicates. */
+interface Unit {
+  readonly group: RowGroup;
+  /** By consumer. */
+  readonly labelPredicates: readonly Predicate[];
+  readonly targets: IndexedTarget[];
+}
+
+/** What is left of a unit after its predicates. */
+interface Candidates extends Pick<Unit, "group" | "targets"> {
+  /** By consumer. */
+  readonly matches: readonly RowMatch[];
+  readonly possible: RowSet;
+  readonly count: number;
+}
+
+/** Row groups are read together so that their requests coalesce; these bound the memory. */
+const SEARCHED_GROUPS = 256;
+const EVALUATED_ROWS = 1 << 19;
+const EVALUATED_GROUPS = 48;
+
+/** Why a row that the columns describe needs its text anyway, by the value of its mark. */
+const MARK_REASONS = [
+  "",
+  "a delete is pending",
+  "chunks overlap",
+  "a window ends within a millisecond",
+] as const;
+const PENDING_DELETE = 1;
+const OVERLAP = 2;
+const EDGE = 3;
+
+export function isIndexFailure(error: unknown): boolean {
+  return error instanceof Corrupt || error instanceof Unavailable || error instanceof Away;
+}
+
+/** The index entry of each span, if it has one. */
+export async function locateChunks(
+  spans: readonly Span[],
+  context: ScanContext,
+): Promise<(IndexedChunk | undefined)[]> {
+  const positions = new Map<ChunkIndex, number[]>();
+  spans.forEach(({ stored }, at) => {
+    if (stored?.index && positions.get(stored.index)?.push(at) === undefined)
+      positions.set(stored.index, [at]);
+  });
+  const chunks = new Array<IndexedChunk | undefined>(spans.length).fill(undefined);
+  for (const [index, own] of positions) {
+    const keys = own.map((at) => spans[at]!.stored!);
+    const found = await index.locate(keys, context);
+    for (let at = 0; at < own.length; at++) chunks[own[at]!] = found[at];
+  }
+  return chunks;
+}
+
+export class IndexScan {
+  /** Set if the index cannot spare any row: why the text is read. */
+  readonly bypassReason: string | undefined;
+  readonly #consumers: readonly Consumer[];
+  readonly #context: ScanContext;
+  readonly #pacer: Pacer;
+  readonly #pipelines: readonly ColumnPipeline[];
+  readonly #aggregators: readonly ColumnAggregator[];
+  readonly #ambiguousMs: Float64Array;
+  readonly #needsLengths: readonly boolean[];
+
+  /** Throws BadRequest for an invalid stage. */
+  constructor(consumers: readonly Consumer[], leaves: readonly LeafRun[], context: ScanContext) {
+    const metrics = consumers.filter((consumer) => consumer.kind === "metric");
+    this.#consumers = consumers;
+    this.#context = context;
+    this.#pacer = new Pacer(context.clock, context.signal);
+    this.#pipelines = consumers.map((consumer) => new ColumnPipeline(consumer, context));
+    this.#aggregators = metrics.map((consumer) => new ColumnAggregator(consumer, leaves));
+    this.#ambiguousMs = Float64Array.from(this.#aggregators.flatMap((it) => it.ambiguousMs)).sort();
+    this.#needsLengths = metrics.map(({ aggregation }) => countsBytes(aggregation.op));
+    this.bypassReason = this.#pipelines.find(({ fixedOutcome }, at) => {
+      const { linePredicate, labelPredicates } = consumers[at]!;
+      return fixedOutcome && linePredicate === TRUE && labelPredicates.length === 0;
+    })?.fixedOutcome;
+  }
+
+  /** Aggregates what it can, and narrows each target's span to the rest. */
+  async run(targets: readonly ScanTarget[]): Promise<void> {
+    const units = this.#partition(targets);
+    while (units.length > 0) {
+      const searches = units.splice(0, SEARCHED_GROUPS).map((unit) => this.#search(unit));
+      const found = (await Promise.all(searches)).filter((it) => it !== undefined);
+      while (found.length > 0) {
+        let count = 0;
+        for (let rows = 0; rows < EVALUATED_ROWS && count < found.length; count++)
+          rows += found[count]!.count;
+        const evaluations = found
+          .splice(0, Math.min(count, EVALUATED_GROUPS))
+          .map((it) => this.#evaluate(it).catch((error) => this.#fallBack(it.targets, error)));
+        // In a fixed order, on which floating-point sums depend.
+        for (const commit of await Promise.all(evaluations)) {
+          await this.#pacer.step();
+          commit?.();
+        }
+      }
+    }
+  }
+
+  #partition(targets: readonly ScanTarget[]): Unit[] {
+    const all = this.#consumers.map(({ labelPredicates }) => labelPredicates);
+    const names = new Set(all.flat().flatMap((it) => it.names));
+    const variants = new Map<string, { predicates: Predicate[]; units: Map<RowGroup, Unit> }>();
+    const variantFor = ({ labels }: StreamId) => {
+      const own = labels.filter((label) => names.has(label[0])).map((label) => label[0]);
+      const key = own.join();
+      if (!variants.has(key)) {
+        const valid = all.map((some) =>
+          some.filter((it) => !it.names.some((n) => own.includes(n))),
+        );
+        const predicates = valid.map((some) => and(some.map((it) => it.predicate)));
+        variants.set(key, { predicates, units: new Map() });
+      }
+      return variants.get(key)!;
+    };
+    let stream: StreamId | undefined;
+    let variant!: ReturnType<typeof variantFor>;
+    for (const target of targets) {
+      const group = target.chunk?.group;
+      if (group === undefined || this.bypassReason !== undefined) {
+        const missing = target.span!.stored
+          ? "no index segment covers them"
+          : "they are not stored";
+        addTextReason(this.#context.stats, this.bypassReason ?? missing);
+        continue;
+      }
+      if (target.stream !== stream) variant = variantFor((stream = target.stream));
+      let unit = variant.units.get(group);
+      if (unit === undefined) {
+        unit = { group, labelPredicates: variant.predicates, targets: [] };
+        variant.units.set(group, unit);
+      }
+      unit.targets.push(target as IndexedTarget);
+    }
+    return [...variants.values()].flatMap(({ units }) => [...units.values()]);
+  }
+
+  #fallBack(targets: readonly ScanTarget[], error: unknown): undefined {
+    if (!isIndexFailure(error)) throw error;
+    addTextReason(this.#context.stats, "their index segment cannot be read", targets.length);
+  }
+
+  async #search({ group, labelPredicates, targets: all }: Unit): Promise<Candidates | undefined> {
+    const context = this.#context;
+    const matching = this.#consumers.map(async ({ linePredicate }, at) => {
+      const [line, labels] = await Promise.all([
+        matchRows(linePredicate, group, context),
+        matchRows(labelPredicates[at]!, group, context),
+      ]);
+      const possible = intersection([line.possible, labels.possible]);
+      return { possible, certain: line.certain === line.possible ? possible : line.certain };
+    });
+    const matches = await Promise.all(matching).catch((error) => this.#fallBack(all, error));
+    if (matches === undefined) return undefined;
+    await this.#pacer.step();
+    const possible = union(matches.map((match) => match.possible));
+    let count = 0;
+    const targets = all.filter((target) => {
+      const { firstRow, rows } = target.chunk;
+      const own = countRows(possible, firstRow, firstRow + rows);
+      if (own === 0) this.#narrow(target, []);
+      count += own;
+      return own > 0;
+    });
+    return count === 0 ? undefined : { group, targets, matches, possible, count };
+  }
+
+  /** Does everything that can fail, and returns the step that applies the result. */
+  async #evaluate(candidates: Candidates): Promise<() => void> {
+    const { group, targets, matches, possible } = candidates;
+    const context = this.#context;
+    const aggregates = this.#aggregators.length > 0;
+    const [timestamps, lengths] = await Promise.all([
+      aggregates ? group.timestamps(context) : undefined,
+      this.#needsLengths.includes(true) ? group.lengths(context) : undefined,
+    ]);
+    await this.#pacer.step();
+    const batch = selectRows(candidates, timestamps);
+    const { rows, bounds } = batch;
+    const marks = timestamps && (await this.#markRows(targets, batch, timestamps));
+    const results = await Promise.all(this.#pipelines.map((pipeline) => pipeline.run(batch)));
+    return () => {
+      const text = new TextRows(batch);
+      for (const [at, result] of results.entries()) text.add(result, matches[at]!, marks);
+      for (const [at, aggregator] of this.#aggregators.entries()) {
+        const own = matches[at]!.possible;
+        context.stats.postFilterLines += aggregator.add({
+          ...results[at]!,
+          rows,
+          excluded:
+            own === possible
+              ? text.flags
+              : text.flags.map((flag, index) => (hasRow(own, rows[index]!) ? flag : 1)),
+          timestamps: timestamps!,
+          lengths: this.#needsLengths[at] ? lengths : undefined,
+        });
+      }
+      for (const [at, target] of targets.entries()) {
+        const reason = text.reasons[at];
+        if (reason !== undefined) addTextReason(context.stats, reason);
+        const left = reason === undefined ? [] : text.rowsOf(at);
+        context.stats.indexedLines += bounds[at + 1]! - bounds[at]! - left.length;
+        this.#narrow(target, left);
+      }
+    };
+  }
+
+  /** Marks, by position, the rows that must not be aggregated from columns; undefined for none. */
+  async #markRows(
+    targets: readonly IndexedTarget[],
+    { rows, bounds }: ColumnBatch,
+    timestamps: Timestamps,
+  ): Promise<Uint8Array | undefined> {
+    const { baseMs, offsets } = timestamps;
+    const edges = this.#ambiguousMs;
+    let marks: Uint8Array | undefined;
+    for (const [index, { chunk, span, minTime, maxTime, overlaps }] of targets.entries()) {
+      const mark = (
+        value: number,
+        fromMs: number,
+        lastMs: number,
+        test = (_ms: number) => true,
+      ) => {
+        const { first, end } = rowsBetween(chunk, timestamps, fromMs, lastMs);
+        const stop = bounds[index + 1]!;
+        let at = lowerBound(rows, first, bounds[index]!, stop);
+        for (; at < stop && rows[at]! < end; at++)
+          if (test(baseMs + offsets[rows[at]!]!))
+            (marks ??= new Uint8Array(rows.length))[at] = value;
+      };
+      if (span!.hasDeletes || overlaps === "many") {
+        mark(span!.hasDeletes ? PENDING_DELETE : OVERLAP, -Infinity, Infinity);
+        continue;
+      }
+      if (minTime > chunk.minTime && (minTime - 1n) % NS_PER_MS !== 0n)
+        mark(EDGE, -Infinity, msCeilOf(minTime));
+      if (maxTime < chunk.maxTime && maxTime % NS_PER_MS !== 0n)
+        mark(EDGE, msCeilOf(maxTime), Infinity);
+      const lastMs = baseMs + offsets[chunk.firstRow + chunk.rows - 1]!;
+      let edge = lowerBound(edges, baseMs + offsets[chunk.firstRow]!, 0, edges.length);
+      for (; edge < edges.length && edges[edge]! <= lastMs; edge++)
+        mark(EDGE, edges[edge]!, edges[edge]!);
+      // Duplicates share a timestamp. Both copies are marked, and the text scan keeps one.
+      for (const other of overlaps) {
+        const times = await other.chunk?.group.timestamps(this.#context);
+        mark(OVERLAP, msCeilOf(other.minTime), msCeilOf(other.maxTime), (ms) => {
+          const same = times && rowsBetween(other.chunk!, times, ms, ms);
+          return same === undefined || same.first < same.end;
+        });
+        await this.#pacer.step();
+      }
+    }
+    return marks;
+  }
+
+  /** Leaves these rows of the group, ascending, to the text scan. */
+  #narrow(target: IndexedTarget, rows: readonly number[]): void {
+    const { stats } = this.#context;
+    const { firstRow, blockRows } = target.chunk;
+    if (rows.length === 0) {
+      stats.blocksSkipped += blockRows.length;
+      target.span = undefined;
+      return;
+    }
+    let start = firstRow;
+    let at = 0;
+    let decodedRows = 0;
+    const selection = Array.from(blockRows, (count) => {
+      const first = start;
+      const own = rows.slice(at, lowerBound(rows, first + count, at, rows.length));
+      start += count;
+      at += own.length;
+      if (own.length === 0) stats.blocksSkipped++;
+      else decodedRows += count;
+      return own.length === count ? "all" : Uint32Array.from(own, (row) => row - first);
+    });
+    target.span = withSelection(target.span!, selection, decodedRows / target.chunk.rows);
+  }
+}
+
+/** The rows of a batch that are left to the text scan. */
+class TextRows {
+  /** By position. */
+  readonly flags: Uint8Array;
+  /** By target, the reason for its first such row. */
+  readonly reasons: (string | undefined)[] = [];
+  readonly #batch: ColumnBatch;
+
+  constructor(batch: ColumnBatch) {
+    this.flags = new Uint8Array(batch.rows.length);
+    this.#batch = batch;
+  }
+
+  add(
+    { tuples, outcomes }: BatchResult,
+    { possible, certain }: RowMatch,
+    marks?: Uint8Array,
+  ): void {
+    const isDecided = possible === certain && outcomes.every((it) => typeof it !== "string");
+    if (isDecided && marks === undefined) return;
+    const { rows, bounds } = this.#batch;
+    for (let at = 0, target = 0; at < rows.length; at++) {
+      const outcome = outcomes[tuples[at]!];
+      if (outcome === undefined || !hasRow(possible, rows[at]!)) continue;
+      let reason = typeof outcome === "string" ? outcome : MARK_REASONS[marks?.[at] ?? 0];
+      if (!reason && !hasRow(certain, rows[at]!)) reason = "the index cannot decide a line filter";
+      if (!reason) continue;
+      while (at >= bounds[target + 1]!) target++;
+      this.flags[at] = 1;
+      this.reasons[target] ??= reason;
+    }
+  }
+
+  rowsOf(target: number): number[] {
+    const { rows, bounds } = this.#batch;
+    const found: number[] = [];
+    for (let at = bounds[target]!; at < bounds[target + 1]!; at++)
+      if (this.flags[at] === 1) found.push(rows[at]!);
+    return found;
+  }
+}
+
+/** Without timestamps, rows outside a target's time range stay selected. */
+function selectRows(candidates: Candidates, timestamps: Timestamps | undefined): ColumnBatch {
+  const { group, targets, possible, count } = candidates;
+  const rows = new Uint32Array(count);
+  const bounds = [0];
+  for (const { chunk, minTime, maxTime } of targets) {
+    const { first, end } =
+      timestamps !== undefined && (minTime > chunk.minTime || maxTime < chunk.maxTime)
+        ? rowsBetween(chunk, timestamps, msCeilOf(minTime), msCeilOf(maxTime))
+        : { first: chunk.firstRow, end: chunk.firstRow + chunk.rows };
+    bounds.push(listRows(possible, first, end, rows, bounds.at(-1)!));
+  }
+  const streams = targets.map(({ stream }) => stream);
+  return { group, rows: rows.subarray(0, bounds.at(-1)), streams, bounds };
+}
+
+/** The rows of a chunk from one millisecond to another, both inclusive. */
+function rowsBetween(chunk: IndexedChunk, times: Timestamps, fromMs: number, lastMs: number) {
+  const stop = chunk.firstRow + chunk.rows;
+  const first = lowerBound(times.offsets, fromMs - times.baseMs, chunk.firstRow, stop);
+  return { first, end: lowerBound(times.offsets, lastMs + 1 - times.baseMs, first, stop) };
+}
+
+function withSelection(span: Span, selection: RowSelection, share: number): Span {
+  return {
+    ...span,
+    lineBytes: share * (span.lineBytes ?? span.bytes),
+    open: () => span.open(selection),
+    data: () => span.data!(selection),
+  };
+}
