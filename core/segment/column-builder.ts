@@ -25,14 +25,38 @@ const MIN_REPEATS = 4;
 const SPARE_BYTES = 8192;
 const MAX_UNIT_BYTES = 4;
 
+/**
+ * Interning ids and times only to drop them would be the builder's largest cost. A new, expensive
+ * value scores one point and any other loses REPEAT_PENALTY. From UNIQUE_SCORE on, values of the
+ * same size as the last new one are only sampled.
+ */
+const UNIQUE_SCORE = 1024;
+const REPEAT_PENALTY = 32;
+const SAMPLE_INTERVAL = 32;
+
 export class ColumnBuilder {
   readonly values = new Interner();
   /** One entry per row that has a value. */
   readonly rows = new IntList();
   readonly ids = new IntList();
+  #score = 0;
+  #uniqueSize = 0;
+  #unsampled = 0;
 
   intern(text: DataView, start: number, end: number, form: number): number {
-    return end - start > MAX_VALUE_BYTES ? NO_VALUE : this.values.intern(text, start, end, form);
+    const { values } = this;
+const size = end - start;
+if (size <= BYTES_PER_VALUE) return values.intern(text, start, end, form);
+if (size > MAX_VALUE_BYTES) return NO_VALUE;
+const isUnique = this.#score === UNIQUE_SCORE && size === this.#uniqueSize;
+if (isUnique && ++this.#unsampled % SAMPLE_INTERVAL !== 0) return NO_VALUE;
+const next = values.count;
+const id = values.intern(text, start, end, form);
+if (id === next && valueCost(values, id) > BYTES_PER_VALUE) {
+this.#score = Math.min(UNIQUE_SCORE, this.#score + 1);
+this.#uniqueSize = size;
+} else this.#score = Math.max(0, this.#score - REPEAT_PENALTY);
+return id;
   }
 
   /** Rows must ascend strictly. */
@@ -58,14 +82,16 @@ export class ColumnBuilder {
       const from = at;
       let bytes = 0;
       let distinct = 0;
+let known = 0;
       for (; at < ids.length && rows[at]! < chunkEnd; at++) {
         const id = ids[at]!;
         if (id === NO_VALUE) continue;
         const share = 1 / counts[id]!;
         bytes += share * costs[id]!;
         distinct += share;
+known++;
       }
-      if (bytes <= BYTES_PER_VALUE * (at - from) || MIN_REPEATS * distinct <= at - from) continue;
+      if (bytes <= BYTES_PER_VALUE * known || MIN_REPEATS * distinct <= known) continue;
       expensive.push([from, at]);
       expensiveBytes += bytes;
     }
@@ -122,17 +148,19 @@ function translate(ids: Int32Array, codeById: Int32Array): Int32Array {
   return codes;
 }
 
-/** Bytes of each value. A number, with or without a unit, packs into half its size. */
-function valueCosts({ bytes, offsets, count }: Interner): Int32Array {
-  const costs = new Int32Array(count);
-  for (let id = 0; id < count; id++) {
+function valueCosts(values: Interner): Int32Array {
+const costs = new Int32Array(values.count);
+for (let id = 0; id < costs.length; id++) costs[id] = valueCost(values, id);
+return costs;
+}
+
+/** In bytes. A number, with or without a unit, packs into half its size. */
+function valueCost({ bytes, offsets }: Interner, id: number): number {
     const start = offsets[id]!;
     const end = offsets[id + 1]!;
     let at = start + 1;
     while (at < end && (bytes[at] === 0x2e || (bytes[at]! >= 0x30 && bytes[at]! <= 0x39))) at++;
-    costs[id] = end - at <= MAX_UNIT_BYTES ? (end - start) >> 1 : end - start;
-  }
-  return costs;
+    return end - at <= MAX_UNIT_BYTES ? (end - start) >> 1 : end - start;
 }
 
 function writeValue(out: ByteWriter, { bytes, offsets, hashes }: Interner, id: number): void {

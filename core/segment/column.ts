@@ -31,6 +31,7 @@ export const NEXT_VALUE = FIRST_VALUE;
 
 /** A column with values in less than this share of its row range lists its rows. */
 const SPARSE_SHARE = 1 / 8;
+const SHORT_GAP = 16;
 
 const TEXT = 1;
 const SIZES = 2;
@@ -48,7 +49,17 @@ export function encodeColumn({ rows, codes, firstSingle, text, sizes }: ColumnDa
     const gaps = rows.map((row, at) => (at === 0 ? 0 : row - rows[at - 1]!));
     return [...parts, ...splitPlanes(codes), ...splitPlanes(gaps)];
   }
-  return [...parts, ...splitPlanes(spread(rows, codes, span))];
+  const dense = spread(rows, codes, span);
+if (sizes.length === FIRST_VALUE + 1) fillShortGaps(dense, rows);
+return [...parts, ...splitPlanes(dense)];
+}
+
+/** For a column without values. Blocks with UNKNOWN rows are read anyway, and long runs take no space. */
+function fillShortGaps(dense: Int32Array, rows: Int32Array): void {
+for (let at = 1; at < rows.length; at++) {
+if (rows[at]! - rows[at - 1]! > SHORT_GAP) continue;
+for (let row = rows[at - 1]! + 1; row < rows[at]!; row++) dense[row - rows[0]!] = UNKNOWN;
+}
 }
 
 function spread(rows: Int32Array, codes: Int32Array, span: number): Int32Array {

@@ -1,6 +1,5 @@
 /** The hash functions of the segment format. Stored segments depend on them. */
-import { viewOf } from "../bytes/copy.ts";
-import { utf8 } from "../bytes/text.ts";
+import { TextBuffer } from "./text-buffer.ts";
 
 export function mix(hash: number, word: number): number {
   const product = Math.imul(hash ^ word, 0x9e3779b1);
@@ -19,9 +18,9 @@ export function hashBytes(text: DataView, start: number, end: number): number {
   return Math.imul(hash, 0x85ebca77) & ~3;
 }
 
-export function hashString(text: string): number {
-  const bytes = utf8(text);
-  return hashBytes(viewOf(bytes), 0, bytes.length);
+export function hashString(text: string, buffer = new TextBuffer()): number {
+  const size = buffer.encode(text);
+  return hashBytes(buffer.view, 0, size);
 }
 
 /** Hashes 4 to 8 bytes, ignoring bit 5 of each and thereby ASCII case. */

@@ -7,11 +7,12 @@ import { findTokens, keySlot, SCHEMES, type Scheme } from "./id-keys.ts";
 import { IntList } from "./int-list.ts";
 
 /** Looking up an absent key yields one false block in this many rows. */
-const ROWS_PER_FALSE_BLOCK = 16_000_000;
+const ROWS_PER_FALSE_BLOCK = 20_000_000;
 const PAGE_ENTRIES = 512;
 const PAGES_PER_STEP = 64;
 const MAX_ENTRY = 2 ** 29;
 const SPARE_KEYS = 8;
+const HEAD_START = 0.2;
 const RECENT_BITS = 14;
 
 export class IdIndexBuilder {
@@ -47,8 +48,8 @@ export class IdIndexBuilder {
     let coverage = 0;
     for (const scheme of SCHEMES) {
       const before = this.entries;
-      const limit = (before + SPARE_KEYS + lineBytes / scheme.bytesPerKey) | 0;
-      if (this.#addLines(scheme, block, view, limit)) coverage |= scheme.flag;
+      const budget = lineBytes / scheme.bytesPerKey;
+      if (this.#addLines(scheme, block, view, budget)) coverage |= scheme.flag;
       else this.#keys.length = this.#blocks.length = before;
     }
     this.coverage.push(coverage);
@@ -60,10 +61,11 @@ export class IdIndexBuilder {
     scheme: Scheme,
     { rows, text, starts, ends }: Block,
     view: DataView,
-    limit: number,
+    budget: number,
   ): boolean {
     const { gram, stride } = scheme;
     const tokens = this.#tokens;
+const free = this.entries + SPARE_KEYS;
     for (let row = 0; row < rows; row++) {
       tokens.length = 0;
       findTokens(scheme, text, starts[row]!, ends[row]!, tokens);
@@ -73,7 +75,8 @@ export class IdIndexBuilder {
           this.add(hashGram(view, at, gram), this.blockRows.length);
         }
       }
-      if (this.entries > limit) return false;
+      // A block that is far ahead of its budget is given up early.
+if (this.entries - free > budget * Math.min(1, HEAD_START + (row + 1) / rows)) return false;
     }
     return true;
   }

@@ -1,7 +1,7 @@
 /** Collects the structured metadata of a row group. Every pair ends up in a column or the id index. */
 import type { Block } from "../model/block.ts";
 import { ColumnBuilder, NO_VALUE, VERBATIM } from "./column-builder.ts";
-import { hashString } from "./hash.ts";
+import { hashBytes, hashString } from "./hash.ts";
 import type { IdIndexBuilder } from "./id-builder.ts";
 import { pairKey } from "./id-keys.ts";
 import { IntList } from "./int-list.ts";
@@ -9,6 +9,11 @@ import { TextBuffer } from "./text-buffer.ts";
 
 const MAX_NAMES = 512;
 const MAX_NAME_LENGTH = 256;
+
+interface Name {
+readonly column: ColumnBuilder | undefined;
+readonly hash: number;
+}
 
 export class MetadataBuilder {
   readonly columns = new Map<string, ColumnBuilder>();
@@ -20,7 +25,7 @@ export class MetadataBuilder {
   readonly #blocks = new IntList();
   #symbols: readonly string[] | undefined;
   /** By name symbol. */
-  #symbolColumns: (ColumnBuilder | undefined)[] = [];
+  #symbolNames: (Name | undefined)[] = [];
   /** By value symbol: the name symbol it last came with, plus one, and its id in that column. */
   #symbolValues = new Int32Array(0);
 
@@ -35,21 +40,15 @@ export class MetadataBuilder {
     const { symbols, firsts, pairs } = metadata;
     if (symbols !== this.#symbols) {
       this.#symbols = symbols;
-      this.#symbolColumns = new Array(symbols.length + 1).fill(undefined);
+      this.#symbolNames = new Array(symbols.length + 1).fill(undefined);
       this.#symbolValues = new Int32Array(2 * (symbols.length + 1));
     }
     for (let row = 0; row < rows; row++) {
       for (let pair = firsts[row]!; pair < firsts[row + 1]!; pair++) {
         const name = Math.min(pairs[2 * pair]!, symbols.length);
         const value = Math.min(pairs[2 * pair + 1]!, symbols.length);
-        if (this.#addPair(symbols, firstRow + row, name, value)) continue;
-        this.#ids.add(
-          pairKey(hashString(symbols[name] ?? ""), hashString(symbols[value] ?? "")),
-          block,
-        );
-      }
-    }
-  }
+this.#addPair(symbols, firstRow + row, name, value);
+}}}
 
   /** Moves the values that `keptIds` leaves out of a column to the id index. */
   hashDropped(name: string, keptIds: Int32Array): void {
@@ -58,39 +57,52 @@ export class MetadataBuilder {
     for (let at = 0; at < keptIds.length; at++) {
       const id = ids.values[at]!;
       if (id === keptIds[at]) continue;
-      this.#ids.add(pairKey(nameHash, values.hashes[id]!), this.#blocks.values[rows.values[at]!]!);
+      this.#addKey(nameHash, values.hashes[id]!, rows.values[at]!);
     }
   }
 
-  /** False if no column holds the value. */
-  #addPair(symbols: readonly string[], row: number, name: number, value: number): boolean {
-    const column = (this.#symbolColumns[name] ??= this.#column(symbols[name] ?? ""));
-    if (column === undefined) return false;
-    const last = column.rows.length - 1;
-    if (last >= 0 && column.rows.values[last] === row) {
-      const earlier = column.ids.values[last]!;
-      if (earlier === NO_VALUE) return false;
-      const key = pairKey(hashString(symbols[name]!), column.values.hashes[earlier]!);
-      this.#ids.add(key, this.#blocks.values[row]!);
-      column.ids.values[last] = NO_VALUE;
-      return false;
-    }
-    const cache = this.#symbolValues;
-    if (cache[2 * value] !== name + 1) {
-      const size = this.#buffer.encode(symbols[value] ?? "");
-      cache[2 * value] = name + 1;
-      cache[2 * value + 1] = column.intern(this.#buffer.view, 0, size, VERBATIM);
-    }
-    column.add(row, cache[2 * value + 1]!);
-    return cache[2 * value + 1] !== NO_VALUE;
-  }
+#addPair(symbols: readonly string[], row: number, name: number, value: number): void {
+const { column, hash } = (this.#symbolNames[name] ??= this.#name(symbols[name] ?? ""));
+const text = symbols[value] ?? "";
+if (column === undefined || this.#isRepeated(column, hash, row)) {
+this.#addKey(hash, hashString(text, this.#buffer), row);
+return;
+}
+const cache = this.#symbolValues;
+if (cache[2 * value] === name + 1) {
+column.add(row, cache[2 * value + 1]!);
+return;
+}
+const size = this.#buffer.encode(text);
+const id = column.intern(this.#buffer.view, 0, size, VERBATIM);
+column.add(row, id);
+if (id === NO_VALUE) this.#addKey(hash, hashBytes(this.#buffer.view, 0, size), row);
+else {
+cache[2 * value] = name + 1;
+cache[2 * value + 1] = id;
+}
+}
 
-  #column(name: string): ColumnBuilder | undefined {
+/** Whether the row has the name already. If so, its earlier value moves to the id index. */
+#isRepeated({ rows, ids, values }: ColumnBuilder, nameHash: number, row: number): boolean {
+const last = rows.length - 1;
+if (last < 0 || rows.values[last] !== row) return false;
+const earlier = ids.values[last]!;
+if (earlier !== NO_VALUE) this.#addKey(nameHash, values.hashes[earlier]!, row);
+ids.values[last] = NO_VALUE;
+return true;
+}
+
+#addKey(nameHash: number, valueHash: number, row: number): void {
+this.#ids.add(pairKey(nameHash, valueHash), this.#blocks.values[row]!);
+}
+
+  #name(name: string): Name {
     const isAllowed =
       name !== "" && name.length <= MAX_NAME_LENGTH && this.columns.size < MAX_NAMES;
     if (isAllowed && !this.columns.has(name)) this.columns.set(name, new ColumnBuilder());
     const column = this.columns.get(name);
     if (column === undefined) this.isComplete = false;
-    return column;
+    return { column, hash: hashString(name, this.#buffer) };
   }
 }
