@@ -22,6 +22,7 @@ import { blockTimestamps } from "./timestamps.ts";
 const FULL_ROWS = 4_000_000;
 const FULL_ID_ENTRIES = 4_000_000;
 const FULL_BYTES = 48 << 20;
+const FULL_SECTIONS = 1 << 16;
 const FULL_CHUNKS = 1 << 16;
 /** A chunk is decoded as a whole. One that is larger, uncompressed, is not indexed. */
 const MAX_CHUNK_BYTES = 128 << 20;
@@ -69,6 +70,7 @@ export class SegmentBuilder {
       this.#rows >= FULL_ROWS ||
       this.#ids.entries >= FULL_ID_ENTRIES ||
       this.#sections.size >= FULL_BYTES ||
+      this.#sections.count >= FULL_SECTIONS ||
       this.#chunks.length >= FULL_CHUNKS
     );
   }

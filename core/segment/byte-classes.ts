@@ -13,6 +13,8 @@ export const HEX_NEIGHBOR = 32;
 export const EQUALS = 64;
 /** The first byte of an escape, of U+212A or of U+017F. */
 export const SPECIAL = 128;
+/** Letters, space and the punctuation that usually stands within one field of a line. */
+export const TERM = 256;
 
 export const SPACE = 0x20;
 
@@ -23,11 +25,12 @@ const MEMBERS: readonly [number, RegExp][] = [
   [ALPHANUMERIC, /[A-Za-z\d]/],
   [CONNECTOR, /[._-]/],
   [HEX_NEIGHBOR, /[\d-]/],
+  [TERM, /[A-Za-z\x80-\xff "':._/@<>[\]]/],
   [EQUALS, /=/],
   [SPECIAL, /[\\\xe2\xc5]/],
 ];
 
-export const CLASSES = Uint8Array.from({ length: 256 }, (_, byte) =>
+export const CLASSES = Uint16Array.from({ length: 256 }, (_, byte) =>
   MEMBERS.reduce(
     (bits, [bit, members]) => (members.test(String.fromCharCode(byte)) ? bits | bit : bits),
     0,

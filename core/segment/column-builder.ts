@@ -27,8 +27,8 @@ const MAX_UNIT_BYTES = 4;
 
 /**
  * Interning ids and times only to drop them would be the builder's largest cost. A new, expensive
- * value scores one point and any other loses REPEAT_PENALTY. From UNIQUE_SCORE on, values of the
- * same size as the last new one are only sampled.
+ * value of the same size as the last scores one point, and any other loses REPEAT_PENALTY. At
+ * UNIQUE_SCORE, values of that size are only sampled.
  */
 const UNIQUE_SCORE = 1024;
 const REPEAT_PENALTY = 32;
@@ -40,23 +40,23 @@ export class ColumnBuilder {
   readonly rows = new IntList();
   readonly ids = new IntList();
   #score = 0;
-  #uniqueSize = 0;
+  #lastSize = 0;
   #unsampled = 0;
 
   intern(text: DataView, start: number, end: number, form: number): number {
     const { values } = this;
-const size = end - start;
-if (size <= BYTES_PER_VALUE) return values.intern(text, start, end, form);
-if (size > MAX_VALUE_BYTES) return NO_VALUE;
-const isUnique = this.#score === UNIQUE_SCORE && size === this.#uniqueSize;
-if (isUnique && ++this.#unsampled % SAMPLE_INTERVAL !== 0) return NO_VALUE;
-const next = values.count;
-const id = values.intern(text, start, end, form);
-if (id === next && valueCost(values, id) > BYTES_PER_VALUE) {
-this.#score = Math.min(UNIQUE_SCORE, this.#score + 1);
-this.#uniqueSize = size;
-} else this.#score = Math.max(0, this.#score - REPEAT_PENALTY);
-return id;
+    const size = end - start;
+    if (size <= BYTES_PER_VALUE) return values.intern(text, start, end, form);
+    if (size > MAX_VALUE_BYTES) return NO_VALUE;
+    const isUnique = this.#score === UNIQUE_SCORE && size === this.#lastSize;
+    if (isUnique && ++this.#unsampled % SAMPLE_INTERVAL !== 0) return NO_VALUE;
+    const next = values.count;
+    const id = values.intern(text, start, end, form);
+    if (id === next && size === this.#lastSize && valueCost(values, id) > BYTES_PER_VALUE) {
+      this.#score = Math.min(UNIQUE_SCORE, this.#score + 1);
+    } else this.#score = Math.max(0, this.#score - REPEAT_PENALTY);
+    this.#lastSize = size;
+    return id;
   }
 
   /** Rows must ascend strictly. */
@@ -82,14 +82,14 @@ return id;
       const from = at;
       let bytes = 0;
       let distinct = 0;
-let known = 0;
+      let known = 0;
       for (; at < ids.length && rows[at]! < chunkEnd; at++) {
         const id = ids[at]!;
         if (id === NO_VALUE) continue;
         const share = 1 / counts[id]!;
         bytes += share * costs[id]!;
         distinct += share;
-known++;
+        known++;
       }
       if (bytes <= BYTES_PER_VALUE * known || MIN_REPEATS * distinct <= known) continue;
       expensive.push([from, at]);
@@ -149,18 +149,18 @@ function translate(ids: Int32Array, codeById: Int32Array): Int32Array {
 }
 
 function valueCosts(values: Interner): Int32Array {
-const costs = new Int32Array(values.count);
-for (let id = 0; id < costs.length; id++) costs[id] = valueCost(values, id);
-return costs;
+  const costs = new Int32Array(values.count);
+  for (let id = 0; id < costs.length; id++) costs[id] = valueCost(values, id);
+  return costs;
 }
 
 /** In bytes. A number, with or without a unit, packs into half its size. */
 function valueCost({ bytes, offsets }: Interner, id: number): number {
-    const start = offsets[id]!;
-    const end = offsets[id + 1]!;
-    let at = start + 1;
-    while (at < end && (bytes[at] === 0x2e || (bytes[at]! >= 0x30 && bytes[at]! <= 0x39))) at++;
-    return end - at <= MAX_UNIT_BYTES ? (end - start) >> 1 : end - start;
+  const start = offsets[id]!;
+  const end = offsets[id + 1]!;
+  let at = start + 1;
+  while (at < end && (bytes[at] === 0x2e || (bytes[at]! >= 0x30 && bytes[at]! <= 0x39))) at++;
+  return end - at <= MAX_UNIT_BYTES ? (end - start) >> 1 : end - start;
 }
 
 function writeValue(out: ByteWriter, { bytes, offsets, hashes }: Interner, id: number): void {

@@ -50,16 +50,16 @@ export function encodeColumn({ rows, codes, firstSingle, text, sizes }: ColumnDa
     return [...parts, ...splitPlanes(codes), ...splitPlanes(gaps)];
   }
   const dense = spread(rows, codes, span);
-if (sizes.length === FIRST_VALUE + 1) fillShortGaps(dense, rows);
-return [...parts, ...splitPlanes(dense)];
+  if (sizes.length === FIRST_VALUE + 1) fillShortGaps(dense, rows);
+  return [...parts, ...splitPlanes(dense)];
 }
 
 /** For a column without values. Blocks with UNKNOWN rows are read anyway, and long runs take no space. */
 function fillShortGaps(dense: Int32Array, rows: Int32Array): void {
-for (let at = 1; at < rows.length; at++) {
-if (rows[at]! - rows[at - 1]! > SHORT_GAP) continue;
-for (let row = rows[at - 1]! + 1; row < rows[at]!; row++) dense[row - rows[0]!] = UNKNOWN;
-}
+  for (let at = 1; at < rows.length; at++) {
+    if (rows[at]! - rows[at - 1]! > SHORT_GAP) continue;
+    for (let row = rows[at - 1]! + 1; row < rows[at]!; row++) dense[row - rows[0]!] = UNKNOWN;
+  }
 }
 
 function spread(rows: Int32Array, codes: Int32Array, span: number): Int32Array {

@@ -127,6 +127,22 @@ test("unique ids cost their chunk and a long value its row, while unique numbers
   assert.deepEqual({ known, unknown }, { known: 2399, unknown: 701 });
 });
 
+test("a name with unique values in one stream keeps the values of the next", async () => {
+  const random = new Random(2);
+  const ids = times(1300, () => randomUuid(random));
+  const chunks = [ids, times(100, (row) => `a longer name ${row % 3}`)].map((values) =>
+    toEntries(values.map((value) => `id="${value}"`)).map((entry, row) => ({
+      ...entry,
+      metadata: [["id", values[row]!] as const],
+    })),
+  );
+  const { group } = await indexChunks(chunks);
+  const { known, unknown } = await compareFields(group, chunks.flat());
+  assert.deepEqual({ known, unknown }, { known: 100, unknown: 1300 });
+  for (let row = 1000; row < 1300; row++)
+    assert.ok(hasRow(await group.searchMetadata("id", ids[row]!, access), row));
+});
+
 test("ever new keys leave later lines without a shape", async () => {
   const entries = toEntries(
     times(450, (row) => `{${times(10, (key) => `"k${row}_${key}":null`)}}`),

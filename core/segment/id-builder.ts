@@ -13,7 +13,7 @@ const PAGES_PER_STEP = 64;
 const MAX_ENTRY = 2 ** 29;
 const SPARE_KEYS = 8;
 const HEAD_START = 0.2;
-const RECENT_BITS = 14;
+const RECENT_BITS = 13;
 
 export class IdIndexBuilder {
   /** By block: its rows, and the flags of the schemes that cover it. */
@@ -65,7 +65,7 @@ export class IdIndexBuilder {
   ): boolean {
     const { gram, stride } = scheme;
     const tokens = this.#tokens;
-const free = this.entries + SPARE_KEYS;
+    const free = this.entries + SPARE_KEYS;
     for (let row = 0; row < rows; row++) {
       tokens.length = 0;
       findTokens(scheme, text, starts[row]!, ends[row]!, tokens);
@@ -76,7 +76,7 @@ const free = this.entries + SPARE_KEYS;
         }
       }
       // A block that is far ahead of its budget is given up early.
-if (this.entries - free > budget * Math.min(1, HEAD_START + (row + 1) / rows)) return false;
+      if (this.entries - free > budget * Math.min(1, HEAD_START + (row + 1) / rows)) return false;
     }
     return true;
   }

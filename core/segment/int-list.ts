@@ -6,7 +6,8 @@ export class IntList {
   length = 0;
 
   push(value: number): void {
-    if (this.length === this.values.length) this.values = grown(this.values, (this.length < 1 << 20 ? 4 : 2) * this.length);
+    if (this.length === this.values.length)
+      this.values = grown(this.values, (this.length < 1 << 20 ? 4 : 2) * this.length);
     this.values[this.length++] = value;
   }
 

@@ -11,8 +11,8 @@ const MAX_NAMES = 512;
 const MAX_NAME_LENGTH = 256;
 
 interface Name {
-readonly column: ColumnBuilder | undefined;
-readonly hash: number;
+  readonly column: ColumnBuilder | undefined;
+  readonly hash: number;
 }
 
 export class MetadataBuilder {
@@ -47,8 +47,10 @@ export class MetadataBuilder {
       for (let pair = firsts[row]!; pair < firsts[row + 1]!; pair++) {
         const name = Math.min(pairs[2 * pair]!, symbols.length);
         const value = Math.min(pairs[2 * pair + 1]!, symbols.length);
-this.#addPair(symbols, firstRow + row, name, value);
-}}}
+        this.#addPair(symbols, firstRow + row, name, value);
+      }
+    }
+  }
 
   /** Moves the values that `keptIds` leaves out of a column to the id index. */
   hashDropped(name: string, keptIds: Int32Array): void {
@@ -61,41 +63,41 @@ this.#addPair(symbols, firstRow + row, name, value);
     }
   }
 
-#addPair(symbols: readonly string[], row: number, name: number, value: number): void {
-const { column, hash } = (this.#symbolNames[name] ??= this.#name(symbols[name] ?? ""));
-const text = symbols[value] ?? "";
-if (column === undefined || this.#isRepeated(column, hash, row)) {
-this.#addKey(hash, hashString(text, this.#buffer), row);
-return;
-}
-const cache = this.#symbolValues;
-if (cache[2 * value] === name + 1) {
-column.add(row, cache[2 * value + 1]!);
-return;
-}
-const size = this.#buffer.encode(text);
-const id = column.intern(this.#buffer.view, 0, size, VERBATIM);
-column.add(row, id);
-if (id === NO_VALUE) this.#addKey(hash, hashBytes(this.#buffer.view, 0, size), row);
-else {
-cache[2 * value] = name + 1;
-cache[2 * value + 1] = id;
-}
-}
+  #addPair(symbols: readonly string[], row: number, name: number, value: number): void {
+    const { column, hash } = (this.#symbolNames[name] ??= this.#name(symbols[name] ?? ""));
+    const text = symbols[value] ?? "";
+    if (column === undefined || this.#isRepeated(column, hash, row)) {
+      this.#addKey(hash, hashString(text, this.#buffer), row);
+      return;
+    }
+    const cache = this.#symbolValues;
+    if (cache[2 * value] === name + 1) {
+      column.add(row, cache[2 * value + 1]!);
+      return;
+    }
+    const size = this.#buffer.encode(text);
+    const id = column.intern(this.#buffer.view, 0, size, VERBATIM);
+    column.add(row, id);
+    if (id === NO_VALUE) this.#addKey(hash, hashBytes(this.#buffer.view, 0, size), row);
+    else {
+      cache[2 * value] = name + 1;
+      cache[2 * value + 1] = id;
+    }
+  }
 
-/** Whether the row has the name already. If so, its earlier value moves to the id index. */
-#isRepeated({ rows, ids, values }: ColumnBuilder, nameHash: number, row: number): boolean {
-const last = rows.length - 1;
-if (last < 0 || rows.values[last] !== row) return false;
-const earlier = ids.values[last]!;
-if (earlier !== NO_VALUE) this.#addKey(nameHash, values.hashes[earlier]!, row);
-ids.values[last] = NO_VALUE;
-return true;
-}
+  /** Whether the row has the name already. If so, its earlier value moves to the id index. */
+  #isRepeated({ rows, ids, values }: ColumnBuilder, nameHash: number, row: number): boolean {
+    const last = rows.length - 1;
+    if (last < 0 || rows.values[last] !== row) return false;
+    const earlier = ids.values[last]!;
+    if (earlier !== NO_VALUE) this.#addKey(nameHash, values.hashes[earlier]!, row);
+    ids.values[last] = NO_VALUE;
+    return true;
+  }
 
-#addKey(nameHash: number, valueHash: number, row: number): void {
-this.#ids.add(pairKey(nameHash, valueHash), this.#blocks.values[row]!);
-}
+  #addKey(nameHash: number, valueHash: number, row: number): void {
+    this.#ids.add(pairKey(nameHash, valueHash), this.#blocks.values[row]!);
+  }
 
   #name(name: string): Name {
     const isAllowed =

@@ -30,6 +30,7 @@ const PIECES = [
 
 const CORPORA: Record<string, (random: Random, row: number) => string> = {
   "few words": (random) => randomText(random, PIECES, random.int(0, 12)),
+  punctuation: (random) => randomText(random, 'ax  ==1"-', random.int(0, 14)),
   "runs of rows": (random, row) =>
     `${PIECES[(row >> 5) % 8]}${random.chance(0.02) ? "" : ", steady state"}`,
   ids: (random) => {
@@ -74,11 +75,28 @@ for (const [name, makeLine] of Object.entries(CORPORA)) {
 
 test("words, parts of words and phrases are exact", async () => {
   const random = new Random(1);
-  const messages = ["Connection refused", "connection reset", "refused connection"];
+  const messages = [
+    "Connection refused",
+    "connection reset",
+    "refused connection",
+    "level=error app=db",
+    "level=info error=db",
+    '{"level":"error","at":"a.Main"}',
+  ];
   const { search } = await indexLines(
     times(300, () => `${random.pick(messages)} (${randomUuid(random)})`),
   );
-  for (const literal of ["connection", "fuse", "ion refused", "t", "absent"]) {
+  for (const literal of [
+    "connection",
+    "fuse",
+    "ion refused",
+    "t",
+    "absent",
+    "level=error",
+    "info error",
+    '"level":"error"',
+    ".Main",
+  ]) {
     for (const ignoreCase of [false, true]) {
       const { certain, possible } = await search(literal, ignoreCase);
       assert.equal(certain, possible, literal);

@@ -42,6 +42,10 @@ export class SectionWriter {
   readonly #sections: Section[] = [];
   size = 0;
 
+  get count(): number {
+    return this.#sections.length;
+  }
+
   /** Sections of equal kind and name stay in the order in which they were added. */
   add(kind: SectionKind, bytes: Uint8Array, name = ""): Section {
     const section = new Section(kind, name, bytes);

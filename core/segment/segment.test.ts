@@ -26,7 +26,9 @@ const DAY = 86_400_000_000_000n;
 
 function sample(rows: number, day = 0): TestEntry[] {
   const lines = times(rows, (row) =>
-    row % 3 === 0 ? `{"n":${row}}` : `msg="disk full" id=${day}0123456789ab${row % 2}`,
+    row % 3 === 0
+      ? `{"n":${row}}`
+      : `msg="disk full" id=${day === 0 ? `00123456789ab${row % 2}` : `0123${day}789abcd`}`,
   );
   return toEntries(lines).map(({ line, time }, row) => ({
     line,
@@ -135,8 +137,8 @@ test("reads are coalesced across groups, and cached", async () => {
   for (let round = 0; round < 2; round++) await Promise.all(located.flatMap(readAll));
   assert.equal(source.reads.length, 2);
   for (const [at, { group }] of located.entries()) {
-    const { possible } = await group.searchLines(utf8("=2000123456789ab1"), false, access);
-    if (at === 2) assert.ok(hasRow(possible, 1) && hasRow(possible, 55));
+    const { possible } = await group.searchLines(utf8("=0123200789abcd"), false, access);
+    assert.equal(hasRow(possible, 1) && hasRow(possible, 55), at === 2);
   }
 });
 

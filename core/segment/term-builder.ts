@@ -9,7 +9,6 @@ import {
   HEX_NEIGHBOR,
   LETTER,
   NON_HEX,
-  SPACE,
   SPECIAL,
 } from "./byte-classes.ts";
 import { mix } from "./hash.ts";
@@ -17,7 +16,16 @@ import { IntList } from "./int-list.ts";
 import { Interner } from "./interner.ts";
 import { splitPlanes } from "./planes.ts";
 import { PostingsEncoder } from "./postings.ts";
-import { addGrams, FILTER_GRAM, MARKER_COUNT, MARKERS, PAGE_BYTES } from "./terms.ts";
+import {
+  addGrams,
+  FILTER_GRAM,
+  findTerms,
+  findWords,
+  MARKER_COUNT,
+  MARKERS,
+  PAGE_BYTES,
+  type TermSink,
+} from "./terms.ts";
 
 /** Budgets, as shares of the line bytes. Every search reads the dictionary, so it must stay small. */
 const DICTIONARY_SHARE = 1 / 32;
@@ -34,7 +42,7 @@ export interface EncodedTerms {
   readonly markers: number;
 }
 
-export class TermIndexBuilder {
+export class TermIndexBuilder implements TermSink {
   readonly #terms = new Interner();
   /** The distinct terms of each row, row after row, and where each row ends. */
   #occurrences = new IntList();
@@ -42,6 +50,11 @@ export class TermIndexBuilder {
   /** By term: the last row that had it, plus one, and the number of rows that have it. */
   #lastRows = new Int32Array(1024);
   #counts = new Int32Array(1024);
+  /** The current line. */
+  #text: Uint8Array = new Uint8Array(0);
+  #view = viewOf(this.#text);
+  #lineStart = 0;
+  #lineEnd = 0;
 
   constructor() {
     // A marker's text is a control character, which no search looks up.
@@ -52,38 +65,27 @@ export class TermIndexBuilder {
 
   /** Returns the union of the classes of the line's bytes. */
   addLine(text: Uint8Array, view: DataView, start: number, end: number): number {
-    const classes = CLASSES;
-    let seen = 0;
-    let termStart = -1;
-    let termEnd = -2;
-    let hasHex = false;
-    for (let at = start, before = 0; at < end; at++) {
-      let kind = classes[text[at]!]!;
-      if ((kind & LETTER) !== 0) {
-        const wordStart = at;
-        let word = 0;
-        do {
-          word |= kind;
-          kind = ++at < end ? classes[text[at]!]! : 0;
-        } while ((kind & LETTER) !== 0);
-        seen |= word;
-        if ((word & NON_HEX) === 0 && ((before | kind) & HEX_NEIGHBOR) !== 0) hasHex = true;
-        else {
-          if (wordStart !== termEnd + 1 || text[termEnd] !== SPACE) {
-            if (termStart >= 0) this.#add(this.#terms.intern(view, termStart, termEnd, 0));
-            termStart = wordStart;
-          }
-          termEnd = at;
-        }
-      }
-      seen |= kind;
-      before = kind;
-    }
-    if (termStart >= 0) this.#add(this.#terms.intern(view, termStart, termEnd, 0));
-    if (hasHex) this.#add(MARKERS.hex);
+    this.#text = text;
+    this.#view = view;
+    this.#lineStart = start;
+    this.#lineEnd = end;
+    const seen = findTerms(text, start, end, this);
     if ((seen & SPECIAL) !== 0) this.#markSpecial(text, start, end);
     this.#rowEnds.push(this.#occurrences.length);
     return seen;
+  }
+
+  /** Leaves out the letters of hex ids, which would fill the dictionary. */
+  addTerm(start: number, end: number, classes: number): void {
+    if ((classes & NON_HEX) === 0) {
+      this.#add(MARKERS.hex);
+      return;
+    }
+    const text = this.#text;
+    const from = start > this.#lineStart ? skipHexWord(text, start, 1) : start;
+    const to = end < this.#lineEnd ? skipHexWord(text, end - 1, -1) + 1 : end;
+    if (to - from < end - start) this.#add(MARKERS.hex);
+    this.#add(this.#terms.intern(this.#view, from, to, 0));
   }
 
   #markSpecial(text: Uint8Array, start: number, end: number): void {
@@ -170,15 +172,11 @@ export class TermIndexBuilder {
 
   #split(term: number): void {
     const { bytes, view, offsets } = this.#terms;
-    const end = offsets[term + 1]!;
-    let start = offsets[term]!;
-    for (let at = start; at < end; at++) {
-      if (bytes[at] !== SPACE) continue;
-      this.#add(MARKERS.split);
-      this.#add(this.#terms.intern(view, start, at, 0));
-      start = at + 1;
-    }
-    this.#add(start === offsets[term] ? term : this.#terms.intern(view, start, end, 0));
+    findWords(bytes, offsets[term]!, offsets[term + 1]!, (start, end) => {
+      const isWhole = end - start === this.#terms.size(term);
+      if (!isWhole) this.#add(MARKERS.split);
+      this.#add(isWhole ? term : this.#terms.intern(view, start, end, 0));
+    });
   }
 
   /** Empty if the budget allows less than two bits per gram, which would rule out nothing. */
@@ -210,7 +208,7 @@ export class TermIndexBuilder {
       const rowCount = this.#counts[term]!;
       if (rowCount === 0 && term >= MARKER_COUNT) continue;
       if (rowCount > 0 && term < MARKER_COUNT) markers |= 1 << term;
-      text.slice(bytes, offsets[term]!, offsets[term + 1]!);
+      writeCodePoints(text, bytes, offsets[term]!, offsets[term + 1]!);
       text.u8(0x0a);
       sizes.push(this.#terms.size(term) + 1);
       const address = rowCount === 0 ? previous : postings.add(ends[term]! - rowCount, ends[term]!);
@@ -219,6 +217,23 @@ export class TermIndexBuilder {
     }
     const dictionary = [text.view(), ...splitPlanes(sizes.view()), ...splitPlanes(steps.view())];
     return { dictionary, pages: postings.pages.map((page) => page.take()), markers };
+  }
+}
+
+/** Steps inwards over the word at a term's edge if it looks like part of an id. The term has a NON_HEX letter. */
+function skipHexWord(text: Uint8Array, edge: number, step: number): number {
+  if ((CLASSES[text[edge - step]!]! & HEX_NEIGHBOR) === 0) return edge;
+  let at = edge;
+  while ((CLASSES[text[at]!]! & (LETTER | NON_HEX)) === LETTER) at += step;
+  return (CLASSES[text[at]!]! & LETTER) === 0 ? at : edge;
+}
+
+/** Writes each byte as the code point of that number, so that a reader can search one native string. */
+function writeCodePoints(out: ByteWriter, bytes: Uint8Array, start: number, end: number): void {
+  for (let at = start; at < end; at++) {
+    const byte = bytes[at]!;
+    if (byte < 0x80) out.u8(byte);
+    else out.u16(0xc080 | ((byte >> 6) << 8) | (byte & 0x3f));
   }
 }
 

@@ -1,21 +1,22 @@
 /** Substring search over a row group's terms. */
 import { viewOf } from "../bytes/copy.ts";
-import { findBytes, findFolded } from "../logql/stages/bytes-find.ts";
+import { fromUtf8 } from "../bytes/text.ts";
 import type { IndexAccess, RowMatch, RowSet } from "../ports/chunk-index.ts";
-import { CLASSES, LETTER, NON_HEX, SPACE } from "./byte-classes.ts";
+import { CLASSES, NON_HEX } from "./byte-classes.ts";
 import type { GroupEntry } from "./footer.ts";
 import { PLANES, sumPlanes } from "./planes.ts";
 import { addPostings } from "./postings.ts";
 import { intersect, newBitmap, union } from "./row-set.ts";
 import type { SectionReader } from "./section-reader.ts";
-import { FILTER_GRAM, MARKERS, mayHaveGrams, PAGE_BYTES } from "./terms.ts";
+import { FILTER_GRAM, findTerms, findWords, MARKERS, mayHaveGrams, PAGE_BYTES } from "./terms.ts";
 
 /** Only the longest phrases of a literal, and the longest words of a phrase, are looked up. */
 const MAX_LOOKUPS = 6;
 
 interface Dictionary {
-  /** Every term, followed by a newline. */
-  readonly text: Uint8Array;
+  /** Every term, followed by a newline, with one character per byte. */
+  readonly text: string;
+  lowerText?: string;
   readonly ends: Uint32Array;
   readonly addresses: Uint32Array;
 }
@@ -36,9 +37,13 @@ export class TermIndex {
     skipHex: boolean,
     access: IndexAccess,
   ): Promise<RowMatch> {
-    const phrases = longest(
-      letterRuns(literal, true).filter((phrase) => !(skipHex && isHex(phrase))),
-    );
+    const terms: Uint8Array[] = [];
+    findTerms(literal, 0, literal.length, {
+      addTerm(start, end, classes) {
+        if (!skipHex || (classes & NON_HEX) !== 0) terms.push(literal.subarray(start, end));
+      },
+    });
+    const phrases = longest(terms);
     if (phrases[0]?.length === literal.length)
       return await this.#phrase(literal, ignoreCase, access);
     const matches = await Promise.all(
@@ -61,9 +66,10 @@ export class TermIndex {
   }
 
   async #phrase(phrase: Uint8Array, ignoreCase: boolean, access: IndexAccess): Promise<RowMatch> {
-    const words = letterRuns(phrase, false);
-    if (words.length === 1) return await this.#word(phrase, ignoreCase, access);
-    // Only marked rows can have the phrase outside a term. Inner words touch no digit and are never left out.
+    const words: Uint8Array[] = [];
+    findWords(phrase, 0, phrase.length, (start, end) => words.push(phrase.subarray(start, end)));
+    if (words[0]!.length === phrase.length) return await this.#word(phrase, ignoreCase, access);
+    // Only marked rows can have the phrase outside a term. Hex words are left out at its edges only.
     const causes: number[] = [MARKERS.split, MARKERS.dropped];
     if (isHex(words[0]!) || isHex(words.at(-1)!)) causes.push(MARKERS.hex);
     const needed = causes.some((marker) => this.#has(marker)) ? longest(words) : [];
@@ -116,42 +122,34 @@ export class TermIndex {
 
   #dictionary(access: IndexAccess): Promise<Dictionary> {
     return this.#sections.decoded(this.#group.terms, access, (parts) => {
-      const text = parts[0]!;
+      const text = fromUtf8(parts[0]!);
       const ends = sumPlanes(parts, 1);
       const addresses = sumPlanes(parts, 1 + PLANES, ends.length);
-      return { value: { text, ends, addresses }, bytes: text.length + 8 * ends.length };
+      return { value: { text, ends, addresses }, bytes: 2 * text.length + 8 * ends.length };
     });
   }
 }
 
 /** The posting list addresses of the terms that contain the needle. */
-function findLists(
-  { text, ends, addresses }: Dictionary,
-  needle: Uint8Array,
-  ignoreCase: boolean,
-): number[] {
-  const find = ignoreCase ? findFolded : findBytes;
+function findLists(dictionary: Dictionary, needle: Uint8Array, ignoreCase: boolean): number[] {
+  const { ends, addresses } = dictionary;
+  // Below U+0100, lowering keeps every offset and turns nothing else into an ASCII letter.
+  const text = ignoreCase
+    ? (dictionary.lowerText ??= dictionary.text.toLowerCase())
+    : dictionary.text;
+  const wanted = needle.reduce((chars, byte) => chars + String.fromCharCode(byte), "");
   const lists: number[] = [];
   for (let term = 0, from = 0; term < ends.length; from = ends[term++]!) {
-    const at = find(text, needle, from, text.length);
+    const at = text.indexOf(wanted, from);
     if (at < 0) break;
-    while (ends[term]! <= at) term++;
+    for (let last = ends.length - 1; term < last; ) {
+      const middle = (term + last) >> 1;
+      if (ends[middle]! <= at) term = middle + 1;
+      else last = middle;
+    }
     lists.push(addresses[term]!);
   }
   return lists;
-}
-
-/** The maximal runs of letters; with `joinWords`, including single spaces between letters. */
-function letterRuns(text: Uint8Array, joinWords: boolean): Uint8Array[] {
-  const isLetter = (at: number) => at < text.length && (CLASSES[text[at]!]! & LETTER) !== 0;
-  const runs: Uint8Array[] = [];
-  for (let at = 0; at < text.length; at++) {
-    if (!isLetter(at)) continue;
-    const start = at;
-    while (isLetter(at) || (joinWords && text[at] === SPACE && isLetter(at + 1))) at++;
-    runs.push(text.subarray(start, at));
-  }
-  return runs;
 }
 
 function longest(runs: readonly Uint8Array[]): Uint8Array[] {

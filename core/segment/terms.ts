@@ -1,5 +1,57 @@
-/** What the builder and the reader of the term index share. A term is words joined by single spaces. */
+/** What the builder and the reader of the term index share. */
+
+import { CLASSES, EQUALS, LETTER, SPACE, TERM } from "./byte-classes.ts";
 import { hashGram, mix } from "./hash.ts";
+
+export interface TermSink {
+  /** `classes` is the union of the classes of the term's bytes. */
+  addTerm(start: number, end: number, classes: number): void;
+}
+
+/**
+ * Finds the runs of TERM bytes and `=` that have a letter. So that the values of different keys do
+ * not multiply, a run is cut at each ` key=`, and both sides keep the key. Every term of a substring
+ * of a line therefore lies within a term of that line. Returns the union of the classes of all bytes.
+ */
+export function findTerms(text: Uint8Array, start: number, end: number, sink: TermSink): number {
+  const table = CLASSES;
+  let seen = 0;
+  let classes = 0;
+  let termStart = start;
+  for (let at = start; at < end; at++) {
+    let kind = 0;
+    for (; at < end && ((kind = table[text[at]!]!) & TERM) !== 0; at++) classes |= kind;
+    seen |= classes | kind;
+    if (at === end) break;
+    let next = at + 1;
+    let keyClasses = 0;
+    if (kind === EQUALS) {
+      for (next = at; next > termStart && text[next - 1] !== SPACE && text[next - 1] !== 0x3d; ) {
+        keyClasses |= table[text[--next]!]!;
+      }
+      if (next === termStart || text[next - 1] !== SPACE) continue;
+    }
+    if ((classes & LETTER) !== 0) sink.addTerm(termStart, at, classes);
+    termStart = next;
+    classes = keyClasses;
+  }
+  if ((classes & LETTER) !== 0) sink.addTerm(termStart, end, classes);
+  return seen;
+}
+
+/** Finds the maximal runs of letters. */
+export function findWords(
+  text: Uint8Array,
+  start: number,
+  end: number,
+  found: (start: number, end: number) => void,
+): void {
+  for (let at = start; at < end; at++) {
+    const wordStart = at;
+    while (at < end && (CLASSES[text[at]!]! & LETTER) !== 0) at++;
+    if (at > wordStart) found(wordStart, at);
+  }
+}
 
 /** The first term numbers are markers: their postings list rows that the other terms do not fully describe. */
 export const MARKERS = {
