@@ -16,7 +16,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ["golang/template", "compress", "labels", "config", "sim", "remote", "rpc"],
   ["chunk", "index", "wal", "logql/syntax", "telemetry", "gossip"],
   ["logql/stages", "ring", "boltdb"],
-  ["skip", "segment"],
+  ["segment"],
   ["deletes"],
   ["store", "logfile"],
   ["ingester", "query", "compactor", "repair"],

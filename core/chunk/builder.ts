@@ -10,7 +10,7 @@ import { ENCODINGS } from "../ports/codecs.ts";
 import type { BlockHandle } from "../ports/log-source.ts";
 import { type ChunkCheckpoint, encodeHead, readCheckpoint } from "./checkpoint.ts";
 import type { BlockForm, CutBlock } from "./cut-block.ts";
-import { CutBlocks, type MakeFilter } from "./cut-blocks.ts";
+import { CutBlocks } from "./cut-blocks.ts";
 import { FewRows } from "./few-rows.ts";
 import { HeadBlock } from "./head.ts";
 import { BLOCK_ROWS_MAX, BLOCKS_WITHOUT_TARGET } from "./layout.ts";
@@ -35,8 +35,6 @@ const MOMENT_BLOCKS_MAX = 4;
 const NO_SYMBOLS = new SymbolTable();
 
 export class ChunkBuilder {
-  /** For the blocks that are cut from now on. */
-  makeFilter: MakeFilter | undefined;
   readonly #options: ChunkOptions;
   /** Its own once there is a head or metadata: few of very many small chunks ever have one. */
   #symbols = NO_SYMBOLS;
@@ -100,7 +98,7 @@ export class ChunkBuilder {
 
   /** Bytes of memory held. */
   get memoryBytes(): number {
-    return this.#head.memoryBytes + this.#blocks.memoryBytes + 2 * this.#symbols.size;
+    return this.#head.memoryBytes + this.#blocks.packedSize + 2 * this.#symbols.size;
   }
 
   /** First and last time, both inclusive. Only of a chunk with rows. */
@@ -167,7 +165,7 @@ export class ChunkBuilder {
     this.#isFull = false;
     const head = this.#head;
     if (head.rows === 0) return;
-    const block = this.#blocks.cut(head, this.#options, this);
+    const block = this.#blocks.cut(head, this.#options);
     const room = head instanceof HeadBlock ? head.nextRoom : undefined;
     this.#head = new HeadBlock(this.#options.format, this.#ownSymbols(), room);
     block.pack();
@@ -229,7 +227,6 @@ export class ChunkBuilder {
    */
   async #rebuild(turn?: Turn): Promise<void> {
     const fresh = new ChunkBuilder(this.#options);
-    fresh.makeFilter = this.makeFilter;
     const { targetSize } = this.#options;
     const isLarge = targetSize > 0 && 2 * this.#blocks.packedSize > targetSize;
     if (isLarge) fresh.#symbols = this.#symbols;

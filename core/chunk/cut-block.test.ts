@@ -38,29 +38,6 @@ test("text that was read before it was compressed is not released", async () => 
   }
 });
 
-test("text stays for a filter that is made later", async () => {
-  const builder = new ChunkBuilder({ ...FORM, blockSize: 1 << 20, targetSize: 0 });
-  let filtering: Promise<Uint8Array> | undefined;
-  builder.makeFilter = ({ text, starts }) =>
-    (filtering = overwriteSpare().then(() => text.slice(starts[0]!, starts[0]! + 3)));
-  add(builder, 1n, "x".repeat(100_000), "ann");
-  await builder.close();
-  await filtering;
-  assert.equal(fromUtf8(builder.blocks[0]!.filter!), "xxx");
-});
-
-test("a block's filter counts as memory of its chunk", async () => {
-  const bytesWith = async (size: number) => {
-    const builder = new ChunkBuilder({ ...FORM, blockSize: 1 << 20, targetSize: 0 });
-    builder.makeFilter = async () => new Uint8Array(size);
-    add(builder, 1n, "x".repeat(100_000), "ann");
-    await builder.close();
-    assert.equal(builder.blocks[0]!.filter?.length, size);
-    return builder.memoryBytes;
-  };
-  assert.equal((await bytesWith(5000)) - (await bytesWith(0)), 5000);
-});
-
 /** As the next blocks would. */
 async function overwriteSpare(): Promise<void> {
   await Promise.resolve();

@@ -23,8 +23,8 @@ type Bounds = Omit<PackedBlock, "packed">;
 interface Unpacked {
   /** Whose memory it is, unless a reader was given it. */
   head: HeadBlock | undefined;
-  /** Told the size that it has come to. It may make the block's filter of the head. */
-  readonly done: (size: number) => Promise<Uint8Array> | undefined;
+  /** Told the size that it has come to. */
+  readonly done: (size: number) => void;
   packing?: Promise<void> | undefined;
 }
 
@@ -33,8 +33,6 @@ export class CutBlock {
   readonly minTime: bigint;
   readonly maxTime: bigint;
   readonly uncompressedSize: number;
-  /** Which texts it may have (../skip/text-filter.ts), where somebody wanted to know when it was cut. */
-  filter: Uint8Array | undefined;
   readonly #form: BlockForm;
   #bytes: Uint8Array;
   #unpacked: Unpacked | undefined;
@@ -64,12 +62,8 @@ export class CutBlock {
       // What is stored as it is would keep the whole buffer of the head alive.
       this.#bytes = packed.buffer === this.#bytes.buffer ? packed.slice() : packed;
       this.#unpacked = undefined;
-      const filtering = unpacked.done(this.#bytes.length);
-      if (filtering === undefined) return unpacked.head?.release();
-      void filtering.then((filter) => {
-        this.filter = filter;
-        unpacked.head?.release();
-      });
+      unpacked.done(this.#bytes.length);
+      unpacked.head?.release();
     };
     const packed = this.#form.codecs.compress(this.#form.encoding, this.#bytes);
     if (!(packed instanceof Promise)) return void done(packed);

@@ -1,14 +1,10 @@
 /** The blocks that were cut for a chunk in memory: what they weigh, whether they are in order, and the chunk that they make. */
 
-import type { Block } from "../model/block.ts";
 import { type BlockForm, CutBlock } from "./cut-block.ts";
 import { writeChunk } from "./encode.ts";
 import type { FewRows } from "./few-rows.ts";
 import { HeadBlock } from "./head.ts";
 import type { SymbolTable } from "./symbols.ts";
-
-/** Makes the filter of a block, whose text stays for so long; undefined when nobody wants one any more. */
-export type MakeFilter = (rows: Block) => Promise<Uint8Array> | undefined;
 
 export class CutBlocks {
   /** It only grows. */
@@ -24,10 +20,6 @@ export class CutBlocks {
 
   get uncompressedSize(): number {
     return this.list.reduce((sum, { uncompressedSize }) => sum + uncompressedSize, 0);
-  }
-
-  get memoryBytes(): number {
-    return this.list.reduce((sum, { filter }) => sum + (filter?.length ?? 0), this.packedSize);
   }
 
   get arePacked(): boolean {
@@ -48,12 +40,8 @@ export class CutBlocks {
     this.packedSize += block.packed().packed.length;
   }
 
-  /** Takes the rows of a head as a block, which the caller packs. `chunk` is asked for its filter when that is done. */
-  cut(
-    head: HeadBlock | FewRows,
-    form: BlockForm,
-    chunk: { readonly makeFilter: MakeFilter | undefined },
-  ): CutBlock {
+  /** Takes the rows of a head as a block, which the caller packs. */
+  cut(head: HeadBlock | FewRows, form: BlockForm): CutBlock {
     const payload = head.payload();
     const countedSize = Math.ceil(this.#ratio * payload.length);
     const { rows, minTime, maxTime, size: uncompressedSize } = head;
@@ -63,8 +51,6 @@ export class CutBlocks {
       done: (size) => {
         this.packedSize += size - countedSize;
         this.#ratio = size / payload.length;
-        // Not at the cut: a push that has its blocks packed beside it leaves their filters for later too.
-        return chunk.makeFilter && opened?.shown(chunk.makeFilter);
       },
     });
     this.list.push(block);

@@ -135,11 +135,6 @@ export class HeadBlock {
     return this.#snapshot;
   }
 
-  /** What `look` makes of the rows as they came. It keeps nothing of them beyond `release`. */
-  shown<T>(look: (rows: Block) => T): T {
-    return look(this.#arrived());
-  }
-
   /** The bytes of a block of these rows, before compression. A view, unless rows came out of order. */
   payload(): Uint8Array {
     if (this.#ascending) return this.#text.written();

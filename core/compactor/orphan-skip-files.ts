@@ -4,19 +4,18 @@
  */
 import { type ChunkName, parseChunkKey } from "../chunk/keys.ts";
 import { pooled } from "../concurrency/pooled.ts";
-import { OWN } from "./places.ts";
+import { LEGACY_SKIP_PREFIX } from "../store/segments/legacy-skip-files.ts";
 import { namedAmong, type SweepOptions } from "./sweep.ts";
 
-const PREFIX = `${OWN}skip/`;
 const BATCH_SIZE = 200_000;
 
 /** Returns how many were deleted. */
 export async function deleteOrphanSkipFiles(options: SweepOptions): Promise<number> {
   const batch = new Map<string, ChunkName>();
   let deleted = 0;
-  for await (const { key } of options.objects.list(PREFIX)) {
+  for await (const { key } of options.objects.list(LEGACY_SKIP_PREFIX)) {
     options.signal?.throwIfAborted();
-    const text = key.slice(PREFIX.length);
+    const text = key.slice(LEGACY_SKIP_PREFIX.length);
     const name = parseChunkKey(text);
     if (name !== undefined) batch.set(text, name);
     if (batch.size < BATCH_SIZE) continue;
@@ -39,7 +38,7 @@ async function deleteOrphans(
     // A chunk that was just flushed is in no index yet.
     const place = { ...name, ref: { ...name, kb: 0, entries: 0 } };
     if ((await chunks.namingOf(place)) !== undefined) return;
-    await objects.delete(PREFIX + text);
+    await objects.delete(LEGACY_SKIP_PREFIX + text);
     deleted++;
   });
   return deleted;

@@ -224,7 +224,6 @@ function addChunk(stream: Stream, { newChunk, nowMs }: AppendContext, full?: Mem
     flushedMs: undefined,
     indexed: false,
   };
-  chunk.builder.makeFilter = stream.chunks.at(-1)?.builder.makeFilter;
   if (full !== undefined) chunk.builder.follow(full.builder);
   stream.chunks.push(chunk);
   return chunk;

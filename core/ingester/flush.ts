@@ -58,7 +58,7 @@ export class Flusher {
     this.#ingester = ingester;
     this.#sink = sink;
     this.#indexed = indexed;
-    this.#retained = new RetainedChunks(ingester, sink);
+    this.#retained = new RetainedChunks(ingester);
     this.#indexedAtMs = ingester.parts.clock.nowMs();
   }
 
@@ -106,7 +106,7 @@ export class Flusher {
     const upload = async () => {
       const some = await this.#uploadIndex().catch((error) => void failures.push(error));
       uploaded ||= some === true;
-      await this.#retained.release({ force, pacer, empty });
+      await this.#retained.release({ pacer, empty });
     };
     for (const portion of portionsOf(due, { size, bytes })) {
       if (signal?.aborted) break;
@@ -115,7 +115,7 @@ export class Flusher {
     }
     const onTime = force || this.#indexIsOld();
     if (onTime) await upload();
-    else await this.#retained.release({ force, pacer, empty });
+    else await this.#retained.release({ pacer, empty });
     if (onTime && uploaded) await this.#indexed();
     if (failures.length === 0) return;
     const [first] = failures;

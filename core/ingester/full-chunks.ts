@@ -1,6 +1,6 @@
 /**
  * Tells when full chunks are stored before the next check. A burst is taken first, up to a bound of memory. Under a lasting
- * load they go in smaller batches: until a batch has its skip files, queries read its text.
+ * load they go in smaller batches: until a batch is indexed, queries read its text.
  */
 import type { Clock } from "../ports/clock.ts";
 

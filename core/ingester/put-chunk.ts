@@ -45,8 +45,7 @@ export async function putChunk(
     entries: builder.rows,
   };
   const encodeMs = clock.ticksMs() - startMs;
-  const filters = builder.blocks.map(({ filter }) => filter);
-  await sink.put({ tenant, labels, fingerprint, ref, object, filters });
+  await sink.put({ tenant, labels, fingerprint, ref, object });
   const bytes = object.length;
   release(object);
   return { ref, bytes, encodeMs };

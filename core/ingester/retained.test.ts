@@ -18,7 +18,6 @@ import { SimClock } from "../sim/clock.ts";
 import { Random } from "../sim/random.ts";
 import { SIM_SCHEMA } from "../sim/schema.ts";
 import { MemoryObjectStore } from "../sim/store.ts";
-import { makeSkipFile } from "../skip/make-file.ts";
 import { Bucket } from "../store/bucket.ts";
 import { Flusher } from "./flush.ts";
 import { Ingester } from "./ingester.ts";
@@ -34,7 +33,7 @@ const COUNT = 'sum(count_over_time({app="a"}[1m]))';
 const [START, END] = [EPOCH, EPOCH + 60n * SECOND];
 const IDLE_MS = 1000;
 
-async function given({ fullChunksBytes = 1 << 20 } = {}) {
+async function given() {
   dropSharedSpares();
   const clock = new SimClock(EPOCH + 600n * SECOND);
   const limits = { of: () => DEFAULT_LIMITS };
@@ -47,18 +46,13 @@ async function given({ fullChunksBytes = 1 << 20 } = {}) {
   };
   const settings = {
     ...{ ...DEFAULT_INGESTER, chunkEncoding: "snappy" as const, chunkBlockSize: 25_000 },
-    ...{ chunkIdlePeriodMs: IDLE_MS, indexUploadBytes: 1, fullChunksBytes },
+    ...{ chunkIdlePeriodMs: IDLE_MS, indexUploadBytes: 1 },
   };
   const meter = UNMETERED;
   const ingester = new Ingester({ ...parts, codecs: { ...codecs, compress }, settings, meter });
-  const skipFile = { mayBeMade: Promise.withResolvers<void>(), made: Promise.resolve() as unknown };
   const bucket = new Bucket({
     ...{ ...parts, objects: new MemoryObjectStore(), form: "plain", indexPrefix: "index/" },
-    ...{ uploader: "a", skipFilesLater: true },
-    makeSkipFile: (chunk) =>
-      (skipFile.made = skipFile.mayBeMade.promise.then(() =>
-        makeSkipFile(chunk, { codecs, search }),
-      )),
+    uploader: "a",
   });
   const labels = labelsOf({ app: "a" });
   const rows = blockOf(LINES.map((line, at) => [EPOCH + BigInt(at + 1) * SECOND, line]));
@@ -86,7 +80,7 @@ async function given({ fullChunksBytes = 1 << 20 } = {}) {
     await flusher.sweep({ force });
     return chunks().length;
   };
-  return { ingester, bucket, clock, skipFile, useSpares, ask, sweep };
+  return { ingester, useSpares, ask, sweep };
 }
 
 for (const [query, answer] of [

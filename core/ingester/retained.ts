@@ -1,14 +1,10 @@
 /**
  * Chunks that an index file in the store names, and that memory still has: for `chunk_retain_period`, until other processes see
- * that file, and until they have their skip file. Queries would else fetch and read what they can count here without text.
+ * that file.
  */
 import type { Pacer } from "../concurrency/pacer.ts";
-import type { ChunkSink } from "../store/sink.ts";
 import type { Ingester } from "./ingester.ts";
 import type { ChunkOfStream } from "./put-chunk.ts";
-
-/** Of `fullChunksBytes`, so many times may wait for skip files. Where those are further behind, memory goes first. */
-const AWAITING_TIMES = 2;
 
 interface IndexedChunk extends ChunkOfStream {
   readonly indexedMs: number;
@@ -17,8 +13,6 @@ interface IndexedChunk extends ChunkOfStream {
 }
 
 export interface Releasing {
-  /** No chunk waits for its skip file. */
-  readonly force: boolean;
   readonly pacer: Pacer;
   /** Told of each stream that has no chunk left. */
   empty(stream: ChunkOfStream): void;
@@ -26,14 +20,12 @@ export interface Releasing {
 
 export class RetainedChunks {
   readonly #ingester: Ingester;
-  readonly #sink: ChunkSink;
   /** First stored first. */
   readonly #chunks: IndexedChunk[] = [];
   #bytes = 0;
 
-  constructor(ingester: Ingester, sink: ChunkSink) {
+  constructor(ingester: Ingester) {
     this.#ingester = ingester;
-    this.#sink = sink;
   }
 
   add(stored: ChunkOfStream, indexedMs: number): void {
@@ -43,7 +35,7 @@ export class RetainedChunks {
   }
 
   /** Lets go of those whose time is over. One call at a time. */
-  async release({ force, pacer, empty }: Releasing): Promise<void> {
+  async release({ pacer, empty }: Releasing): Promise<void> {
     const { settings, clock, released } = this.#ingester.parts;
     const nowMs = clock.nowMs();
     const [oldest, seen] = [nowMs - settings.chunkRetainPeriodMs, nowMs - settings.indexSeenMs];
@@ -52,7 +44,6 @@ export class RetainedChunks {
     for (const retained of this.#chunks) {
       const { stream, chunk, indexedMs, bytes } = retained;
       if (chunk.flushedMs! > oldest || indexedMs > seen) break;
-      if (!force && this.#awaitsSkipFile(retained)) break;
       count++;
       this.#bytes -= bytes;
       const at = stream.chunks.indexOf(chunk);
@@ -65,10 +56,5 @@ export class RetainedChunks {
     }
     this.#chunks.splice(0, count);
     if (before > this.#bytes) released?.(before - this.#bytes);
-  }
-
-  #awaitsSkipFile({ instance: { tenant }, stream: { fingerprint }, chunk }: IndexedChunk): boolean {
-    if (this.#bytes > AWAITING_TIMES * this.#ingester.parts.settings.fullChunksBytes) return false;
-    return this.#sink.awaitsSkipFile?.({ tenant, fingerprint, ref: chunk.storedAs! }) ?? false;
   }
 }

@@ -1,6 +1,6 @@
 /**
  * What tells whether chunks have the same entries in some time, without their text: the sum of a hash of each entry, for cells
- * of time that all chunks have in common. Times are whole milliseconds, as in an outline.
+ * of time that all chunks have in common. Times are whole milliseconds, as in an index segment.
  */
 export interface Digests {
   /** Milliseconds of a cell, a power of two. Cell c has the times from c × width on. */

@@ -49,7 +49,7 @@ test("chunks that share a millisecond and no moment are counted without their te
   assert.ok(chunksRef > 5);
 });
 
-test("lines of one millisecond are counted and weighed by outlines as by their text", async () => {
+test("lines of one millisecond are counted and weighed by the index as by their text", async () => {
   const queries = [
     'count_over_time({app="x"}[5s])',
     'bytes_over_time({app="x"}[5s])',

@@ -1,4 +1,4 @@
-/** Queries for one value of metadata that has very many, such as a trace id: skip files tell which chunks lack it. */
+/** Queries for one value of metadata that has very many, such as a trace id: index segments tell which chunks lack it. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ask, EPOCH, MEMORY, querierOf, SECOND } from "../http/testing/kept-lines.ts";
@@ -50,7 +50,7 @@ const CASES: readonly [string, readonly number[]][] = [
 
 for (const [name, cut, taskBytes] of [
   ["in memory", MEMORY, undefined],
-  ["in memory with skip files", { ...STORED, flushed: 0 }, 1 << 14],
+  ["in memory in small tasks", { ...STORED, flushed: 0 }, 1 << 14],
   ["stored", STORED, 1 << 14],
 ] as const) {
   test(`${name}: filters on metadata find their lines, and count them`, async () => {

@@ -23,7 +23,7 @@ const FILTERS: Readonly<Record<string, readonly number[]>> = {
   '|= "\\xff"': [],
 };
 
-test("a line filter finds a part of a character, in memory and past skip files", async () => {
+test("a line filter finds a part of a character, in memory and past the index", async () => {
   for (const cut of [MEMORY, { ...MEMORY, flushed: 10, skips: true }]) {
     const querier = await querierOf(ENTRIES, cut, 10);
     for (const [filter, places] of Object.entries(FILTERS)) {

@@ -28,8 +28,7 @@ import { MeteredStore } from "./objects/metered.ts";
 import type { StartBuild } from "./segments/build.ts";
 import { type CatalogSettings, SegmentCatalog } from "./segments/catalog.ts";
 import { SegmentWriter } from "./segments/writer.ts";
-import type { ChunkPlace, ChunkSink, StoredChunk } from "./sink.ts";
-import type { MakeSkipFile } from "./skip-files.ts";
+import type { ChunkSink, StoredChunk } from "./sink.ts";
 import { StoreSource } from "./source.ts";
 
 export interface SegmentSettings extends CatalogSettings {
@@ -62,13 +61,6 @@ export interface BucketOptions {
   readonly memory?: MemoryCache;
   /** Queries do without what the store does not give while it is away. */
   readonly impatient?: boolean;
-  /** Makes what lies beside chunks that are put here; without it they have nothing. */
-  readonly makeSkipFile?: MakeSkipFile | undefined;
-  /** Chunks do not wait for it. */
-  readonly skipFilesLater?: boolean | undefined;
-  readonly isQueried?: boolean | undefined;
-  /** Bytes of skip files that stay in memory. */
-  readonly skipCacheBytes?: number | undefined;
   /** Bytes of chunks that stay in memory for the next query; none when left out. */
   readonly cacheBytes?: number | undefined;
   /** Names this process in index files: `<instance>-<start in nanoseconds>`. */
@@ -109,18 +101,12 @@ export class Bucket implements ChunkSink {
       memory,
       ...options.keeping,
     });
-    const { makeSkipFile, skipFilesLater, cacheBytes } = options;
     this.chunks = new ChunkStore({
       objects: asked(objects),
       form,
       meter,
-      clock,
-      isQueried: options.isQueried,
-      skipCacheBytes: options.skipCacheBytes,
-      makeSkipFile,
-      skipFilesLater,
       memory,
-      cacheBytes,
+      cacheBytes: options.cacheBytes,
       ...known,
     });
     const { enabled = true, startBuild, inBackground = false } = options.segments ?? {};
@@ -222,10 +208,6 @@ export class Bucket implements ChunkSink {
     await this.chunks.put(chunk);
     this.remember(chunk);
     await this.segmentWriter?.add(chunk);
-  }
-
-  awaitsSkipFile(place: ChunkPlace): boolean {
-    return this.chunks.awaitsSkipFile(place);
   }
 
   /** Names a chunk that was put in the next index file, and to queries from now on. */

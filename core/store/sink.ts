@@ -5,7 +5,6 @@
 import type { ChunkRef } from "../model/chunk-ref.ts";
 import type { Labels } from "../model/labels.ts";
 import type { Tenant } from "../model/tenant.ts";
-import type { Filters } from "../skip/block-filters.ts";
 
 /** What the key of a chunk is made of. */
 export interface ChunkPlace {
@@ -19,8 +18,6 @@ export interface StoredChunk extends ChunkPlace {
   readonly labels: Labels;
   /** The whole object in Loki's chunk format. */
   readonly object: Uint8Array;
-  /** Those that its blocks have already. */
-  readonly filters?: Filters;
 }
 
 export interface ChunkSink {
@@ -31,6 +28,4 @@ export interface ChunkSink {
   put(chunk: StoredChunk): Promise<void>;
   /** Writes the index of everything put so far. When it resolves, other processes find it too. */
   uploadIndex(): Promise<void>;
-  /** Whether queries are about, and would read the text of a chunk that was put, since its skip file is yet to be made. */
-  awaitsSkipFile?(place: ChunkPlace): boolean;
 }

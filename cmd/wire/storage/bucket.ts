@@ -10,7 +10,6 @@ import { discoverSchema } from "../../../core/store/index/discover.ts";
 import type { IndexKeeping } from "../../../core/store/index/index-files.ts";
 import type { UnreadPeriod } from "../../../core/store/index/unread-periods.ts";
 import { Buckets } from "../../../core/store/objects/buckets.ts";
-import type { MakeSkipFile } from "../../../core/store/skip-files.ts";
 import { UsageError } from "../../common/flags.ts";
 import { COMMAND_LIMITS } from "../query/command-limits.ts";
 import { runtime } from "../runtime.ts";
@@ -74,11 +73,6 @@ export interface BucketParts {
   readonly uploader: string;
   /** Queries do without what a store does not give while it is away. */
   readonly impatient?: boolean;
-  /** Undefined where chunks get no skip files. */
-  readonly makeSkipFile?: MakeSkipFile | undefined;
-  readonly isQueried?: boolean;
-  readonly skipCacheBytes?: number;
-  readonly skipFilesLater?: boolean;
   readonly segments?: SegmentSettings;
   readonly memory?: MemoryCache;
   readonly cacheBytes?: number;

@@ -25,7 +25,6 @@ import { runtime } from "../runtime.ts";
 import { bucketsOf } from "./bucket.ts";
 import { behindCaches, memoryCache } from "./caches.ts";
 import { serverSegments } from "./segments.ts";
-import { skipCacheBytes, skippingOf } from "./skip-files.ts";
 import type { ConfiguredStore, PeriodStore } from "./store-config.ts";
 
 export interface ServedStoreParts {
@@ -96,9 +95,6 @@ export class ServedStore {
       keepings,
       segments: serverSegments(config, storage.stores.length),
       memory: memoryCache(config),
-      isQueried: parts.roles.includes("querier"),
-      skipCacheBytes: skipCacheBytes(config) / storage.stores.length,
-      ...skippingOf(config),
       cacheBytes: chunkCacheBytes(config) / storage.stores.length,
       impatient: true,
     });

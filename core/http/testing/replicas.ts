@@ -27,7 +27,7 @@ export interface Replica {
 }
 
 export interface ReplicaOptions extends TestOptions {
-  readonly hasSkipFiles?: boolean;
+  readonly hasSegments?: boolean;
   readonly deletes?: readonly DeleteRequest[];
   readonly limits?: Partial<Limits>;
   readonly tenants?: readonly Tenant[];
@@ -50,13 +50,13 @@ export function replicaEntries(random: Random, count: number): TestEntry[] {
 }
 
 export async function clusterOf(replicas: readonly Replica[], options: ReplicaOptions = {}) {
-  const { hasSkipFiles = true, deletes = [], tenants = [SINGLE_TENANT] } = options;
+  const { hasSegments = true, deletes = [], tenants = [SINGLE_TENANT] } = options;
   const own = { ...DEFAULT_LIMITS, splitQueriesByIntervalMs: 0, ...options.limits };
   const [limits, now] = [{ of: () => own }, EPOCH + 120n * SECOND];
   const bucket = new Bucket({
     ...{ schema: SCHEMA_V13, limits, codecs, clock: new SimClock(now), journal: SILENT },
     ...{ objects: new MemoryObjectStore(), form: "plain", indexPrefix: "index/", uploader: "a" },
-    ...(hasSkipFiles && { segments: { startBuild: () => startInlineBuild(codecs) } }),
+    ...(hasSegments && { segments: { startBuild: () => startInlineBuild(codecs) } }),
   });
   const ingesters = new TestIngesters(replicas.length, {
     ...{ now, sliceBytes: 8000, ...options },

@@ -8,7 +8,7 @@ import { runeSize } from "../../bytes/rune.ts";
 const SEED = 0x811c9dc5 | 0;
 const PRIME = 0x01000193;
 
-/** FNV-1a over UTF-16 units. Of ASCII text it is the same as of its bytes. Stored skip files depend on it (skip/value-filter.ts). */
+/** FNV-1a over UTF-16 units. Of ASCII text it is the same as of its bytes. */
 export function hashText(text: string): number {
   let hash = SEED;
   for (let index = 0; index < text.length; index++) {

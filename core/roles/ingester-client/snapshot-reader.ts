@@ -8,7 +8,7 @@ import type { Block, StreamId } from "../../model/block.ts";
 import type { RemoteReader, Span, StreamSpans, StreamWindow } from "../../ports/log-source.ts";
 import type { MessageOf } from "../../rpc/message.ts";
 import type { SNAPSHOT_SPAN } from "../../rpc/snapshot.ts";
-import { decodeDigests } from "../../skip/digests.ts";
+import { decodeDigests } from "../../segment/digests.ts";
 import { refOf } from "../../store/chunks/named-chunks.ts";
 import { handleOf } from "../../store/open-span.ts";
 import type { KnownStreams } from "./known-streams.ts";

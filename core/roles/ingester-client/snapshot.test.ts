@@ -53,8 +53,6 @@ test("lines that replicas have alike stay where they are, also beside chunks tha
     // Both replicas would send more than half of all.
     const { bytes } = ingesters.traffic;
     assert.ok(bytes < bytesOf(entries) / 4, `${query}: ${bytes} bytes`);
-    // Blocks in memory have skip files from now on.
-    await ingesters.clock.advance(1000);
   }
   await settle();
   assert.equal(ingesters.traffic.open, 0);
@@ -94,7 +92,7 @@ test("whatever replicas lack, repeat, have stored or are to delete, answers are 
     const all = replicaEntries(random, 1500);
     const { deletes = [], left = all } = seed % 3 === 0 ? deleteOf(all, random) : {};
     const { querier, ingesters } = await clusterOf(replicasOf(all, random), {
-      ...{ deletes, hasSkipFiles: seed % 4 !== 0 },
+      ...{ deletes, hasSegments: seed % 4 !== 0 },
       settings: { chunkBlockSize: random.pick([2000, 12_000]), indexSeenMs: random.pick([0, 1e5]) },
     });
     const whole = await querierOf(left, MEMORY);

@@ -10,8 +10,7 @@ import type { BlockDecoder } from "../../query/scan/block-decoder.ts";
 import { inWholeMs, type ScanBounds } from "../../query/scan/scan-order.ts";
 import type { DraftOf } from "../../rpc/message.ts";
 import type { SNAPSHOT_SPAN } from "../../rpc/snapshot.ts";
-import { digestsOf, encodeDigests } from "../../skip/digests.ts";
-import { timesOf } from "../../skip/outline.ts";
+import { computeDigests, encodeDigests } from "../../segment/digests.ts";
 import { openSpan } from "../../store/open-span.ts";
 
 /** Of lines. Where digests do not help, a span is fetched at once. */
@@ -79,9 +78,8 @@ async function digestsWithin(
   const { first, end } = rowsWithin(whole, window.low, window.high + 1n);
   const block = key ? whole : sliceRows(whole, first, end);
   if (block.rows === 0) return undefined;
-  const times = timesOf([block], block.rows);
-  if (times === undefined) throw new Unavailable("a block covers too much time for digests");
-  const digests = digestsOf([block], times);
+  const digests = computeDigests([block]);
+  if (digests === undefined) throw new Unavailable("a block covers too much time for digests");
   texts.release(whole);
   if (key) known.set(key, digests);
   return digests;

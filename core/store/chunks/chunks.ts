@@ -1,18 +1,15 @@
 /** Stored chunks by key: read under every form of their name, written under the one that Loki would use there. */
 
 import { shared } from "../../bytes/copy.ts";
-import { release } from "../../bytes/release.ts";
 import { type CacheRegion, MemoryCache } from "../../cache/cache.ts";
 import { type ChunkObject, openObject } from "../../chunk/object.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { Schema, SchemaVersion } from "../../model/schema.ts";
 import type { ScanStats } from "../../model/stats.ts";
-import type { Clock } from "../../ports/clock.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { GetOptions, ObjectStore } from "../../ports/object-store.ts";
-import { Later } from "../later.ts";
+import { hasLegacySkipFiles, legacySkipKey } from "../segments/legacy-skip-files.ts";
 import type { ChunkPlace, StoredChunk } from "../sink.ts";
-import { type MakeSkipFile, SkipFiles } from "../skip-files.ts";
 import { ChunkNamings, type KeyForm, objectName } from "./chunk-namings.ts";
 
 export interface ChunkStoreOptions {
@@ -21,12 +18,6 @@ export interface ChunkStoreOptions {
   readonly schema?: Schema;
   readonly form: KeyForm;
   readonly meter?: Meter;
-  readonly makeSkipFile?: MakeSkipFile | undefined;
-  /** Chunks do not wait for them: each is read again when there is time. */
-  readonly skipFilesLater?: boolean | undefined;
-  readonly isQueried?: boolean | undefined;
-  readonly skipCacheBytes?: number | undefined;
-  readonly clock?: Clock;
   readonly memory?: MemoryCache;
   /** Bytes of chunks that stay in memory for the next query; none when left out. */
   readonly cacheBytes?: number | undefined;
@@ -42,8 +33,6 @@ const SHARED_MIN_KB = 512;
 const ENTRY_OVERHEAD_BYTES = 1024;
 
 export class ChunkStore {
-  /** What lies beside the chunks: it comes and goes with them. */
-  readonly skips: SkipFiles;
   readonly #options: ChunkStoreOptions;
   /** The cache of the process, for values derived from these chunks. */
   readonly memory: MemoryCache;
@@ -54,56 +43,26 @@ export class ChunkStore {
   #isForeign = false;
   /** Chunks that were looked for again in vain since one was found so. */
   #misses = 0;
-  /** Chunks that get their skip files when there is time; one that a stop leaves out has its file from the compactor. */
-  readonly #skipless: Later<ChunkPlace>;
+  /** Looked up once, so that a bucket without them costs no request per deleted chunk. */
+  #hasLegacySkipFiles: Promise<boolean> | undefined;
 
   constructor(options: ChunkStoreOptions) {
     this.#options = options;
     this.#namings = new ChunkNamings(options);
-    const { objects, clock, makeSkipFile: make, skipCacheBytes, isQueried } = options;
-    this.skips = new SkipFiles({ objects, clock, make, cacheBytes: skipCacheBytes, isQueried });
-    // A flush needs the memory first, unless queries read text for want of the files.
-    const waitsMax = () => (this.skips.areWanted ? 0 : 10);
-    this.#skipless = new Later((place) => this.#skipStored(place), { clock, waitsMax });
     this.memory = options.memory ?? new MemoryCache();
     this.#cache = this.memory.region("chunks", { maxBytes: options.cacheBytes ?? 0 });
   }
 
   /** The same chunks through another way to the same store, such as one that refuses writes. */
   over(objects: ObjectStore): ChunkStore {
-    return new ChunkStore({ ...this.#options, objects, cacheBytes: 0, makeSkipFile: undefined });
+    return new ChunkStore({ ...this.#options, objects, cacheBytes: 0 });
   }
 
-  async put({ tenant, fingerprint, ref, object, filters }: StoredChunk): Promise<void> {
+  async put({ tenant, fingerprint, ref, object }: StoredChunk): Promise<void> {
     const { objects, meter } = this.#options;
     await objects.put(objectName({ tenant, fingerprint, ref }, this.#namings.native(ref)), object);
     meter?.count("loki_chunk_store_stored_chunks_total", 1, { user: tenant });
     meter?.count("loki_chunk_store_stored_chunk_bytes_total", object.length, { user: tenant });
-    const place = { tenant, fingerprint, ref };
-    if (filters !== undefined) this.skips.expect(place, filters);
-    if (this.#options.skipFilesLater && this.skips.areMade) this.#skipless.add(place);
-    else await this.#skip(place, object);
-  }
-
-  /** Whether queries are about, and would read the text of a chunk that was put, since its skip file is yet to be made. */
-  awaitsSkipFile({ fingerprint, ref }: ChunkPlace): boolean {
-    const isIt = (other: ChunkPlace) =>
-      other.ref.checksum === ref.checksum && other.fingerprint === fingerprint;
-    return this.skips.areWanted && this.#skipless.has(isIt);
-  }
-
-  async #skipStored(place: ChunkPlace): Promise<void> {
-    const held = this.#cache.peek(cacheKeyOf(place));
-    if (held !== undefined) return void (await this.skips.add(place, held.chunk));
-    // Not in memory that threads share: that waits for a full collection, and a flush reads all its chunks so.
-    const bytes = await this.#read(place, {});
-    if (bytes === undefined) return;
-    await this.#skip(place, bytes);
-    release(bytes);
-  }
-
-  async #skip(place: ChunkPlace, object: Uint8Array): Promise<void> {
-    await this.skips.add(place, openObject(object).chunk);
   }
 
   /** For messages. */
@@ -176,7 +135,7 @@ export class ChunkStore {
    */
   async remove(place: ChunkPlace): Promise<void> {
     this.#cache.delete(cacheKeyOf(place));
-    await this.skips.remove(place);
+    await this.#removeLegacySkipFile(place);
     const native = this.#namings.native(place.ref);
     if (this.#probes >= PROBES && !this.#isForeign) {
       await this.#options.objects.delete(objectName(place, native));
@@ -190,6 +149,12 @@ export class ChunkStore {
       if (name !== objectName(place, native)) this.#isForeign = true;
       await this.#options.objects.delete(name);
     }
+  }
+
+  async #removeLegacySkipFile(place: ChunkPlace): Promise<void> {
+    const { objects } = this.#options;
+    this.#hasLegacySkipFiles ??= hasLegacySkipFiles(objects).catch(() => true);
+    if (await this.#hasLegacySkipFiles) await objects.delete(legacySkipKey(place));
   }
 
   /** The schema whose keys the chunk is found under; undefined when it is not there. */

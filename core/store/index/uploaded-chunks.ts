@@ -9,7 +9,7 @@ import { periodAt, type Schema } from "../../model/schema.ts";
 import { msOf } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Select } from "../../ports/log-source.ts";
-import type { ChunkPlace, ChunkSink, StoredChunk } from "../sink.ts";
+import type { ChunkSink, StoredChunk } from "../sink.ts";
 
 export interface UploadedParts {
   readonly clock: Clock;
@@ -63,10 +63,6 @@ export class UploadedChunks implements ChunkSink {
       throw error;
     }
     upload.doneMs = clock.nowMs();
-  }
-
-  awaitsSkipFile(place: ChunkPlace): boolean {
-    return this.#sink.awaitsSkipFile?.(place) ?? false;
   }
 
   /** Takes up what an earlier process knew: others may not see its last index files yet. */

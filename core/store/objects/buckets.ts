@@ -11,7 +11,7 @@ import type { LogSource, Select, Span } from "../../ports/log-source.ts";
 import type { Bucket } from "../bucket.ts";
 import { type UnreadPeriod, UnreadSource } from "../index/unread-periods.ts";
 import { JoinedSource } from "../joined-source.ts";
-import type { ChunkPlace, ChunkSink, StoredChunk } from "../sink.ts";
+import type { ChunkSink, StoredChunk } from "../sink.ts";
 
 export class Buckets implements ChunkSink {
   /** At least one; that of the oldest period first. */
@@ -74,10 +74,6 @@ export class Buckets implements ChunkSink {
   /** Names a chunk that is stored in the next index files. */
   remember(chunk: Omit<StoredChunk, "object">): void {
     for (const bucket of this.all) if (bucket.takes(chunk.ref)) bucket.remember(chunk);
-  }
-
-  awaitsSkipFile(place: ChunkPlace): boolean {
-    return this.bucketOf(place.ref)?.awaitsSkipFile(place) ?? false;
   }
 
   async uploadIndex(): Promise<void> {
