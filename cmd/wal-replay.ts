@@ -1,4 +1,6 @@
 /** `lokits wal-replay DIR`: prints what a WAL holds, checks it, or stores it in a bucket. */
+import { existsSync, readdirSync } from "node:fs";
+import { join } from "node:path";
 import { type ArgsDef, defineCommand } from "citty";
 import { DiskLogDisk } from "../adapters/disk/log-disk.ts";
 import { Flusher } from "../core/ingester/flush.ts";
@@ -53,7 +55,11 @@ async function walReplay(rawArgs: readonly string[]): Promise<number> {
   const [dir] = flags.positionals;
   if (dir === undefined) throw new UsageError("the folder of a WAL is wanted");
   const disk = new DiskLogDisk(dir);
-  if ((await disk.list("")).length === 0) throw new Error(`${dir} holds no WAL`);
+  const names = existsSync(dir) ? readdirSync(dir) : [];
+  if (!names.some((name) => /^(checkpoint\.)?\d+$/.test(name))) {
+    const hint = names.includes("wal") ? `: did you mean ${join(dir, "wal")}?` : "";
+    throw new Error(`${dir} holds no WAL${hint}`);
+  }
   const damages: Damage[] = [];
   const onDamage = (damage: Damage) => {
     damages.push(damage);

@@ -2,6 +2,7 @@
  * What the commands on names, series and sizes ask: a server over HTTP, or a bucket through the same
  * routes in this process.
  */
+
 import type { ArgsDef } from "citty";
 import { detectedRoutes } from "../../core/http/detected-routes.ts";
 import { indexRoutes } from "../../core/http/index-routes.ts";
@@ -12,6 +13,7 @@ import { TENANT_HEADER } from "../../core/http/tenant.ts";
 import { SILENT } from "../../core/ports/journal.ts";
 import { Querier } from "../../core/query/service.ts";
 import { Metrics } from "../../core/telemetry/metrics.ts";
+import { withBraces } from "../common/angle-selectors.ts";
 import {
   type Flags,
   type FlagsOptions,
@@ -55,7 +57,7 @@ export function apiFlags(
   const all = [...repeatable, ...CLIENT_REPEATABLE];
   const flags = parseFlags(rawArgs, { args, repeatable: all, environment: CLIENT_ENVIRONMENT });
   refuseMore(flags, args);
-  return flags;
+  return { ...flags, positionals: flags.positionals.map(withBraces) };
 }
 
 export async function openApi(flags: Flags): Promise<LokiApi> {

@@ -2,7 +2,9 @@
  * Lines as workflow commands of GitHub Actions: `::error file=app.log,line=12::the line`. The run shows them beside its
  * name and in the changed files.
  */
+
 import { labelValue } from "../../core/labels/labels.ts";
+import { stripColours } from "../../core/logfile/unwrap.ts";
 import { DETECTED_LEVEL } from "../../core/model/levels.ts";
 import type { OutputEntry } from "./output.ts";
 
@@ -20,7 +22,7 @@ export function annotation({ labels, line, number }: OutputEntry): string {
     ...(number === undefined ? [] : [`line=${number}`]),
   ];
   const front = properties.length === 0 ? command : `${command} ${properties.join(",")}`;
-  return `::${front}::${escaped(line, MESSAGE)}`;
+  return `::${front}::${escaped(stripColours(line), MESSAGE)}`;
 }
 
 const MESSAGE = /[%\r\n]/g;

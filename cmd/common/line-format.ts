@@ -3,6 +3,7 @@
  * and said once, the rest is padded to one width. Raw and JSON lines are for programs: these have a
  * line's labels whole, whatever lines stand beside it.
  */
+
 import { escapeHtmlInJson } from "../../core/golang/json-text.ts";
 import { trimSpace } from "../../core/golang/space.ts";
 import { formatTime } from "../../core/golang/time-layout.ts";
@@ -15,6 +16,7 @@ import { annotation } from "./github-annotation.ts";
 import { grepLine } from "./grep-line.ts";
 import type { Highlighter } from "./highlight.ts";
 import type { OutputEntry, OutputMode } from "./output.ts";
+import { prettyLine } from "./pretty-line.ts";
 
 export interface LineOptions {
   readonly mode: OutputMode;
@@ -111,6 +113,14 @@ export class LineFormat {
     const { mode, noLabels } = this.#options;
     const { time, labels, line, group, match, number } = found;
     if (mode === "lines") return grepLine(found, this.#options);
+    if (mode === "pretty") {
+      const { timestamps, zone } = this.#options;
+      return prettyLine(
+        found,
+        formatTime(time, TIMESTAMP_FORMATS[timestamps], zone),
+        this.#options,
+      );
+    }
     if (mode === "github") return annotation(found);
     if (mode === "raw") return line.endsWith("\n") ? line.slice(0, -1) : line;
     const metadata = noLabels ? [] : this.#shown(found.metadata ?? [], NOTHING);

@@ -4,7 +4,7 @@ import type { Labels } from "../../core/model/labels.ts";
 import { terminalText } from "./terminal-text.ts";
 
 /** `lines` is as grep prints them, `github` as annotations of GitHub Actions. */
-export type OutputMode = "default" | "raw" | "jsonl" | "lines" | "github";
+export type OutputMode = "default" | "raw" | "jsonl" | "lines" | "github" | "pretty";
 
 export interface OutputEntry {
   readonly time: bigint;
@@ -64,6 +64,9 @@ export async function print(lines: Iterable<string>): Promise<void> {
   await output.flush();
 }
 
+/** How the process ends when its reader has gone. A gate that has printed a match must not pass. */
+export const closedPipe = { exitCode: 0 };
+
 let listened = false;
 
 /** Raw lines stay as they came, on a terminal too. */
@@ -83,7 +86,8 @@ async function writeAsIs(text: string): Promise<void> {
     // Lines of files may hold bytes that are no UTF-8: they go out as they came.
     process.stdout.write(text.isWellFormed() ? text : rawBytes(text), (error) => {
       // A reader that has seen enough (head, less) is no failure.
-      if (error && (error as NodeJS.ErrnoException).code === "EPIPE") process.exit(0);
+      if (error && (error as NodeJS.ErrnoException).code === "EPIPE")
+        process.exit(closedPipe.exitCode);
       else if (error) reject(new Error(`stdout cannot be written: ${error.message}`));
       else resolve();
     });

@@ -36,10 +36,18 @@ export const GROUPED_FROM = 15;
 export const GROUPS: Readonly<Record<string, readonly string[]>> = {
   "What to read": [
     ...["store", "config.file", "store-config", "remote-schema", "schema-store", "stdin", "label"],
-    ...["from-json", "timestamp-field", "timestamp-format", "time-format", "multiline", "verify"],
+    ...[
+      "from-json",
+      "timestamp-field",
+      "timestamp-format",
+      "time-format",
+      "multiline",
+      "detect-level",
+      "verify",
+    ],
   ],
   "Words in files, as grep has them": [
-    ...["ignore-case", "word-regexp", "invert-match", "fixed-strings"],
+    ...["ignore-case", "word-regexp", "invert-match", "fixed-strings", "extended-regexp"],
     ...["count", "files-with-matches", "line-number"],
   ],
   When: ["since", "from", "to", "now", "step", "interval", "timezone"],
@@ -59,7 +67,7 @@ export const GROUPS: Readonly<Record<string, readonly string[]>> = {
     ...["stats", "quiet", "analyze-labels"],
   ],
   "Look at the query": ["format", "explain", "analyze"],
-  "In scripts": ["fail-on-match", "fail-on-empty", "strict"],
+  "In scripts": ["fail-on-match", "fail-on-empty", "allow-empty", "strict"],
   "Wide ranges, in parts": [
     ...["parallel-max-workers", "parallel-duration", "part-path-prefix"],
     ...["overwrite-completed-parts", "merge-parts", "keep-parts"],

@@ -13,9 +13,11 @@ import {
 import { type Flags, parseFlags, UsageError } from "../common/flags.ts";
 import { Progress } from "../common/progress.ts";
 import { INTERRUPTED, onStop } from "../common/stop-signals.ts";
+import { warn } from "../common/warn.ts";
 import { zoneOf } from "../common/zones.ts";
 import { labelOf, openFiles } from "../query/plain-files.ts";
-import { MULTILINE_ARG, TIME_FORMAT_ARG } from "../query/query-flags.ts";
+import { MULTILINE_ARG, TIME_FIELD_ARG, TIME_FORMAT_ARG } from "../query/query-flags.ts";
+import { guessedTimeRemarks } from "../query/time-remarks.ts";
 import { isForAgent } from "./agent/chosen.ts";
 import { type Batch, LineReader, type TimeField } from "./lines.ts";
 import { deliverWhileWaiting, piecesOf } from "./pieces.ts";
@@ -47,11 +49,11 @@ const args: ArgsDef = {
     description:
       "Lines are objects with labels, line and timestamp, as query --output jsonl prints",
   },
-  "timestamp-field": {
-    type: "string",
-    description: "Field of JSON or logfmt lines that has their time, such as ts or event.time",
-    valueHint: "NAME",
+  "detect-level": {
+    type: "boolean",
+    description: "Store the level that query finds in files, as detected_level",
   },
+  "timestamp-field": TIME_FIELD_ARG,
   "timestamp-format": {
     type: "string",
     description:
@@ -107,10 +109,16 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
     zone: zoneOf(flags).name,
     layout: flags.text("time-format"),
     isMultiline,
-    onTrouble: (text) => console.error(`warning: ${text}`),
-    onRemark: (text) => console.error(`warning: ${text}`),
+    onTrouble: warn,
+    onRemark: warn,
   });
   const store = flags.text("store");
+  const unused = (where: string, names: readonly string[]) => {
+    for (const name of names.filter(flags.given)) warn(`--${name} has no effect ${where}`);
+  };
+  if (store === undefined) unused("without --store", ["store-config", "config.file"]);
+  else unused("with --store", ["addr"]);
+  if (fromJson) unused("with --from-json", ["detect-level"]);
   const sink: Sink =
     store === undefined
       ? new ServerSink(flags)
@@ -118,6 +126,7 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
           store,
           config: flags.text("store-config") ?? flags.text("config.file"),
           tenant: flags.text("org-id"),
+          isExport: fromJson,
         });
   const progress = new Progress("ingest", { quiet: flags.on("quiet") });
   const untimed = { lines: 0, ahead: 0, first: "" };
@@ -140,7 +149,7 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
         ...timeOf(flags, text),
       });
       log = await text.open();
-      const pieces = piecesOf(log, { isMultiline, signal });
+      const pieces = piecesOf(log, { isMultiline, signal, detectsLevel: flags.on("detect-level") });
       const isPipe = log.file.size === undefined;
       for await (const piece of isPipe
         ? deliverWhileWaiting(pieces, () => sink.flush?.())
@@ -168,6 +177,10 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
     free();
   }
   progress.done();
+  if (!fromJson && !flags.given("timestamp-field"))
+    guessedTimeRemarks(texts, zoneOf(flags).name, { isZoneGiven: flags.given("timezone") }).forEach(
+      warn,
+    );
   if (untimed.lines > 0) {
     const after = untimed.lines - untimed.ahead;
     const which = [

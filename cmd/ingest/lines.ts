@@ -1,11 +1,14 @@
 /** Makes entries of the lines of a log: what time they carry, which stream they belong to. */
+
 import { UTC } from "../../core/golang/zone.ts";
-import { labelsOf, printLabels } from "../../core/labels/labels.ts";
+import { labelsOf, labelValue, printLabels } from "../../core/labels/labels.ts";
+import { fieldOf } from "../../core/logfile/field-text.ts";
+import { unwrap } from "../../core/logfile/unwrap.ts";
 import type { Entry } from "../../core/model/block.ts";
 import type { Labels } from "../../core/model/labels.ts";
 import { nsOf } from "../../core/model/time.ts";
 import { parseTime } from "../common/times.ts";
-import { fieldOf, type ReadTime } from "./timestamps.ts";
+import type { ReadTime } from "./timestamps.ts";
 
 export interface Batch {
   readonly streams: readonly { readonly labels: Labels; readonly entries: readonly Entry[] }[];
@@ -18,6 +21,8 @@ export interface TimedLines {
   readonly times: BigInt64Array;
   /** 1 for a line with a time of its own. */
   readonly own: Uint8Array;
+  /** What the wrappers of each line say: job, step, container. */
+  readonly metadata: readonly Labels[];
 }
 
 export interface LineReaderOptions {
@@ -65,13 +70,13 @@ export class LineReader {
     this.#last = nsOf(Math.floor(options.modifiedMs));
   }
 
-  read({ lines, times, own }: TimedLines): Batch {
+  read({ lines, times, own, metadata }: TimedLines): Batch {
     const streams = new Map<string, { labels: Labels; entries: Entry[] }>();
     for (const [row, line] of lines.entries()) {
       if (line === "" && this.#options.fromJson) continue;
       const { labels, entry } = this.#options.fromJson
         ? this.#jsonLine(line)
-        : this.#plainLine(line, times[row]!, own[row] === 1);
+        : this.#plainLine(line, times[row]!, own[row] === 1, metadata[row]!);
       const key = printLabels(labels);
       let stream = streams.get(key);
       if (stream === undefined) streams.set(key, (stream = { labels, entries: [] }));
@@ -80,10 +85,20 @@ export class LineReader {
     return { streams: [...streams.values()] };
   }
 
-  #plainLine(line: string, time: bigint, isOwn: boolean): { labels: Labels; entry: Entry } {
+  #plainLine(
+    line: string,
+    time: bigint,
+    isOwn: boolean,
+    found: Labels,
+  ): { labels: Labels; entry: Entry } {
     this.#last = this.#timeOf(line, time, isOwn);
     this.#isFirst = false;
-    return { labels: this.#options.labels, entry: { time: this.#last, line, metadata: [] } };
+    const { labels } = this.#options;
+    const metadata =
+      found.length === 0
+        ? found
+        : labelsOf(found.filter(([name]) => labelValue(labels, name) === ""));
+    return { labels, entry: { time: this.#last, line, metadata } };
   }
 
   #timeOf(line: string, time: bigint, isOwn: boolean): bigint {
@@ -95,7 +110,7 @@ export class LineReader {
       const before = this.#isFirst ? time - AHEAD_NS : this.#last;
       return GOES_ON.test(line) ? before + 1n : this.#untimed(line, before);
     }
-    const text = fieldOf(line, wanted.field);
+    const text = fieldOf(line, wanted.field) ?? fieldOf(unwrap(line).message, wanted.field);
     const found = text === undefined ? undefined : wanted.read(text);
     if (found !== undefined) this.hasTimed = true;
     // A blank line has nothing to say.

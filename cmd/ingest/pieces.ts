@@ -1,8 +1,12 @@
 /** The lines of a log as texts with their times, a megabyte or so at a time. */
+
 import { fromUtf8 } from "../../core/bytes/text.ts";
 import { joinEvents } from "../../core/logfile/events.ts";
 import { LineBounds } from "../../core/logfile/line-pieces.ts";
 import type { LogReader } from "../../core/logfile/log-reader.ts";
+import { messageLevel } from "../../core/logfile/message-level.ts";
+import type { Labels } from "../../core/model/labels.ts";
+import { DETECTED_LEVEL } from "../../core/model/levels.ts";
 import type { TimedLines } from "./lines.ts";
 
 export interface Piece extends TimedLines {
@@ -12,7 +16,11 @@ export interface Piece extends TimedLines {
 /** Until the log or the signal ends them; what has come until then was whole lines. */
 export async function* piecesOf(
   reader: LogReader,
-  { isMultiline, signal }: { isMultiline: boolean; signal: AbortSignal },
+  {
+    isMultiline,
+    detectsLevel,
+    signal,
+  }: { isMultiline: boolean; detectsLevel: boolean; signal: AbortSignal },
 ): AsyncGenerator<Piece> {
   const bounds = new LineBounds();
   const stopped = new Promise<undefined>((resolve) => {
@@ -29,7 +37,12 @@ export async function* piecesOf(
     const lines = Array.from({ length: count }, (_, row) =>
       fromUtf8(text, starts[row]!, ends[row]!),
     );
-    yield { lines, times, own, bytes: text.length };
+    const metadata: Labels[] = [];
+    reader.clock.labels.read(text, bounds, ({ labels, message }) => {
+      const level = detectsLevel ? messageLevel(message) : "";
+      metadata.push(level === "" ? labels : [...labels, [DETECTED_LEVEL, level]]);
+    });
+    yield { lines, times, own, metadata, bytes: text.length };
   }
 }
 

@@ -48,7 +48,7 @@ export class ServerSink implements Sink {
 class PushWriter implements SortedWriter {
   readonly #client: Client;
   readonly #progress: Progress;
-  readonly #fallback = new MetadataFallback();
+  readonly #fallback: MetadataFallback;
   readonly #rateTries: number;
   readonly #pending = new Map<Labels, Entry[]>();
   #bytes = 0;
@@ -57,6 +57,7 @@ class PushWriter implements SortedWriter {
   #refusal = "";
 
   constructor(flags: Flags) {
+    this.#fallback = new MetadataFallback({ isExport: flags.on("from-json") });
     this.#client = new Client(flags);
     this.#progress = new Progress("send", { quiet: flags.on("quiet") });
     this.#rateTries = flags.text("retries") === undefined ? RATE_TRIES : 0;

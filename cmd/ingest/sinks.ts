@@ -23,25 +23,32 @@ export interface Sink {
   abandon(): Promise<string>;
 }
 
-/** For a destination without structured metadata: keeps it as stream labels, and warns once. */
+/** For a destination without structured metadata: warns once, and drops it or keeps it as stream labels. */
 export class MetadataFallback {
   isUsed = false;
+  readonly #keeps: boolean;
+
+  /** That of an export is kept; what was derived from the lines is still in their text. */
+  constructor({ isExport }: { isExport: boolean }) {
+    this.#keeps = isExport;
+  }
 
   apply({ streams }: Batch, isNeeded: (entry: Entry) => boolean = () => true): Batch {
     const moves = (entry: Entry) => entry.metadata.length > 0 && isNeeded(entry);
     if (!streams.some(({ entries }) => entries.some(moves))) return { streams };
     if (!this.isUsed)
       console.error(
-        "warning: the destination does not store structured metadata, so it becomes stream labels",
+        `warning: the destination does not store structured metadata, so ${this.#keeps ? "it becomes stream labels" : "labels found in the lines are left out"}`,
       );
     this.isUsed = true;
     const regrouped = new Map<string, { labels: Labels; entries: Entry[] }>();
     for (const stream of streams) {
       for (const entry of stream.entries) {
         const isMoved = moves(entry);
-        const labels = isMoved
-          ? labelsOf(new Map([...entry.metadata, ...stream.labels]))
-          : stream.labels;
+        const labels =
+          isMoved && this.#keeps
+            ? labelsOf(new Map([...entry.metadata, ...stream.labels]))
+            : stream.labels;
         const key = labelsKey(labels);
         if (!regrouped.has(key)) regrouped.set(key, { labels, entries: [] });
         regrouped.get(key)!.entries.push(isMoved ? { ...entry, metadata: [] } : entry);
@@ -56,21 +63,23 @@ export class StoreSink implements Sink {
   readonly #chunks: ChunkWriter;
   readonly #parts: ChunkWriterParts;
   readonly #store: string;
-  readonly #fallback = new MetadataFallback();
+  readonly #fallback: MetadataFallback;
 
   static async open(place: {
     store: string;
     config: string | undefined;
     tenant: string | undefined;
+    isExport?: boolean;
   }): Promise<StoreSink> {
     const journal = stderrJournal("warn");
     const { buckets, schema } = await writableBuckets({ ...place, journal });
     const tenant = place.tenant === undefined ? SINGLE_TENANT : literalTenant(place.tenant);
     const { codecs } = runtime;
-    return new StoreSink({ sink: buckets, schema, codecs, tenant }, place.store);
+    return new StoreSink({ sink: buckets, schema, codecs, tenant }, place.store, place.isExport);
   }
 
-  private constructor(parts: ChunkWriterParts, store: string) {
+  private constructor(parts: ChunkWriterParts, store: string, isExport = false) {
+    this.#fallback = new MetadataFallback({ isExport });
     this.#parts = parts;
     this.#chunks = new ChunkWriter(parts);
     this.#sorter = new LineSorter(this.#chunks);

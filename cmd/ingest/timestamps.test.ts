@@ -1,7 +1,9 @@
 /** Times in fields: promtail's formats, Go's layouts, and where a line has its field. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fieldOf, timeFormat } from "./timestamps.ts";
+import { fieldOf } from "../../core/logfile/field-text.ts";
+import { timeFormat } from "./timestamps.ts";
 
 /** When the text was changed last: 10 January 2024. */
 const NEAR = Date.UTC(2024, 0, 10);

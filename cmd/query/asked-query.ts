@@ -1,7 +1,9 @@
 /** Options of `query`, and the query that they ask for. */
+
 import type { ArgsDef } from "citty";
 import type { Around } from "../../core/ports/query-service.ts";
 import { CLIENT_ARGS, CLIENT_ENVIRONMENT, CLIENT_REPEATABLE } from "../client/client-flags.ts";
+import { withBraces } from "../common/angle-selectors.ts";
 import { type Flags, parseFlags, UsageError } from "../common/flags.ts";
 import { parseDuration, parseTime, windowOf } from "../common/times.ts";
 import { zoneOf } from "../common/zones.ts";
@@ -79,7 +81,7 @@ export const QUERY_ARGS: ArgsDef = {
     valueHint: "N",
   },
   ...PARTS_ARGS,
-  tail: { type: "boolean", alias: "t", description: "The same, as logcli calls it" },
+  tail: { type: "boolean", alias: "t", description: "logcli's name for --follow" },
   follow: { type: "boolean", alias: "f", description: "Follow the query, as lokits tail does" },
   "delay-for": {
     type: "string",
@@ -96,7 +98,11 @@ export const QUERY_ARGS: ArgsDef = {
   },
   strict: {
     type: "boolean",
-    description: "Exit code 1 when objects were damaged or missing, so that lines may be",
+    description: "Exit code 1 when damaged or missing data makes the result incomplete",
+  },
+  "allow-empty": {
+    type: "boolean",
+    description: "Let --fail-on-match pass when the files or the pipe have no lines",
   },
   "fail-on-empty": {
     type: "boolean",
@@ -133,7 +139,7 @@ export function userQueryOf(flags: Flags, { text, instant, isText }: Asked): Use
   const isAll = isText && !isFollowed && !flags.given("limit");
   const limit = isAll ? 0 : flags.count("limit");
   return {
-    text: text.replace(/^\s*<([^<>]*)>/, "{$1}"),
+    text: flags.on("fixed-strings") || flags.on("extended-regexp") ? text : withBraces(text),
     ...windowOf(flags, now),
     at:
       at !== undefined

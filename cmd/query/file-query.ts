@@ -165,8 +165,14 @@ async function requestOf(
   }
   if (at !== undefined && userQuery.isAtEnd !== true)
     return { kind: "instant", query, time: at, limit: 0, direction };
-  for (const each of texts) await each.keep();
-  const span = joined(await Promise.all(texts.map((each) => each.span())));
+  const { start: first, end: last } = userQuery;
+  const isBounded = at === undefined && first !== undefined && last !== undefined;
+  const spans: TimeSpan[] = isBounded ? [{ first, last }] : [];
+  for (const each of texts) {
+    await each.keep();
+    if (!isBounded) spans.push(await each.span());
+  }
+  const span = joined(spans);
   if (at !== undefined) return { kind: "instant", query, time: span.last, limit: 0, direction };
   const { start, end, step } = stepsOf(expr, userQuery, { span, zone: loadZone(zone) ?? UTC });
   const stepMs = Math.max(1, Number(step / 1_000_000n));

@@ -22,12 +22,16 @@ export interface Followed {
 export async function followFiles(
   userQuery: UserQuery,
   patterns: readonly string[],
-  options: PlainFilesOptions & FileQueryOptions & { readonly signal: AbortSignal },
+  options: PlainFilesOptions &
+    FileQueryOptions & {
+      readonly signal: AbortSignal;
+      /** The query for these logs, once their first lines are known. */
+      readonly adapt?: (files: PlainFiles) => UserQuery;
+    },
 ): Promise<Followed> {
   const parsed = parseQuery(userQuery.text);
   if (!isLogExpr(parsed))
     throw new UsageError("only lines can be followed, and this query gives numbers");
-  const expr: LogExpr = parsed;
   const followed = new Map<string, FollowedFile>();
   const logs: { file: LogFile; path: string }[] = [];
   const { paths, found } = await filesOf(patterns);
@@ -40,6 +44,7 @@ export async function followFiles(
     logs.push({ file: each.past, path });
   }
   const files = await openLogs(logs, { ...options, found });
+  const expr = parseQuery((options.adapt?.(files) ?? userQuery).text) as LogExpr;
   const own = { ...options, onRemark: () => {} };
   async function* lines(): AsyncGenerator<readonly OutputEntry[]> {
     yield* linesOf(expr, userQuery, files.texts, own).lines;

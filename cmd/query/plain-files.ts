@@ -14,6 +14,8 @@ export interface PlainFilesOptions {
   readonly zone: string;
   /** How times are written, where somebody says so. */
   readonly layout?: string | undefined;
+  /** The field that has the time. */
+  readonly field?: string | undefined;
   /** Whether a stack trace is one line with the line before it. */
   readonly isMultiline?: boolean;
   /** Whether lines are counted, on all cores, and not searched. */
@@ -29,6 +31,8 @@ export interface PlainFiles {
   readonly texts: readonly PlainText[];
   /** Files that were named by themselves and could not be read. */
   readonly unread: number;
+  /** Files in folders that could not be read. */
+  readonly skipped: number;
 }
 
 /** Bytes that all files together have in memory. */
@@ -60,7 +64,9 @@ export async function openFiles(
       failures.push({ name: path, path, error });
     }
   }
-  return await openLogs(logs, { ...options, found, failures });
+  const files = await openLogs(logs, { ...options, found, failures });
+  const denied = passed.filter((trouble) => trouble.endsWith("permission denied"));
+  return { ...files, skipped: files.skipped + denied.length };
 }
 
 /** A log and the name that stands for it on the command line. */
@@ -83,20 +89,22 @@ export async function openLogs(
     readonly failures?: readonly Failure[];
   },
 ): Promise<PlainFiles> {
-  const { labels, zone, layout, isMultiline = false, onTrouble, onRemark, found } = options;
+  const { labels, zone, layout, field, isMultiline = false, onTrouble, onRemark, found } = options;
   const failures = [...(options.failures ?? [])];
   const room = Math.floor(HELD_BYTES / Math.max(1, files.length));
   const pieceBytes = Math.max(
     PIECE_BYTES_MIN,
     Math.min(options.isCounted ? COUNTED_BYTES : PIECE_BYTES, room),
   );
-  const reading = { zone, layout, pieceBytes, isMultiline };
+  const reading = { zone, layout, field, pieceBytes, isMultiline };
   const texts: PlainText[] = [];
   let binaries = 0;
   for (const { file, path } of files) {
     const name: Label = path === "-" ? ["source", "logcli"] : ["filename", file.name];
+    // Members of a piped archive, and a pipe among files, need a name too.
+    const member: Label[] = files.length > 1 ? [["filename", file.name]] : [];
     const stream = {
-      labels: labelsOf([...new Map<string, string>([name, ...labels])]),
+      labels: labelsOf([...new Map<string, string>([name, ...member, ...labels])]),
       fingerprint: BigInt(texts.length),
     };
     const keepsOpen = files.length <= OPEN_MAX;
@@ -123,7 +131,7 @@ export async function openLogs(
   for (const trouble of troubles) onTrouble(trouble);
   if (binaries > 0)
     onTrouble(`${binaries} files that are no text were passed over; who names one has it searched`);
-  return { texts: texts.sort(inTurn), unread };
+  return { texts: texts.sort(inTurn), unread, skipped: failures.length - unread };
 }
 
 /** Of equal times the older of two rotated files comes first: `app.log.2.gz`, `app.log.1`, `app.log`. */

@@ -1,6 +1,8 @@
 /** One log of a query over files: opened as often as it is asked for, with what is known of its times. */
+
 import { heldFile, kept } from "../../adapters/disk/log-file.ts";
-import type { ClockState } from "../../core/logfile/line-clock.ts";
+import type { ClockState, LineClock } from "../../core/logfile/line-clock.ts";
+import { sampleWrapping, type Wrapping } from "../../core/logfile/line-labels.ts";
 import { LogReader, type ReaderOptions } from "../../core/logfile/log-reader.ts";
 import { type TimeSpan, timeSpanOf } from "../../core/logfile/time-span.ts";
 import type { StreamId } from "../../core/model/block.ts";
@@ -25,6 +27,11 @@ export class PlainText implements FileStream {
   readonly first: bigint;
   readonly isBinary: boolean;
   readonly isForeign: boolean;
+  readonly isEmpty: boolean;
+  readonly isPipe: boolean;
+  readonly wrapping: Wrapping;
+  /** One for each time it was opened: they know what was missing or guessed. */
+  readonly clocks: LineClock[];
   /** Whether it ended before its end. */
   isDamaged = false;
   #tail: Uint8Array | undefined;
@@ -41,6 +48,10 @@ export class PlainText implements FileStream {
     this.#reader = reader;
     this.stream = options.stream;
     this.first = BigInt(seconds) * 1_000_000_000n + BigInt(nanos);
+    this.isEmpty = reader.head === undefined;
+    this.isPipe = file.size === undefined;
+    this.wrapping = sampleWrapping(reader.head ?? new Uint8Array(0));
+    this.clocks = [reader.clock];
     this.isBinary = reader.isBinary;
     this.isForeign = reader.isForeign;
   }
@@ -84,7 +95,10 @@ export class PlainText implements FileStream {
   async open(): Promise<LogReader> {
     const known = this.#reader;
     this.#reader = undefined;
-    return known ?? (await LogReader.open(this.#file, this.#options.reading));
+    if (known !== undefined) return known;
+    const reader = await LogReader.open(this.#file, this.#options.reading);
+    this.clocks.push(reader.clock);
+    return reader;
   }
 
   close(): void {
@@ -124,7 +138,9 @@ export class PlainText implements FileStream {
   async span(): Promise<TimeSpan> {
     const reader = await this.open();
     try {
-      return await timeSpanOf(this.#file, reader);
+      const span = await timeSpanOf(reader);
+      this.done(reader);
+      return span;
     } finally {
       reader.close();
     }

@@ -33,6 +33,12 @@ export const TIME_FORMAT_ARG: ArgsDef[string] = {
   valueHint: "FORMAT",
 };
 
+export const TIME_FIELD_ARG: ArgsDef[string] = {
+  type: "string",
+  description: "Field of JSON or logfmt lines that has their time, such as ts or event.time",
+  valueHint: "NAME",
+};
+
 export const MULTILINE_ARG: ArgsDef[string] = {
   type: "boolean",
   description: "A stack trace is one with the line that it belongs to",
@@ -50,12 +56,18 @@ export const SEARCH_ARGS: ArgsDef = {
   "fixed-strings": {
     type: "boolean",
     alias: "F",
-    description: "Words they are, even if they look like a query",
+    description: "Treat the query as literal text",
+  },
+  "extended-regexp": {
+    type: "boolean",
+    alias: "E",
+    description: "Treat the query as a regular expression (RE2)",
   },
   count: { type: "boolean", alias: "c", description: "How many lines each file has" },
   "files-with-matches": { type: "boolean", alias: "l", description: "Only which files have some" },
   "line-number": { type: "boolean", alias: "n", description: "Print the number of each line" },
   "time-format": TIME_FORMAT_ARG,
+  "timestamp-field": TIME_FIELD_ARG,
   multiline: MULTILINE_ARG,
 };
 
@@ -95,9 +107,9 @@ export const OUTPUT_ARG: ArgsDef[string] = {
 export const LINE_ARGS: ArgsDef = {
   output: {
     ...OUTPUT_ARG,
-    options: ["default", "raw", "jsonl", "lines", "github"],
+    options: ["default", "raw", "jsonl", "lines", "github", "pretty"],
     description:
-      "Form of the answer; lines is as grep prints them, github marks them in GitHub Actions",
+      "Form of the answer; lines is as grep prints them, github marks them in GitHub Actions, pretty lays out JSON and logfmt",
   },
   "output-timestamp-format": {
     type: "enum",

@@ -1,21 +1,23 @@
 /** `lokits query`: asks a server, a bucket or plain files. */
-import { existsSync } from "node:fs";
+
+import { existsSync, fstatSync } from "node:fs";
 import { defineCommand } from "citty";
 import { parseQuery } from "../../core/logql/syntax/parse.ts";
 import { prettyExpr } from "../../core/logql/syntax/pretty.ts";
+import { withBraces } from "../common/angle-selectors.ts";
 import { type Flags, UsageError } from "../common/flags.ts";
-import { print } from "../common/output.ts";
+import { closedPipe, print } from "../common/output.ts";
 import { logToStderr } from "../common/stderr-log.ts";
 import { withAdvice } from "./advice.ts";
 import { QUERY_ARGS, queryFlags, userQueryOf } from "./asked-query.ts";
-import { queryBucket } from "./bucket.ts";
 import { exitCodeOf, failureOf } from "./exit-code.ts";
 import { explainNothingFound } from "./nothing-found.ts";
 import { downloadParts, partsOf } from "./parallel-parts.ts";
 import { outputOf, Printer } from "./print.ts";
 import { printerOptions } from "./query-flags.ts";
-import { hasNoSelector, patternsIn, textSearchOf } from "./search-text.ts";
-import { queryServer } from "./server.ts";
+import { hasNoSelector, patternsIn, queryOfText, textSearchOf } from "./search-text.ts";
+import { isMetric, queryServer } from "./server.ts";
+import { checkUnusedFlags } from "./unused-flags.ts";
 import type { QueryResponse, UserQuery } from "./user-query.ts";
 
 export const command = defineCommand({
@@ -64,11 +66,16 @@ async function runQuery(
   flags: Flags,
   { text, files, instant }: { text: string; files: readonly string[]; instant: boolean },
 ): Promise<number> {
+  const logql = withBraces(text);
+  const isText = !flags.on("format") && isOfFiles(flags, logql, files);
+  const source = isText ? "files" : isServer(flags) ? "server" : "bucket";
+  const whole = isText ? queryOfText(logql, '{a="b"}', textSearchOf(flags)) : logql;
+  checkUnusedFlags(flags, { source, isMetric: isMetric(whole) });
+  if (flags.on("fail-on-match")) closedPipe.exitCode = 1;
   if (flags.on("format")) {
-    await print([prettyExpr(parseQuery(text))]);
+    await print([prettyExpr(parseQuery(logql))]);
     return 0;
   }
-  const isText = isOfFiles(flags, text, files);
   if (!isText && (flags.on("tail") || flags.on("follow")))
     return await (await import("../tail/tail.ts")).follow(flags, text);
   const userQuery = userQueryOf(flags, { text, instant, isText });
@@ -107,7 +114,8 @@ function isOfFiles(flags: Flags, text: string, files: readonly string[]): boolea
   const isPlaced = flags.given("addr") || !isServer(flags);
   if (isPlaced || !hasNoSelector(text, textSearchOf(flags))) return false;
   if (existsSync(text)) throw new UsageError(`${text} is a file: want a text or a query before it`);
-  if (process.stdin.isTTY === true) {
+  // A terminal, or /dev/null as under cron: nothing was piped in.
+  if (fstatSync(0).isCharacterDevice()) {
     throw new UsageError(
       `"${text}" names no streams of a server, such as {app="shop"}: name files to search, or pipe lines in`,
     );
@@ -119,6 +127,7 @@ function isServer(flags: Flags): boolean {
   return (flags.text("store") ?? flags.text("config.file")) === undefined;
 }
 
-function fetchResponse(flags: Flags, userQuery: UserQuery): Promise<QueryResponse> {
-  return isServer(flags) ? queryServer(userQuery, flags) : queryBucket(userQuery, flags);
+async function fetchResponse(flags: Flags, userQuery: UserQuery): Promise<QueryResponse> {
+  if (isServer(flags)) return await queryServer(userQuery, flags);
+  return await (await import("./bucket.ts")).queryBucket(userQuery, flags);
 }

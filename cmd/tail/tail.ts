@@ -1,8 +1,10 @@
 /** `lokits tail`: follows a query over WebSocket, comes back after a broken connection, says what was dropped. */
+
 import { type ArgsDef, defineCommand } from "citty";
 import { NS_PER_SECOND } from "../../core/model/time.ts";
 import { Client, withParams } from "../client/client.ts";
 import { CLIENT_ARGS, CLIENT_ENVIRONMENT, CLIENT_REPEATABLE } from "../client/client-flags.ts";
+import { withBraces } from "../common/angle-selectors.ts";
 import { type Flags, parseFlags, refuseMore, UsageError } from "../common/flags.ts";
 import { logToStderr } from "../common/stderr-log.ts";
 import { onStop } from "../common/stop-signals.ts";
@@ -84,7 +86,7 @@ export async function follow(flags: Flags, query: string): Promise<number> {
   if (flags.on("stdin")) throw new UsageError("--stdin is not supported here, only by query");
   const printer = new TailPrinter(flags);
   const params = {
-    query: query.replace(/^\s*<([^<>]*)>/, "{$1}"),
+    query: withBraces(query),
     limit: flags.text("limit")!,
     delay_for: flags.text("delay-for")!,
   };

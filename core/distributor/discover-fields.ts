@@ -4,11 +4,11 @@
  */
 import type { Steps } from "../concurrency/steps.ts";
 import { labelValue } from "../labels/labels.ts";
+import { firstOf, isJson, lineOf, objectsOf, pairsOf, valueIn } from "../logfile/line-fields.ts";
 import type { Block } from "../model/block.ts";
 import type { Labels } from "../model/labels.ts";
 import type { DiscoveredField } from "../model/limits.ts";
 import { addMetadata, type Own } from "./added-metadata.ts";
-import { firstOf, isJson, lineOf, objectsOf, pairsOf, valueIn } from "./line-fields.ts";
 
 /** The rows with the fields that were found. What a client gave under such a name stays. */
 export function withFields(

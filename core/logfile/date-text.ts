@@ -78,7 +78,7 @@ export class DateText extends TimeText {
   #keepMinute(at: number, wall: number): void {
     const text = this.text;
     if (!isColon(text[at + 13]) || !isColon(text[at + 16]) || !isDigit(text[at + 11]!)) return;
-    if (text[this.end - 1] === 0x4d || text[this.end - 1] === 0x6d) return;
+    if (this.hasHalves(at + 10)) return;
     this.#minute = text.slice(at, at + MINUTE_SIZE);
     this.#minuteWall = wall - (((wall % 60) + 60) % 60);
   }
@@ -128,12 +128,14 @@ export class DateText extends TimeText {
     if (size < 1 || size > 2 || text[then + size] !== mark || this.digits(yearAt) !== 4)
       return false;
     const [second, year] = [this.number(then, size), this.number(yearAt, 4)];
-    const hasHalves = this.hasHalves(yearAt + 4);
-    // Points are European; with slashes the numbers themselves, or the half of the day, must tell.
-    const isTold = mark === DOT || first > 12 || second > 12 || hasHalves;
+    // Points are European; with slashes the numbers must tell. Failing that, AM or PM suggests the American order.
+    const isTold = mark === DOT || first > 12 || second > 12;
+    if (isTold && mark !== DOT) this.isDayFirst ??= first > 12;
     const isDayFirst = isTold ? mark === DOT || first > 12 : this.isDayFirst;
-    if (isDayFirst === undefined) return false;
-    if (mark !== DOT) this.isDayFirst ??= isDayFirst;
+    if (isDayFirst === undefined) {
+      if (!this.hasHalves(text[yearAt + 4] === COMMA ? yearAt + 5 : yearAt + 4)) return false;
+      if (first !== second) this.guesses.add("day-order");
+    }
     this.shape = isDayFirst ? "day-first" : "month-first";
     const [month, day] = isDayFirst ? [second, first] : [first, second];
     return this.#dated(year, month, day, yearAt + 4);
@@ -155,6 +157,7 @@ export class DateText extends TimeText {
         return count <= 2 && this.#dayOrMonth(at, count);
       }
     }
+    const hasWeekday = at > start;
     const month = this.#month(at);
     if (month < 0 || text[at + 3] !== SPACE) return false;
     at += 4;
@@ -169,12 +172,29 @@ export class DateText extends TimeText {
     if (this.digits(at + 1) === 4) return this.#dated(this.number(at + 1, 4), month, day, at + 5);
     const time = this.time(at + 1);
     if (time < 0) return false;
-    const yearAt = this.end + 1;
-    if (text[this.end] === SPACE && this.digits(yearAt) === 4 && !isColon(text[yearAt + 4])) {
-      const year = this.number(yearAt, 4);
-      return isDate(year, month, day) && this.onDay(daysOf(year, month, day), time, yearAt + 4);
-    }
-    return this.#yearless(month, day, time);
+    const { end } = this;
+    const year = this.#yearAt(end);
+    if (year > 0)
+      return isDate(year, month, day) && this.onDay(daysOf(year, month, day), time, end + 5);
+    // `date` prints a weekday, and the zone between the time and the year.
+    let zoneEnd = end + 1;
+    while (hasWeekday && zoneEnd < end + 7 && text[zoneEnd]! > SPACE) zoneEnd++;
+    const later = hasWeekday ? this.#yearAt(zoneEnd) : -1;
+    if (!isDate(later, month, day)) return this.#yearless(month, day, time);
+    this.onDay(daysOf(later, month, day), time, end);
+    if (this.end !== zoneEnd) this.guesses.add("abbreviation");
+    this.end = zoneEnd + 5;
+    return true;
+  }
+
+  /** The year after a space, or −1: a host name may begin with four digits too. */
+  #yearAt(at: number): number {
+    if (this.text[at] !== SPACE || this.digits(at + 1) !== 4 || !this.endsWord(at + 5)) return -1;
+    const year = this.number(at + 1, 4);
+    // `2001:db8::1` is an address.
+    const isAddress =
+      isColon(this.text[at + 5]) && at + 6 < this.stop && this.text[at + 6] !== SPACE;
+    return year >= 1970 && year < 2100 && !isAddress ? year : -1;
   }
 
   /** `I1028 03:00:01.123456`: the level, month and day of Kubernetes' logs. */
@@ -190,6 +210,7 @@ export class DateText extends TimeText {
   /** The last such day up to about now: a day ahead may be a clock or a zone, more is last year's. */
   #yearless(month: number, day: number, time: number): boolean {
     const { end } = this;
+    this.guesses.add("year");
     // The 29th of February may be older yet.
     for (let year = this.#yearNear + 1; year > this.#yearNear - 9; year--) {
       if (!isDate(year, month, day)) continue;
@@ -206,7 +227,8 @@ export class DateText extends TimeText {
     let from = at;
     if (text[from] === COMMA) from++;
     if (!BETWEEN.has(text[from]!)) return false;
-    const time = this.time(from + 1);
+    // MariaDB pads the hour with a space.
+    const time = this.time(text[from + 1] === SPACE ? from + 2 : from + 1);
     return time >= 0 && this.onDay(daysOf(year, month, day), time, this.end);
   }
 

@@ -2,17 +2,23 @@
  * Times of a log's lines: their own, or for a line without one that of the line before. So a stack trace has the
  * time of its first line, whichever of its lines is asked for.
  */
+
 import { lanesOf } from "../bytes/lanes.ts";
 import { loadZone, UTC } from "../golang/zone.ts";
 import { LayoutTime } from "./layout-time.ts";
+import { type LabelState, LineLabels } from "./line-labels.ts";
+import type { Rows } from "./line-pieces.ts";
 import { type LearntTimes, LineTime } from "./line-time.ts";
 import { csvColumn } from "./time-fields.ts";
+import type { TimeGuess } from "./time-text.ts";
 
 export interface ClockRules {
   /** Holds where a date names no zone. */
   readonly zone: string;
   /** How times are written, where somebody said so: a layout of Go's, or a unit such as `UnixMs`. */
   readonly layout?: string | undefined;
+  /** The JSON or logfmt field that has the time, where the user named one. */
+  readonly field?: string | undefined;
   /** Unix seconds: a date without a year is the last such day up to about then. */
   readonly near: number;
 }
@@ -23,6 +29,7 @@ export interface ClockState {
   readonly learnt: LearntTimes;
   readonly isKnown: boolean;
   readonly before: Moment;
+  readonly labels?: LabelState;
 }
 
 export interface Moment {
@@ -31,30 +38,30 @@ export interface Moment {
   readonly nanos: number;
 }
 
-/** Rows as a text has them: lines may lie between them. */
-export interface Rows {
-  readonly starts: Uint32Array;
-  readonly ends: Uint32Array;
-  readonly count: number;
-}
-
+/** Lines of one log may be so far out of order without the clock having been set back. */
+const JITTER_SECONDS = 60;
 const NEWLINE = 10;
 
 export class LineClock {
   /** Lines without a time of their own that `fill` has met, but for blank and indented ones: they belong to others. */
   untimed = 0;
+  /** Steps carry over from line to line as times do, so they move through the log together. */
+  readonly labels: LineLabels;
+  /** How far `#moment` has followed the current piece, and the time there. */
+  #cursor: { at: number; moment: Moment } | undefined;
   readonly #rules: ClockRules;
   readonly #times: LineTime | LayoutTime;
   #isKnown: boolean;
   #before: Moment;
 
-  constructor({ rules, learnt, isKnown, before }: ClockState) {
+  constructor({ rules, learnt, isKnown, before, labels }: ClockState) {
+    this.labels = new LineLabels(labels);
     const options = { zone: loadZone(rules.zone) ?? UTC, near: rules.near };
     this.#rules = rules;
     this.#times =
-      rules.layout === undefined
+      (rules.layout ?? rules.field) === undefined
         ? new LineTime(options, learnt)
-        : new LayoutTime(rules.layout, options);
+        : new LayoutTime(rules, options);
     this.#isKnown = isKnown;
     this.#before = before;
   }
@@ -68,7 +75,18 @@ export class LineClock {
 
   get state(): ClockState {
     const { learnt } = this.#times;
-    return { rules: this.#rules, learnt, isKnown: this.#isKnown, before: this.#before };
+    return {
+      rules: this.#rules,
+      learnt,
+      isKnown: this.#isKnown,
+      before: this.#before,
+      labels: this.labels.state,
+    };
+  }
+
+  /** What had to be assumed for the times that were read. */
+  get guesses(): ReadonlySet<TimeGuess> {
+    return this.#times.guesses;
   }
 
   /** Whether any line has had a time. */
@@ -100,6 +118,7 @@ export class LineClock {
   ): void {
     const column = new TimeColumn(times);
     column.set(this.#before);
+    this.#cursor = undefined;
     /** Where the line behind the last row begins: up to there the column is right. */
     let known = 0;
     for (let row = 0; row < count; row++) {
@@ -109,7 +128,7 @@ export class LineClock {
         continue;
       }
       if (this.#times.find(text, start, ends[row]!)) {
-        column.set(this.#times);
+        column.set(this.#moment(text, start));
         if (own !== undefined) own[row] = 1;
       } else {
         if (!isContinued(text[start]) && !this.#isHeader(text, start, ends[row]!)) this.untimed++;
@@ -127,8 +146,33 @@ export class LineClock {
 
   /** To be called with each piece of the log before the next comes. */
   pass(text: Uint8Array): void {
+    this.labels.pass(text);
     if (!this.#isKnown) return;
-    if (this.#lineBack(text, text.length, 0)) this.#before = momentOf(this.#times);
+    this.#cursor = undefined;
+    const start = this.#lineBack(text, text.length, 0);
+    if (start >= 0) this.#before = momentOf(this.#moment(text, start));
+  }
+
+  /**
+   * The time that was just found in the line at `start`. In an hour that the clock repeats, the order of all lines
+   * decides, also of those that a filter has skipped.
+   */
+  #moment(text: Uint8Array, start: number): Moment {
+    const times = this.#times;
+    if (times.repeatSeconds === 0) return times;
+    this.#cursor ??= { at: 0, moment: this.#before };
+    const cursor = this.#cursor;
+    while (cursor.at <= start) {
+      const newline = text.indexOf(NEWLINE, cursor.at);
+      const end = newline < 0 ? text.length : newline;
+      if (times.find(text, cursor.at, end)) {
+        const { seconds, nanos, repeatSeconds } = times;
+        const isSecondPass = seconds < cursor.moment.seconds - JITTER_SECONDS;
+        cursor.moment = { seconds: isSecondPass ? seconds + repeatSeconds : seconds, nanos };
+      }
+      cursor.at = end + 1;
+    }
+    return cursor.moment;
   }
 
   /** The titles of a table have no time, and want none. */
@@ -137,18 +181,19 @@ export class LineClock {
   }
 
   #findBack(text: Uint8Array, start: number, known: number, column: TimeColumn): void {
-    if (this.#lineBack(text, start, known)) column.set(this.#times);
+    const found = this.#lineBack(text, start, known);
+    if (found >= 0) column.set(this.#moment(text, found));
   }
 
-  /** Finds the last time in the lines before `end` that begin at or after `from`. */
-  #lineBack(text: Uint8Array, end: number, from: number): boolean {
+  /** Finds the last time in the lines before `end` that begin at or after `from`: where its line starts, or −1. */
+  #lineBack(text: Uint8Array, end: number, from: number): number {
     for (let stop = end - 1; stop > from; ) {
       const start = text.lastIndexOf(NEWLINE, stop - 1) + 1;
-      if (start < from) return false;
-      if (this.#times.find(text, start, stop)) return true;
+      if (start < from) return -1;
+      if (this.#times.find(text, start, stop)) return start;
       stop = start - 1;
     }
-    return false;
+    return -1;
   }
 }
 

@@ -1,5 +1,7 @@
 /** Cuts a stream of bytes into pieces of whole lines, all in one buffer. */
+
 import { grown } from "../bytes/copy.ts";
+import { fromUtf8 } from "../bytes/text.ts";
 import type { ByteStream } from "../ports/log-file.ts";
 
 /** A longer line is given as several: it is searched whole, but for what lies across a cut. */
@@ -114,3 +116,22 @@ export class LineBounds {
 }
 
 const RETURN = 13;
+
+/** Rows as a text has them: lines may lie between them. */
+export interface Rows {
+  readonly starts: Uint32Array;
+  readonly ends: Uint32Array;
+  readonly count: number;
+}
+
+/** Rows that lie closer are decoded together: a call of the decoder costs as much as so many bytes. */
+const DENSE_BYTES = 1024;
+
+/** Gives the rows as strings. They may be views of one large string: copy those that are kept. */
+export function rowTexts(text: Uint8Array, { starts, ends, count }: Rows): (row: number) => string {
+  const all = count * DENSE_BYTES > text.length ? fromUtf8(text) : "";
+  // With one character for each byte, the offsets are the same.
+  return all.length === text.length
+    ? (row) => all.slice(starts[row]!, ends[row]!)
+    : (row) => fromUtf8(text, starts[row]!, ends[row]!);
+}

@@ -6,6 +6,9 @@ import { LineBounds, LinePieces } from "./line-pieces.ts";
 
 /** Lines that settle how a log writes its times. */
 const LEARN_LINES = 500;
+/** Where those have none, so many more are tried, and then a few of each later piece. */
+const PREAMBLE_LINES = 5000;
+const PROBE_LINES = 50;
 const HEAD_BYTES = 1024;
 const TAIL_BYTES = 1 << 16;
 const NEWLINE = 10;
@@ -36,12 +39,13 @@ export class LogReader {
   private constructor(
     file: LogFile,
     stream: ByteStream,
-    { zone, layout, pieceBytes, isMultiline = false, clock }: ReaderOptions,
+    { zone, layout, field, pieceBytes, isMultiline = false, clock }: ReaderOptions,
   ) {
     this.#isMultiline = isMultiline;
     this.file = file;
     const near = Math.floor(file.modifiedMs / 1000);
-    this.clock = clock === undefined ? LineClock.of({ zone, layout, near }) : new LineClock(clock);
+    this.clock =
+      clock === undefined ? LineClock.of({ zone, layout, field, near }) : new LineClock(clock);
     this.#stream = stream;
     this.#pieces = new LinePieces(stream, pieceBytes);
   }
@@ -52,7 +56,8 @@ export class LogReader {
     try {
       const reader = new LogReader(file, await asUtf8(opened), options);
       reader.#first = await reader.#pieces.next();
-      if (!reader.clock.isKnown) reader.#learn(reader.#first);
+      if (!reader.clock.isKnown) reader.#learn(reader.#first, LEARN_LINES);
+      if (!reader.clock.isKnown) reader.#learn(reader.#first, PREAMBLE_LINES);
       reader.isBinary = reader.#first?.subarray(0, HEAD_BYTES).includes(0) ?? false;
       reader.isForeign = !reader.isBinary && !isUtf8(reader.#first);
       return reader;
@@ -60,6 +65,11 @@ export class LogReader {
       opened.close();
       throw error;
     }
+  }
+
+  /** The first piece, until it is read. */
+  get head(): Uint8Array | undefined {
+    return this.#first;
   }
 
   /** Whole lines, void at the next call; undefined at the end. */
@@ -106,7 +116,8 @@ export class LogReader {
 
   #take(piece: Uint8Array | undefined): Uint8Array | undefined | Promise<Uint8Array | undefined> {
     // A log may begin with much that has no time.
-    if (!this.clock.isKnown) this.#learn(piece);
+    if (!this.clock.isKnown) this.#learn(piece, PROBE_LINES);
+    if (piece !== undefined) this.clock.labels.probe(piece);
     this.#piece = piece;
     if (!this.#isMultiline || piece === undefined || this.#pieces.isOver) return piece;
     const last = lastBeginning(piece, this.clock);
@@ -127,10 +138,10 @@ export class LogReader {
     this.#tailSize = piece.length - start;
   }
 
-  #learn(piece: Uint8Array | undefined): void {
+  #learn(piece: Uint8Array | undefined, lines: number): void {
     if (piece === undefined) return;
     const bounds = new LineBounds();
-    bounds.split(piece, LEARN_LINES);
+    bounds.split(piece, lines);
     this.clock.learn(piece, bounds);
   }
 }

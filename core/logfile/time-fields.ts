@@ -1,11 +1,17 @@
 /** The field of a line that holds its time, as a range of bytes: in JSON, logfmt and CSV. */
 
 /** What such fields are called, in lower case. */
-const NAMES: ReadonlySet<string> = new Set([
+export const TIME_FIELDS: ReadonlySet<string> = new Set([
   ...["time", "ts", "timestamp", "@timestamp", "@t", "t", "datetime", "date", "_time"],
   ...["asctime", "eventtime", "event_time", "__realtime_timestamp", "_source_realtime_timestamp"],
+  "time_local",
+  "time_iso8601",
+  "timemillis",
 ]);
 const NAME_MAX = 28;
+
+/** Says whether a value is a time: a duration may be named `time` too. */
+export type Accept = (text: Uint8Array, start: number, end: number) => boolean;
 
 type Range = readonly [start: number, end: number];
 
@@ -14,42 +20,49 @@ const [TAB, QUOTE, COMMA, COLON, SEMICOLON, EQUALS, BACKSLASH] = [
 ] as const;
 const [SPACE, OPEN_BRACE, CLOSE_BRACE, OPEN_LIST, CLOSE_LIST] = [0x20, 0x7b, 0x7d, 0x5b, 0x5d];
 
-/** The value of the first field of an object that is named like a time, quotes left out. */
-export function jsonValue(text: Uint8Array, start: number, end: number): Range | undefined {
+/** Offers the fields of an object that are named like a time, quotes left out, until one is accepted. */
+export function findInJson(text: Uint8Array, start: number, end: number, accept: Accept): boolean {
   let at = behindSpace(text, start, end);
-  if (text[at] !== OPEN_BRACE) return undefined;
+  if (text[at] !== OPEN_BRACE) return false;
   for (at++; at < end; at++) {
     at = behindSpace(text, at, end);
-    if (text[at] !== QUOTE) return undefined;
+    if (text[at] !== QUOTE) return false;
     const keyEnd = quoteEnd(text, at, end);
     const isTime = isTimeName(text, at + 1, keyEnd);
     at = behindSpace(text, keyEnd + 1, end);
-    if (text[at] !== COLON) return undefined;
+    if (text[at] !== COLON) return false;
     at = behindSpace(text, at + 1, end);
     const valueEnd = behindValue(text, at, end);
-    if (isTime) return text[at] === QUOTE ? [at + 1, valueEnd - 1] : [at, valueEnd];
+    const quote = text[at] === QUOTE ? 1 : 0;
+    if (isTime && accept(text, at + quote, valueEnd - quote)) return true;
     at = behindSpace(text, valueEnd, end);
-    if (text[at] !== COMMA) return undefined;
+    if (text[at] !== COMMA) return false;
   }
-  return undefined;
+  return false;
 }
 
 /** The same of `key=value` pairs; the line must begin with one. */
-export function logfmtValue(text: Uint8Array, start: number, end: number): Range | undefined {
+export function findInLogfmt(
+  text: Uint8Array,
+  start: number,
+  end: number,
+  accept: Accept,
+): boolean {
   for (let at = start; at < end; ) {
     const keyStart = at;
     while (at < end && text[at]! > SPACE && text[at] !== EQUALS && text[at] !== QUOTE) at++;
     const isPair = text[at] === EQUALS && at > keyStart;
-    if (!isPair && keyStart === start) return undefined;
+    if (!isPair && keyStart === start) return false;
     const isTime = isPair && isTimeName(text, keyStart, at);
     const valueStart = isPair ? at + 1 : at;
     const isQuoted = text[valueStart] === QUOTE;
     at = isQuoted ? quoteEnd(text, valueStart, end) + 1 : valueStart;
     while (at < end && text[at]! > SPACE) at++;
-    if (isTime) return isQuoted ? [valueStart + 1, at - 1] : [valueStart, at];
+    const quote = isQuoted ? 1 : 0;
+    if (isTime && accept(text, valueStart + quote, at - quote)) return true;
     at = behindSpace(text, at, end);
   }
-  return undefined;
+  return false;
 }
 
 export interface CsvColumn {
@@ -95,7 +108,7 @@ function isTimeName(text: Uint8Array, start: number, end: number): boolean {
   if (end - start > NAME_MAX || end <= start) return false;
   let name = "";
   for (let at = start; at < end; at++) name += String.fromCharCode(text[at]!);
-  return NAMES.has(name.toLowerCase());
+  return TIME_FIELDS.has(name.toLowerCase());
 }
 
 /** Where the quote that opens at `at` is closed; `end` when it is not. */

@@ -1,13 +1,7 @@
-/** The first and the last time in a log, without reading all of it where it can be read from the middle. */
-import type { LogFile } from "../ports/log-file.ts";
-import { asUtf8 } from "./encoding.ts";
-import { LineClock } from "./line-clock.ts";
-import { LineBounds, LinePieces } from "./line-pieces.ts";
+/** The first and the last time in a log. All of it is read: logs that were concatenated are not in time order. */
+import { lanesOf } from "../bytes/lanes.ts";
+import { LineBounds } from "./line-pieces.ts";
 import type { LogReader } from "./log-reader.ts";
-
-/** So much of a large file is looked at where it begins, and where it ends. */
-const EDGE_BYTES = 4 << 20;
-const PIECE_BYTES = 1 << 18;
 
 export interface TimeSpan {
   /** Nanoseconds, both inclusive. */
@@ -15,55 +9,34 @@ export interface TimeSpan {
   readonly last: bigint;
 }
 
-/** Takes a reader that has not been read from, and reads it. */
-export async function timeSpanOf(file: LogFile, reader: LogReader): Promise<TimeSpan> {
-  const span = new Span();
-  const { size = 0, openAt } = file;
-  const skips = openAt !== undefined && size > 2 * EDGE_BYTES;
-  let seen = 0;
-  for (;;) {
-    const text = await reader.next();
-    if (text === undefined) return span.of(reader.clock);
-    span.take(text, reader.clock);
-    seen += text.length;
-    if (skips && seen >= EDGE_BYTES) break;
-  }
-  const clock = new LineClock(reader.clock.state);
-  const stream = await openAt((size - EDGE_BYTES) & ~1);
-  try {
-    const pieces = new LinePieces(await asUtf8(stream), PIECE_BYTES);
-    for (let isFirst = true; ; isFirst = false) {
-      const text = await pieces.next();
-      if (text === undefined) return span.of(clock);
-      // The first line may be half a line.
-      span.take(isFirst ? text.subarray(text.indexOf(10) + 1) : text, clock);
-      clock.pass(text);
+/** Takes a reader that has not been read from, and reads it. A log without lines has the time of its last change. */
+export async function timeSpanOf(reader: LogReader): Promise<TimeSpan> {
+  const { seconds, nanos } = reader.clock.before;
+  let first = BigInt(seconds) * 1_000_000_000n + BigInt(nanos);
+  let last = first;
+  const bounds = new LineBounds();
+  for (let text = await reader.next(); text !== undefined; text = await reader.next()) {
+    bounds.split(text);
+    const times = new BigInt64Array(bounds.count);
+    reader.clock.fill(text, bounds, times);
+    for (const time of extremes(times)) {
+      if (time < first) first = time;
+      if (time > last) last = time;
     }
-  } finally {
-    stream.close();
   }
+  return { first, last };
 }
 
-class Span {
-  readonly #bounds = new LineBounds();
-  #first: bigint | undefined;
-  #last = 0n;
-
-  take(text: Uint8Array, clock: LineClock): void {
-    this.#bounds.split(text);
-    const times = new BigInt64Array(this.#bounds.count);
-    clock.fill(text, this.#bounds, times);
-    for (const time of times) {
-      if (this.#first === undefined || time < this.#first) this.#first = time;
-      if (time > this.#last) this.#last = time;
-    }
+/** Compares 32-bit halves, which needs no BigInt for each line. */
+function extremes(times: BigInt64Array): bigint[] {
+  const lanes = lanesOf(times);
+  const compare = (a: number, b: number) =>
+    (lanes[2 * a + 1]! | 0) - (lanes[2 * b + 1]! | 0) || lanes[2 * a]! - lanes[2 * b]!;
+  let min = 0;
+  let max = 0;
+  for (let row = 1; row < times.length; row++) {
+    if (compare(row, max) > 0) max = row;
+    else if (compare(row, min) < 0) min = row;
   }
-
-  /** Of a log without lines the clock's own time. */
-  of({ before }: LineClock): TimeSpan {
-    const own = BigInt(before.seconds) * 1_000_000_000n + BigInt(before.nanos);
-    return this.#first === undefined
-      ? { first: own, last: own }
-      : { first: this.#first, last: this.#last };
-  }
+  return times.length === 0 ? [] : [times[min]!, times[max]!];
 }

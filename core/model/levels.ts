@@ -30,3 +30,21 @@ export const LEVEL_NAMES: ReadonlyMap<string, string> = new Map([
   ["information", "info"],
   ["wrn", "warn"],
 ]);
+
+/** The fields that name a level, unless configured otherwise. */
+export const LEVEL_FIELDS = [
+  "level",
+  "LEVEL",
+  "Level",
+  "log.level",
+  "severity",
+  "SEVERITY",
+  "Severity",
+  "SeverityText",
+  "lvl",
+  "LVL",
+  "Lvl",
+  "severity_text",
+  "Severity_Text",
+  "SEVERITY_TEXT",
+];

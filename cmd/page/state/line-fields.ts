@@ -1,5 +1,5 @@
 /** What a line says of itself, named as the query's parsers would name it. */
-import { isJson, pairsOf } from "../../../core/distributor/line-fields.ts";
+import { isJson, pairsOf } from "../../../core/logfile/line-fields.ts";
 import { joinNames, sanitizeName } from "../../../core/logql/stages/sanitize.ts";
 import type { Line } from "./line.ts";
 

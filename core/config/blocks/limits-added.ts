@@ -1,4 +1,5 @@
 /** The keys of `limits_config` that came after Loki 2.9. */
+import { LEVEL_FIELDS } from "../../model/levels.ts";
 import type { Row } from "../row.ts";
 import { BLOOMS } from "./limits-ignored.ts";
 
@@ -47,16 +48,7 @@ export const ADDED_LIMITS: readonly Row[] = [
     "validation.discover-log-levels",
     { added: true, newer: "true" },
   ],
-  [
-    "log_level_fields",
-    "strings",
-    [
-      ...["level", "LEVEL", "Level", "log.level", "severity", "SEVERITY", "Severity"],
-      ...["SeverityText", "lvl", "LVL", "Lvl", "severity_text", "Severity_Text", "SEVERITY_TEXT"],
-    ],
-    "validation.log-level-fields",
-    { added: true },
-  ],
+  ["log_level_fields", "strings", LEVEL_FIELDS, "validation.log-level-fields", { added: true }],
   [
     "log_level_from_json_max_depth",
     "int",

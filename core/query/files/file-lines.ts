@@ -15,7 +15,6 @@ import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { LinesInput } from "../operators/ordered-rows.ts";
 import { type FileLine, inOneOrder, type LineQueue } from "./file-order.ts";
 import { candidatesOf } from "./line-candidates.ts";
-import { levelsOf } from "./line-level.ts";
 
 /** A log and the stream that its lines are of. */
 export interface FileStream {
@@ -112,7 +111,7 @@ export function blockOf(
   const times = new BigInt64Array(rows);
   clock.fill(text, bounds, times);
   const block = { rows, times, text, starts, ends };
-  return hasLevels ? { ...block, metadata: levelsOf(block) } : block;
+  return hasLevels ? { ...block, metadata: clock.labels.column(text, bounds) } : block;
 }
 
 /** What is left of a block, ready to outlive it. */

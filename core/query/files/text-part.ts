@@ -3,7 +3,7 @@ import { sortedByTime } from "../../chunk/sort.ts";
 import { joinEvents } from "../../logfile/events.ts";
 import { LineClock } from "../../logfile/line-clock.ts";
 import { LineBounds } from "../../logfile/line-pieces.ts";
-import { DETECTED_LEVEL } from "../../model/levels.ts";
+import { LINE_LABELS } from "../../logfile/line-labels.ts";
 import { newScanStats } from "../../model/stats.ts";
 import type { TextResult, TextTask } from "../exchange/tasks.ts";
 import { aggregateBlocks } from "../operators/partial-aggregate.ts";
@@ -13,9 +13,9 @@ import type { MetricScan } from "../plan/physical.ts";
 import { Budget } from "../runtime/budget.ts";
 import { blockOf } from "./file-lines.ts";
 
-/** Whether an answer may say of what levels its lines are: looking for them takes as long as counting. */
+/** Whether the query needs the labels that lines give themselves: looking for them takes as long as counting. */
 function wantsLevels({ consumers }: MetricScan): boolean {
-  return consumers.some(({ usage }) => hasName(usage.required, DETECTED_LEVEL));
+  return consumers.some(({ usage }) => LINE_LABELS.some((name) => hasName(usage.required, name)));
 }
 
 export async function runTextTask(

@@ -1,0 +1,285 @@
+/**
+ * The log formats that the line reader knows beyond plain dates and level words. To add one, add a row: the tests check
+ * each row against its sample. The time of every sample is 2024-05-14T09:30:07Z.
+ */
+
+/** A prefix that a CI system or container runtime puts before the output of a program. */
+export interface Wrapper {
+  readonly name: string;
+  /** Matched at the start of the line. Must also be valid RE2, and bounded in length. */
+  readonly prefix: string;
+  /** What each capture group holds: `time`, or the name of a label. */
+  readonly groups: readonly string[];
+  /** Its message is `ready`. */
+  readonly sample: string;
+}
+
+const TIME = String.raw`(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{1,9})?(?:Z|[+-]\d\d:?\d\d))`;
+
+/** From the outside in: a line may have several. */
+export const WRAPPERS: readonly Wrapper[] = [
+  {
+    name: "gh run view --log",
+    prefix: String.raw`([^\t]{1,200})\t([^\t]{1,300})\t${"\ufeff"}?${TIME}(?: |$)`,
+    groups: ["job", "step", "time"],
+    sample: "build\tRun tests\t2024-05-14T09:30:07.1234567Z ready",
+  },
+  {
+    name: "kubectl logs --prefix",
+    prefix: String.raw`\[pod/([\w.-]{1,253})/([\w.-]{1,63})\] `,
+    groups: ["pod", "container"],
+    sample: "[pod/web-7d9c/app] 2024-05-14T09:30:07Z ready",
+  },
+  // The replica number tells a container from the first column of a table.
+  {
+    name: "docker compose logs",
+    prefix: String.raw`([a-zA-Z][\w.-]{0,62}[-_]\d{1,3}) {1,64}\|(?: |$)`,
+    groups: ["container"],
+    sample: "web-1  | 2024-05-14T09:30:07Z ready",
+  },
+  // Without a number, the padding does.
+  {
+    name: "docker compose logs, named container",
+    prefix: String.raw`([a-z][\w.-]{1,62}) {2,64}\| `,
+    groups: ["container"],
+    sample: "postgres  | 2024-05-14T09:30:07Z ready",
+  },
+  {
+    name: "CRI",
+    prefix: `${TIME} (stdout|stderr) [FP](?: |$)`,
+    groups: ["time", "stream"],
+    sample: "2024-05-14T09:30:07.123456789Z stderr F ready",
+  },
+  {
+    name: "GitLab timestamps",
+    prefix: String.raw`${TIME} [\da-f]{2}[OE][ +]`,
+    groups: ["time"],
+    sample: "2024-05-14T09:30:07.123456Z 00O ready",
+  },
+  {
+    name: "Jenkins timestamper",
+    prefix: String.raw`\[${TIME}\](?: |$)`,
+    groups: ["time"],
+    sample: "[2024-05-14T09:30:07.123Z] ready",
+  },
+  {
+    name: "GitHub Actions, --timestamps",
+    prefix: `${TIME}(?: |$)`,
+    groups: ["time"],
+    sample: "2024-05-14T09:30:07.1234567Z ready",
+  },
+];
+
+/** A line that begins or ends a step of a CI job. */
+export interface StepMarker {
+  readonly name: string;
+  /** Text that every such line has, to find logs with steps quickly. */
+  readonly hint: string;
+  /** The first group is the name of the step. */
+  readonly pattern: RegExp;
+  /** `next` ends the step before it; steps that `open` and `close` may nest. */
+  readonly action: "next" | "open" | "close";
+  readonly sample: string;
+}
+
+export const STEP_MARKERS: readonly StepMarker[] = [
+  {
+    name: "GitHub Actions",
+    hint: "##[group]",
+    pattern: /^##\[group\](Run .{1,200})/g,
+    action: "next",
+    sample: "##[group]Run npm test",
+  },
+  {
+    name: "GitHub Actions cleanup",
+    hint: "Post job cleanup.",
+    pattern: /^(Post job cleanup)\.$/g,
+    action: "next",
+    sample: "Post job cleanup.",
+  },
+  {
+    name: "Azure Pipelines",
+    hint: "##[section]",
+    pattern: /^##\[section\]Starting: (.{1,200})/g,
+    action: "next",
+    sample: "##[section]Starting: Build",
+  },
+  {
+    name: "GitLab section end",
+    hint: "section_end:",
+    pattern: /section_end:\d{10}:/g,
+    action: "close",
+    sample: "section_end:1715679007:build\r",
+  },
+  {
+    name: "GitLab section",
+    hint: "section_start:",
+    pattern: /section_start:\d{10}:([\w.-]{1,200})/g,
+    action: "open",
+    sample: "section_start:1715679007:build\rBuilding",
+  },
+  {
+    name: "Jenkins stage",
+    hint: "[Pipeline] ",
+    pattern: /^\[Pipeline\] \{ \((?!Branch: )(.{1,200})\)$/g,
+    action: "open",
+    sample: "[Pipeline] { (Build)",
+  },
+  {
+    name: "Jenkins stage end",
+    hint: "[Pipeline] ",
+    pattern: /^\[Pipeline\] \/\/ stage$/g,
+    action: "close",
+    sample: "[Pipeline] // stage",
+  },
+];
+
+/** A time that is not at the start of the message, or not in a usual form. */
+export interface TimeForm {
+  readonly name: string;
+  readonly pattern: RegExp;
+  /** Rewrites the match into a usual form; without it the first group is the time. */
+  readonly time?: (match: RegExpExecArray) => string;
+  readonly sample: string;
+}
+
+export const TIME_FORMS: readonly TimeForm[] = [
+  {
+    name: "GitLab section",
+    pattern: /^section_(?:start|end):(\d{10}):/,
+    sample: "section_start:1715679007:build",
+  },
+  {
+    name: "Gin",
+    pattern: /^\[GIN\] (\S{10}) - (\S{8})/,
+    time: ([, date, time]) => `${date} ${time}`,
+    sample: "[GIN] 2024/05/14 - 09:30:07 | 200",
+  },
+  {
+    name: "tags in brackets",
+    pattern:
+      /^(?:\[ ?[a-zA-Z][\w .:/-]{0,40}\][ :-]{0,3}){1,3}\[?((?:\d{1,4}[-/.]|[A-Z][a-z]{2} ).{8,60})/,
+    sample: "[INFO] 2024-05-14 09:30:07 ready",
+  },
+  {
+    name: "Ruby",
+    pattern: /^[DIWEFA], \[(\S{19,40})/,
+    sample: "E, [2024-05-14T09:30:07.123456 #12] ERROR -- : x",
+  },
+  {
+    name: "Redis",
+    pattern: /^\d{1,10}:[MSCX] (.{20,24})/,
+    sample: "1:M 14 May 2024 09:30:07.123 * Ready",
+  },
+  {
+    name: "Spark",
+    pattern: /^(\d\d\/\d\d\/\d\d \S{8,12}) (?:TRACE|DEBUG|INFO|WARN|ERROR|FATAL) /,
+    time: ([, time]) => `20${time}`,
+    sample: "24/05/14 09:30:07 INFO Executor: x",
+  },
+  {
+    name: "HDFS",
+    pattern: /^(\d{6}) (\d{6}) \d{1,10} [A-Z]{4,5} /,
+    time: ([, date, time]) => `20${date}T${time}`,
+    sample: "240514 093007 148 INFO dfs.DataNode: x",
+  },
+  {
+    name: "logcat",
+    pattern: /^(\d\d)-(\d\d) (\d\d:\d\d:\d\d\.\d{3}) /,
+    time: ([, month, day, time]) => `I${month}${day} ${time}`,
+    sample: "05-14 09:30:07.123  12  34 E Shop: x",
+  },
+  {
+    name: "auditd",
+    pattern: /^(?:node=\S{1,253} )?type=\S{1,64} msg=audit\((\d{10}\.\d{3})/,
+    sample: "type=LOGIN msg=audit(1715679007.123:45): pid=12",
+  },
+  {
+    name: "MongoDB",
+    pattern: /^\{"t":\{"\$date":"([^"]{19,40})"/,
+    sample: '{"t":{"$date":"2024-05-14T09:30:07.123+00:00"},"s":"I"}',
+  },
+  {
+    name: "log4j2 JSON",
+    pattern: /^\{.*?"instant": ?\{"epochSecond": ?(\d{10}), ?"nanoOfSecond": ?(\d{1,9})/,
+    time: ([, seconds, nanos]) => `${seconds}.${nanos!.padStart(9, "0")}`,
+    sample: '{"instant":{"epochSecond":1715679007,"nanoOfSecond":5}}',
+  },
+  {
+    name: "zap with an exponent",
+    pattern: /^(?:\{.*?"(?:ts|time|timestamp)": ?)?(\d)\.(\d{1,18})[eE]\+?0?9\b/,
+    time: ([, first, rest]) => first + rest!.padEnd(18, "0"),
+    sample: '{"ts":1.7156790071234e+09}',
+  },
+];
+
+/** A level that a format writes as a code, or by its own convention. */
+export interface LevelForm {
+  readonly name: string;
+  /** The first group is the code. Anchored at the start, unless `isJson`. */
+  readonly pattern: RegExp;
+  readonly isJson?: true;
+  readonly level: (code: string) => string | undefined;
+  readonly sample: readonly [line: string, level: string];
+}
+
+const LETTERS: Readonly<Record<string, string>> = {
+  V: "trace",
+  D: "debug",
+  I: "info",
+  W: "warn",
+  E: "error",
+  F: "fatal",
+};
+const SYSLOG = ["fatal", "critical", "critical", "error", "warn", "info", "info", "debug"];
+const PINO = [undefined, "trace", "debug", "info", "warn", "error", "fatal"];
+const byLetter = (code: string) => LETTERS[code];
+const byPriority = (code: string) => SYSLOG[Number(code) % 8];
+
+export const LEVEL_FORMS: readonly LevelForm[] = [
+  {
+    name: "pino, bunyan",
+    isJson: true,
+    pattern: /"level": ?([1-6])0[,}]/,
+    level: (code) => PINO[Number(code)],
+    sample: ['{"level":50,"msg":"no info"}', "error"],
+  },
+  {
+    name: "journald",
+    isJson: true,
+    pattern: /"PRIORITY" ?: ?"([0-7])"/,
+    level: byPriority,
+    sample: ['{"PRIORITY":"4","MESSAGE":"x"}', "warn"],
+  },
+  {
+    name: "MongoDB",
+    isJson: true,
+    pattern: /^\{"t":\{[^}]{1,60}\},"s":"([DIWEF])/,
+    level: byLetter,
+    sample: ['{"t":{"$date":"x"},"s":"W"}', "warn"],
+  },
+  {
+    name: "klog",
+    pattern: /^([IWEF])\d{4} \d\d:/,
+    level: byLetter,
+    sample: ["E0514 09:30:07.123456 1 a.go:12] no info", "error"],
+  },
+  {
+    name: "logcat",
+    pattern: /^\d\d-\d\d \S{12}(?: {1,6}\d{1,7}){0,2} ([VDIWEF])[ /]/,
+    level: byLetter,
+    sample: ["05-14 09:30:07.123  12  34 W Shop: x", "warn"],
+  },
+  {
+    name: "syslog priority",
+    pattern: /^<(\d{1,3})>/,
+    level: (code) => (Number(code) % 8 <= 4 ? byPriority(code) : undefined),
+    sample: ["<11>May 14 09:30:07 web1 x", "error"],
+  },
+  {
+    name: "Go panic",
+    pattern: /^(panic): /,
+    level: () => "fatal",
+    sample: ["panic: boom", "fatal"],
+  },
+];

@@ -1,0 +1,90 @@
+/** Splits a JSON or logfmt line into its message and its other fields. */
+export interface StructuredLine {
+  readonly message: string;
+  readonly fields: readonly Field[];
+}
+
+type Field = readonly [name: string, value: string];
+
+const MESSAGE_FIELDS = [
+  "msg",
+  "message",
+  "MESSAGE",
+  "Message",
+  "@m",
+  "@mt",
+  "event",
+  "Output",
+  "log",
+  "body",
+];
+/** Longer lines stay text. */
+const LINE_MAX = 1 << 16;
+const DEPTH_MAX = 3;
+
+/** Undefined for any other line. */
+export function parseStructured(line: string): StructuredLine | undefined {
+  if (line.length > LINE_MAX) return undefined;
+  const fields = line.startsWith("{") ? jsonFields(line) : logfmtFields(line);
+  if (fields === undefined) return undefined;
+  for (const name of MESSAGE_FIELDS) {
+    const index = fields.findIndex((field) => field[0] === name);
+    if (index >= 0) return { message: fields.splice(index, 1)[0]![1], fields };
+  }
+  return { message: "", fields };
+}
+
+const STRING_OR_NUMBER = /"(?:\\.|[^"\\])*"|-?\d[\d.eE+-]*/g;
+
+function jsonFields(line: string): Field[] | undefined {
+  try {
+    const object = JSON.parse(line);
+    if (!/[:,[] ?-?\d{16}/.test(line)) return flatten(object, "", []);
+    // A 64-bit id would lose digits as a number.
+    return flatten(
+      JSON.parse(
+        line.replace(STRING_OR_NUMBER, (token) => (/^-?\d{16}/.test(token) ? `"${token}"` : token)),
+      ),
+      "",
+      [],
+    );
+  } catch {
+    return undefined;
+  }
+}
+
+function flatten(
+  object: Record<string, unknown>,
+  prefix: string,
+  fields: Field[],
+  depth = 1,
+): Field[] {
+  for (const name in object) {
+    const value = object[name];
+    if (typeof value !== "object" || value === null) fields.push([prefix + name, String(value)]);
+    else if (Array.isArray(value) || depth === DEPTH_MAX || Object.keys(value).length === 0)
+      fields.push([prefix + name, JSON.stringify(value)]);
+    else flatten(value as Record<string, unknown>, `${prefix}${name}.`, fields, depth + 1);
+  }
+  return fields;
+}
+
+const PAIR = /([\w.@/-]+)=(?:"((?:\\.|[^"\\])*)"|([^\s"]*))(?:\s+|$)/y;
+
+function logfmtFields(line: string): Field[] | undefined {
+  const fields: Field[] = [];
+  for (PAIR.lastIndex = 0; PAIR.lastIndex < line.length; ) {
+    const match = PAIR.exec(line);
+    if (match === null) return undefined;
+    fields.push([match[1]!, match[3] ?? unescaped(match[2]!)]);
+  }
+  return fields.length > 1 ? fields : undefined;
+}
+
+function unescaped(value: string): string {
+  try {
+    return value.includes("\\") ? JSON.parse(`"${value}"`) : value;
+  } catch {
+    return value;
+  }
+}
