@@ -6,6 +6,8 @@ import type { CommandDescription } from "./help/command-descriptions.ts";
 export const COMMANDS: Record<string, (args?: readonly string[]) => Promise<CommandDef>> = {
   serve: async () => (await import("./serve/serve.ts")).command,
   query: async () => (await import("./query/query.ts")).command,
+  summary: async () => (await import("./summary/summary.ts")).command,
+  mcp: async () => (await import("./mcp/mcp.ts")).command,
   tail: async () => (await import("./tail/tail.ts")).command,
   ingest: async () => (await import("./ingest/ingest.ts")).command,
   compact: async (args = []) => (await import("./compact/compact.ts")).commandOf(args),

@@ -21,7 +21,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ["store", "logfile"],
   ["ingester", "query", "compactor", "repair"],
   ["distributor", "frontend", "patterns"],
-  ["roles", "inbox"],
+  ["roles", "inbox", "summary"],
   ["http"],
   ["settings", "agent"],
   ["service", "ruler"],

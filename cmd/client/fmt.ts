@@ -1,7 +1,9 @@
 /** `lokits fmt`: the query of standard input, laid out for people. */
+
 import { type ArgsDef, defineCommand } from "citty";
 import { parseQuery } from "../../core/logql/syntax/parse.ts";
 import { prettyExpr } from "../../core/logql/syntax/pretty.ts";
+import { withBraces } from "../common/angle-selectors.ts";
 import { parseFlags, refuseMore } from "../common/flags.ts";
 import { print } from "../common/output.ts";
 import { withAdvice } from "../query/advice.ts";
@@ -34,7 +36,7 @@ async function fmt(rawArgs: readonly string[]): Promise<number> {
 
 function lineOf(query: string, output: string | undefined): string {
   try {
-    const text = prettyExpr(parseQuery(query));
+    const text = prettyExpr(parseQuery(withBraces(query)));
     return output === "jsonl" ? JSON.stringify({ query: text }) : text;
   } catch (error) {
     const reason = error instanceof Error ? error.message : error;

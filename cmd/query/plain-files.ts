@@ -20,6 +20,8 @@ export interface PlainFilesOptions {
   readonly isMultiline?: boolean;
   /** Whether lines are counted, on all cores, and not searched. */
   readonly isCounted?: boolean;
+  /** Bytes read at a time, if not the default. */
+  readonly pieceBytes?: number;
   /** Told of what could not be read, as it happens. */
   readonly onTrouble: (text: string) => void;
   /** Told of what is good to know of them. */
@@ -92,10 +94,9 @@ export async function openLogs(
   const { labels, zone, layout, field, isMultiline = false, onTrouble, onRemark, found } = options;
   const failures = [...(options.failures ?? [])];
   const room = Math.floor(HELD_BYTES / Math.max(1, files.length));
-  const pieceBytes = Math.max(
-    PIECE_BYTES_MIN,
-    Math.min(options.isCounted ? COUNTED_BYTES : PIECE_BYTES, room),
-  );
+  const pieceBytes =
+    options.pieceBytes ??
+    Math.max(PIECE_BYTES_MIN, Math.min(options.isCounted ? COUNTED_BYTES : PIECE_BYTES, room));
   const reading = { zone, layout, field, pieceBytes, isMultiline };
   const texts: PlainText[] = [];
   let binaries = 0;

@@ -1,0 +1,132 @@
+import { logFilesAt } from "../../adapters/disk/log-file.ts";
+import { LineBounds } from "../../core/logfile/line-pieces.ts";
+import type { ByteStream, LogFile } from "../../core/ports/log-file.ts";
+import { type Flags, UsageError } from "../common/flags.ts";
+import { warn } from "../common/warn.ts";
+import { zoneOf } from "../common/zones.ts";
+import { filesOf, reasonOf } from "../query/file-names.ts";
+import { queryPlainFiles } from "../query/file-query.ts";
+import { type NamedLog, openLogs } from "../query/plain-files.ts";
+import type { PlainText } from "../query/plain-text.ts";
+import { filtersThroughColours, isWords, queryOfText } from "../query/search-text.ts";
+import { guessedTimeRemarks, missingTimeRemarks } from "../query/time-remarks.ts";
+import { forWrappedLogs } from "../query/wrapped-query.ts";
+import { fileLines } from "../summary/read-lines.ts";
+import type { Source } from "./source.ts";
+
+const ALL_FILES = '{filename=~".+"}';
+const PLAIN = { isFixed: false, ignoresCase: false, wholeWords: false, isInverted: false };
+
+/** Globs, folders and archives are expanded once; each call reads the files as they are by then. */
+export async function fileSource(flags: Flags): Promise<Source> {
+  if (flags.positionals.includes("-"))
+    throw new UsageError("standard input carries the protocol: name files");
+  const { paths, found, passed } = await filesOf(flags.positionals);
+  passed.forEach(warn);
+  const logs: NamedLog[] = [];
+  for (const path of paths) {
+    try {
+      for (const file of await logFilesAt(path)) logs.push({ file, path });
+    } catch (error) {
+      if (!found.has(path)) throw new Error(`${path}: ${reasonOf(error)}`);
+      warn(`${path}: ${reasonOf(error)}`);
+    }
+  }
+  if (logs.some(({ file }) => file.size === undefined))
+    throw new UsageError("a pipe can be read only once: save it to a file");
+  const zone = zoneOf(flags).name;
+  const reading = {
+    labels: [],
+    zone,
+    found,
+    layout: flags.text("time-format"),
+    field: flags.text("timestamp-field"),
+  };
+  return {
+    kind: "files",
+    async open(note) {
+      const streams = new Set<ByteStream>();
+      const own = logs.map(({ file, path }) => ({ path, file: tracked(file, streams) }));
+      const files = await openLogs(own, { ...reading, onTrouble: note, onRemark: note });
+      const { texts } = files;
+      return {
+        ask(query) {
+          const text = isWords(query.text, PLAIN)
+            ? `${ALL_FILES} ${filtersThroughColours(query.text, PLAIN)}`
+            : forWrappedLogs(queryOfText(query.text, ALL_FILES, PLAIN), texts);
+          [
+            ...missingTimeRemarks(texts),
+            ...guessedTimeRemarks(texts, zone, { isZoneGiven: flags.given("timezone") }),
+          ].forEach(note);
+          return queryPlainFiles({ ...query, text }, files, {
+            zone,
+            numbered: true,
+            onRemark: () => {},
+          });
+        },
+        async labels(name, { start, end }, limit) {
+          if ((start ?? end) !== undefined)
+            note("labels are of the whole files, not of the time range");
+          return name === "filename"
+            ? texts.map((text) => text.name)
+            : await lineLabels(texts, name, limit);
+        },
+        lines(name, window) {
+          const chosen = texts.filter((text) => name === undefined || text.name === name);
+          if (chosen.length === 0)
+            throw new Error(`${name} is not among the files: labels with name=filename lists them`);
+          return fileLines(chosen, window);
+        },
+        close() {
+          for (const stream of streams) stream.close();
+        },
+      };
+    },
+  };
+}
+
+/** A query that ends early leaves files open, which a long-lived process cannot afford. */
+function tracked(file: LogFile, streams: Set<ByteStream>): LogFile {
+  const open = async () => {
+    const inner = await file.open();
+    const stream: ByteStream = {
+      get fault() {
+        return inner.fault;
+      },
+      read: (into) => inner.read(into),
+      close() {
+        if (streams.delete(stream)) inner.close();
+      },
+    };
+    streams.add(stream);
+    return stream;
+  };
+  return { ...file, open };
+}
+
+async function lineLabels(
+  texts: readonly PlainText[],
+  name: string | undefined,
+  limit: number,
+): Promise<string[]> {
+  const found = new Set(name === undefined ? ["filename"] : []);
+  const bounds = new LineBounds();
+  for (const file of texts) {
+    const reader = await file.open();
+    for (
+      let text = await reader.next();
+      text !== undefined && found.size < limit;
+      text = await reader.next()
+    ) {
+      bounds.split(text);
+      const { symbols, pairs } = reader.clock.labels.column(text, bounds);
+      for (let at = 0; at < pairs.length; at += 2) {
+        if (name === undefined) found.add(symbols[pairs[at]!]!);
+        else if (symbols[pairs[at]!] === name) found.add(symbols[pairs[at + 1]!]!);
+      }
+    }
+    file.done(reader);
+    reader.close();
+  }
+  return [...found].sort();
+}

@@ -1,0 +1,38 @@
+import { openApi } from "../client/loki-api.ts";
+import { listIn } from "../client/response.ts";
+import { withBraces } from "../common/angle-selectors.ts";
+import type { Flags } from "../common/flags.ts";
+import { namesBucket, openRemote, queriedLines, wholeQuery } from "../summary/read-lines.ts";
+import type { Source } from "./source.ts";
+
+/** A bucket is opened anew for each call, so that new lines and deletes show. */
+export async function remoteSource(flags: Flags): Promise<Source> {
+  // Wrong flags and a missing bucket fail at the start.
+  await openApi(flags);
+  return {
+    kind: namesBucket(flags) ? "bucket" : "server",
+    async open(note) {
+      const ask = await openRemote(flags);
+      return {
+        ask,
+        async labels(name, { start, end }) {
+          const api = await openApi(flags);
+          const params = api.window();
+          if (start !== undefined) params.set("start", String(start));
+          if (end !== undefined) params.set("end", String(end));
+          const body = await api.get(
+            name === undefined
+              ? "/loki/api/v1/labels"
+              : `/loki/api/v1/label/${encodeURIComponent(name)}/values`,
+            params,
+          );
+          (body as { warnings?: string[] }).warnings?.forEach(note);
+          return listIn<string>(body, "data");
+        },
+        lines: (query = "", window) =>
+          queriedLines(ask, wholeQuery(withBraces(query), window), note),
+        close() {},
+      };
+    },
+  };
+}

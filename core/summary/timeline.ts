@@ -1,0 +1,69 @@
+/** Counts of lines over a time range that is not known in advance, in bounded memory. */
+export interface TimelineCounts {
+  readonly startMs: number;
+  readonly stepMs: number;
+  readonly lines: number[];
+  readonly errors: number[];
+  readonly warnings: number[];
+}
+
+type Bucket = { lines: number; errors: number; warnings: number };
+
+const BUCKETS_MAX = 60;
+/** Each divides the next, so buckets merge exactly. Past a day they double. */
+const STEP_SECONDS = [1, 5, 10, 30, 60, 300, 600, 1800, 3600, 10_800, 21_600, 43_200, 86_400];
+
+export class Timeline {
+  firstMs: number | undefined;
+  lastMs: number | undefined;
+  #stepMs = 1000;
+  #buckets = new Map<number, Bucket>();
+
+  add(timeMs: number, level: string): void {
+    this.firstMs = Math.min(this.firstMs ?? timeMs, timeMs);
+    this.lastMs = Math.max(this.lastMs ?? timeMs, timeMs);
+    while (this.lastMs - this.firstMs > BUCKETS_MAX * this.#stepMs) this.#widen();
+    const bucket = this.#bucket(timeMs);
+    bucket.lines++;
+    if (level === "error") bucket.errors++;
+    else if (level === "warn") bucket.warnings++;
+  }
+
+  counts(): TimelineCounts | undefined {
+    if (this.firstMs === undefined || this.firstMs === this.lastMs) return undefined;
+    const stepMs = this.#stepMs;
+    const startMs = Math.floor(this.firstMs / stepMs) * stepMs;
+    const length = Math.floor((this.lastMs! - startMs) / stepMs) + 1;
+    const column = (name: keyof Bucket) =>
+      Array.from({ length }, (_, index) => this.#bucket(startMs + index * stepMs)[name]);
+    return {
+      startMs,
+      stepMs,
+      lines: column("lines"),
+      errors: column("errors"),
+      warnings: column("warnings"),
+    };
+  }
+
+  #bucket(timeMs: number): Bucket {
+    const index = Math.floor(timeMs / this.#stepMs);
+    let bucket = this.#buckets.get(index);
+    if (bucket === undefined)
+      this.#buckets.set(index, (bucket = { lines: 0, errors: 0, warnings: 0 }));
+    return bucket;
+  }
+
+  #widen(): void {
+    const narrow = this.#buckets;
+    const narrowMs = this.#stepMs;
+    this.#stepMs =
+      STEP_SECONDS.map((seconds) => 1000 * seconds).find((ms) => ms > narrowMs) ?? 2 * narrowMs;
+    this.#buckets = new Map();
+    for (const [index, { lines, errors, warnings }] of narrow) {
+      const bucket = this.#bucket(index * narrowMs);
+      bucket.lines += lines;
+      bucket.errors += errors;
+      bucket.warnings += warnings;
+    }
+  }
+}
