@@ -2,8 +2,8 @@
 import { sortedByTime } from "../../chunk/sort.ts";
 import { joinEvents } from "../../logfile/events.ts";
 import { LineClock } from "../../logfile/line-clock.ts";
-import { LineBounds } from "../../logfile/line-pieces.ts";
 import { LINE_LABELS } from "../../logfile/line-labels.ts";
+import { LineBounds } from "../../logfile/line-pieces.ts";
 import { newScanStats } from "../../model/stats.ts";
 import type { TextResult, TextTask } from "../exchange/tasks.ts";
 import { aggregateBlocks } from "../operators/partial-aggregate.ts";
