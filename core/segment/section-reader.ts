@@ -41,7 +41,9 @@ export class SectionReader {
     if (access.signal?.aborted) return Promise.reject(access.signal.reason);
     const { cache, id } = this.#source;
     const key = `${id}#${name}`;
-    const known = cache.get(key) ?? this.#loading.get(key);
+    const hit = cache.get(key);
+    if (hit !== undefined) access.stats.segmentCacheHits++;
+    const known = hit ?? this.#loading.get(key);
     if (known !== undefined) return Promise.resolve(known as T | Promise<T>);
     const loading = load().then(
       ({ value, bytes }) => {

@@ -136,6 +136,9 @@ test("reads are coalesced across groups, and cached", async () => {
   source.reads.length = 0;
   for (let round = 0; round < 2; round++) await Promise.all(located.flatMap(readAll));
   assert.equal(source.reads.length, 2);
+  const stats = { ...access.stats, segmentCacheHits: 0 };
+  await located[0]!.group.lengths({ stats });
+  assert.equal(stats.segmentCacheHits, 1);
   for (const [at, { group }] of located.entries()) {
     const { possible } = await group.searchLines(utf8("=0123200789abcd"), false, access);
     assert.equal(hasRow(possible, 1) && hasRow(possible, 55), at === 2);
