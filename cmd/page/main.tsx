@@ -14,6 +14,7 @@ import "./styles/results.css";
 import "./styles/lines.css";
 import "./styles/detail.css";
 import "./styles/screens.css";
+import "./styles/overview.css";
 import "./styles/narrow.css";
 
 void start();

@@ -31,7 +31,7 @@ pageTest(
   async ({ page, user, open }) => {
     await open("certificate -renewed");
     const query = page.locator("#query");
-    assert.equal(await query.inputValue(), '{app=~".+"} |= "certificate" != "renewed"');
+    assert.equal(await query.inputValue(), '{__all__=~".*"} |~ "(?i)certificate" !~ "(?i)renewed"');
     await user.keys("/", "Control+a");
     for (const [typed, offered] of [
       ["{ap", "app"],
@@ -51,8 +51,9 @@ pageTest(
     const written = '{app="checkout"} | logfmt | level="info"';
     assert.equal(await query.inputValue(), written);
     await user.sees("1,000 of 1,338 lines");
+    await user.presses(/^items/);
     await user.presses(page.getByTitle("Only lines with items 1"));
-    assert.equal(await query.inputValue(), `${written} | items="1"`);
+    assert.equal(await query.inputValue(), `${written} | json | items="1"`);
     await user.keys("/", "Control+z");
     assert.equal(await query.inputValue(), written);
   },
@@ -62,7 +63,7 @@ pageTest(
   "numbers have a chart, a table, and exactly their lines behind them",
   async ({ page, user, open }) => {
     await open('{app="payments"}');
-    await user.presses("Count all by level");
+    await user.presses("Chart by level");
     await user.sees(/level="error".*102/, "tr");
     await user.writes(
       "Query",

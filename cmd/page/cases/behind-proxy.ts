@@ -23,7 +23,7 @@ auth:
   tokens: [{name: shipper, token_file: ${folder}/token, read: ["*"], write: ["*"]}]
 `);
     try {
-      const manual = await readFile(new URL("../README.md", import.meta.url), "utf8");
+      const manual = await readFile(new URL("../../../docs/web-ui.md", import.meta.url), "utf8");
       const location = /```nginx\n([^`]+)/
         .exec(manual)![1]!
         .replace("http://127.0.0.1:3100", server.url);
@@ -69,6 +69,7 @@ pageTest(
       await inspect(page, "sign-in");
       await user.presses(/^Stay signed in/);
       await user.writes("Password", PASSWORD, "Enter");
+      await user.presses("till");
       await shows("tea sold");
 
       await user.presses("Live");
@@ -107,6 +108,7 @@ pageTest(
       for (const name of [/^ann/, "Sign out", "Token"]) await user.presses(name);
       await user.writes("Token", TOKEN, "Enter");
       await user.writes("Tenant, or several as a|b", "bank", "Enter");
+      await user.presses("till");
       await shows("loan paid", "loan given");
     }),
   { needs: ["nginx"], ownTab: true, expected: /status of 401/ },

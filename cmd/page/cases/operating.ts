@@ -81,14 +81,24 @@ pageTest(
         const group = {
           name: "g",
           interval: "1s",
-          rules: [{ alert: "Always", expr: "vector(1)" }],
+          rules: [
+            {
+              alert: "Always",
+              expr: 'count_over_time({app="hello"} |= "the page" [1h])',
+              labels: { team: "a" },
+            },
+          ],
         };
         await fetch(`${server.url}/loki/api/v1/rules/tests`, {
           method: "POST",
           body: JSON.stringify(group),
         });
-        await user.presses("Server");
+        await user.presses("Alerts");
         await user.sees("Alwaysfiring", ".item");
+        await inspect(page, "alerts");
+        await user.presses("Lines behind");
+        await user.sees(/^1 line/, ".result-bar");
+        await user.presses("Server");
         await user.presses("Write memory to the store");
         await user.sees("writes its memory");
         await user.presses("Storage");
@@ -114,6 +124,7 @@ pageTest("a server's own patterns are shown", async ({ user }) => {
       ),
     ]);
     await user.visits(server.url);
+    await user.presses("Search");
     await user.presses("Patterns");
     await user.sees(/paid by card <_>.*the server has seen/, ".side");
   } finally {

@@ -58,6 +58,7 @@ job("job 6: errors jumped, what is different", async ({ page, user, open }) => {
   await user.presses("What is different here?");
   await user.sees(/^level error\d+%(0|<1)%/, "dialog tbody tr:first-child");
   await user.sees("pay.example: timeout after 3s", "dialog");
+  await user.sees(/^new .*payment failed.*order=<_>/, "dialog tr");
   if (!user.byKeyboard) await inspect(page, "difference");
   await user.presses("Only lines with level error");
   // Half of them are JSON, half logfmt.
@@ -102,6 +103,10 @@ pageTest("the chart zooms in and out, and switches levels off and on", async ({ 
   await user.presses(/^info 1,/);
   await user.sees(/^102 lines/, ".result-bar");
   await user.presses("info");
+  await user.sees("1,000 of 1,440 lines");
+  await user.presses("Only error");
+  await user.sees(/^102 lines/, ".result-bar");
+  await user.presses("All levels");
   await user.sees("1,000 of 1,440 lines");
   await user.selects(0, 10);
   await user.presses("Zoom");

@@ -17,6 +17,7 @@ export interface ChartOptions {
   readonly colours: readonly string[];
   /** The place among the times that a click chooses and a line shows. */
   readonly point: Signal<number>;
+  readonly tooltip: (index: number) => string;
   readonly zoom: (start: number, end: number) => void;
 }
 
@@ -32,7 +33,7 @@ const SHORT = new Intl.NumberFormat("en-US", { notation: "compact", maximumSigni
 /** Gives back what removes it. */
 export function drawChart(
   box: HTMLElement,
-  { times, series, shape, zone, colours, point, zoom }: ChartOptions,
+  { times, series, shape, zone, colours, point, tooltip, zoom }: ChartOptions,
 ): () => void {
   const colour = (name: string) => () => {
     box.style.color = `var(--${name})`;
@@ -59,6 +60,13 @@ export function drawChart(
   const place = (plot: uPlot) => {
     line.style.left = `${plot.valToPos(times[point.peek()]!, "x")}px`;
   };
+  const tip = document.createElement("pre");
+  tip.className = "tooltip";
+  const showTip = ({ cursor: { idx, left = 0 }, over }: uPlot) => {
+    tip.textContent = typeof idx === "number" ? tooltip(idx) : "";
+    const fitsRight = left + tip.offsetWidth + 8 < over.clientWidth;
+    tip.style.left = `${fitsRight ? left + 8 : Math.max(0, left - tip.offsetWidth - 8)}px`;
+  };
   const onSelect = (plot: uPlot) => {
     const { left, width } = plot.select;
     if (width > 0) zoom(plot.posToVal(left, "x"), plot.posToVal(left + width, "x"));
@@ -80,12 +88,12 @@ export function drawChart(
         { ...axis, values: (_, ticks) => ticks.map(SHORT.format) },
       ],
       series: [{}, ...styles.reverse()],
-      hooks: { setSelect: [onSelect], draw: [place] },
+      hooks: { setSelect: [onSelect], setCursor: [showTip], draw: [place] },
     },
     data,
     box,
   );
-  plot.over.append(line);
+  plot.over.append(line, tip);
   plot.over.addEventListener("click", () => (point.value = plot.cursor.idx ?? point.value));
   const forget = point.subscribe(() => place(plot));
   const watch = new ResizeObserver(() => plot.setSize(size()));

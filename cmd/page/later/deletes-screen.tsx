@@ -1,5 +1,7 @@
 /** Lines that somebody wants gone: seen before, undone for a while, with a receipt afterwards. */
+
 import { useSignal } from "@preact/signals";
+import { ALL_LABEL } from "../../../core/model/matcher.ts";
 import { copy } from "../state/copy.ts";
 import {
   type DeletePreview,
@@ -30,6 +32,12 @@ export function DeletesScreen() {
       <Card title="Deletes">
         <p>
           Deleting lines is off here. The setting <code>{setting}</code> switches it on.
+          {setting === "compactor.retention_enabled" && (
+            <>
+              {" "}
+              So does <code>lokits serve --retention 0</code>, which expires nothing.
+            </>
+          )}
         </p>
       </Card>
     );
@@ -125,7 +133,8 @@ function Item({ request, undo }: { request: DeleteRequest; undo: () => unknown }
 
 function NewDelete({ close }: { close: () => void }) {
   const near = { zone: zone.value, now: nowNs() };
-  const query = useSignal(view.value.query);
+  // Deleting from all streams is never the suggestion.
+  const query = useSignal(view.value.query.includes(ALL_LABEL) ? "" : view.value.query);
   const time = useSignal<string | undefined>(undefined);
   const problem = useSignal("");
   const isSending = useSignal(false);

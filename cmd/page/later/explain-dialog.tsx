@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import { dataOf } from "../state/api.ts";
 import { costText, highCost } from "../state/cost.ts";
 import { openDialog } from "../state/dialog.ts";
-import { numbersStep } from "../state/search.ts";
+import { chartStep, resolveQuery } from "../state/search.ts";
 import { draft, logQlOf, run, setRange } from "../state/steps.ts";
 import { boundsOf, LAST_HOUR, nowNs } from "../state/time-range.ts";
 import { view } from "../state/view.ts";
@@ -20,8 +20,8 @@ export function ExplainDialog() {
       const direction = view.value.oldestFirst ? "forward" : "backward";
       const asked = {
         ...bounds,
-        query: await logQlOf(draft.value, signal),
-        step: numbersStep(bounds),
+        query: resolveQuery(await logQlOf(draft.value, signal), bounds),
+        step: chartStep(bounds),
         direction,
         limit: 1000,
       };

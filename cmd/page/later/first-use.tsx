@@ -1,17 +1,22 @@
 /** A server without lines: one click sends the first, and what stands below sends the user's own. */
+
 import { useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
-import { everyStream } from "../state/every-stream.ts";
+import { findOlderLines } from "../state/emptiness.ts";
 import { sendFirstLine, waysToSend } from "../state/first-line.ts";
+import { labelNames } from "../state/label-names.ts";
 import { isSeveral, may, session } from "../state/session.ts";
-import { setQuery } from "../state/steps.ts";
-import { boundsOf, nowNs } from "../state/time-range.ts";
+import { setQuery, setRange } from "../state/steps.ts";
+import { boundsOf, nowNs, range } from "../state/time-range.ts";
+import { exactText } from "../text/times.ts";
 import { Button, Choice } from "../view/controls.tsx";
+import { useAnswer } from "../view/use-answer.ts";
 import { Snippet } from "./pieces.tsx";
 
 const LOOK_MS = 2000;
 
 export function FirstUse() {
+  const looksBack = useSignal(false);
   useEffect(() => {
     const ended = new AbortController();
     const timer = setInterval(() => lookForLines(ended.signal).catch(() => {}), LOOK_MS);
@@ -28,6 +33,13 @@ export function FirstUse() {
         here.
       </p>
       <TestLine />
+      {looksBack.value ? (
+        <OlderLines />
+      ) : (
+        <Button kind="link" act={() => (looksBack.value = true)}>
+          Find older lines
+        </Button>
+      )}
       <h3>Send your own</h3>
       <WaysToSend />
     </>
@@ -60,6 +72,25 @@ export function WaysToSend() {
 
 async function lookForLines(signal: AbortSignal): Promise<void> {
   if (document.hidden) return;
-  const everywhere = await everyStream(boundsOf({ from: "now-30d", to: "now" }, nowNs()), signal);
-  if (everywhere !== undefined) setQuery(everywhere);
+  const names = await labelNames(boundsOf({ from: "now-30d", to: "now" }, nowNs()), signal);
+  if (names.length > 0) setQuery("");
+}
+
+/** Mounted on request, since it may take hundreds of index queries. */
+function OlderLines() {
+  const month = useSignal("");
+  const { isFresh, value, problem } = useAnswer(async (signal) => {
+    const found = await findOlderLines(
+      (time) => (month.value = exactText(time).slice(0, 7)),
+      signal,
+    );
+    if (found) setRange(range(found));
+    return found;
+  }, []);
+  return (
+    <p class="soft">
+      {problem ??
+        (isFresh && !value ? "No lines since the year 2000." : `Searching ${month.value} …`)}
+    </p>
+  );
 }

@@ -1,16 +1,19 @@
 /** An open line: all of its labels and fields, and what can be done with them. */
+
 import { useMemo, useState } from "preact/hooks";
 import { copy } from "../state/copy.ts";
 import { showAround } from "../state/dialog.ts";
+import { findEverywhere } from "../state/find-everywhere.ts";
 import type { Line } from "../state/line.ts";
 import { type Field, fieldsOf, parseExactly } from "../state/line-fields.ts";
 import { copyLineLink } from "../state/share.ts";
-import { findEverywhere, switchColumn } from "../state/steps.ts";
+import { switchColumn } from "../state/steps.ts";
 import { shownShort } from "../text/marks.ts";
 import { countOf } from "../text/sizes.ts";
 import { exactText } from "../text/times.ts";
 import { Button, FilterButton } from "../view/controls.tsx";
 import { LineText } from "../view/line-text.tsx";
+import { TextFilters } from "./text-filters.tsx";
 
 /** Members of an object or list that are drawn at a time. */
 const MEMBERS = 100;
@@ -38,10 +41,25 @@ export function LineDetail({ line }: { line: Line }) {
         <code class="soft end">{exactText(BigInt(line.time))}</code>
       </div>
       {asTree && <JsonTree text={line.text} />}
+      {identifiers(line.text, fields).map((text) => (
+        <TextFilters key={text} text={text} />
+      ))}
       <FieldList title="Fields" fields={fields.filter(({ origin }) => origin !== "stream")} />
       <FieldList title="Labels" fields={fields.filter(({ origin }) => origin === "stream")} />
     </div>
   );
+}
+
+/** Request ids, hashes and IP addresses in the text that no field offers already. */
+function identifiers(text: string, fields: readonly Field[]): string[] {
+  const words = text.slice(0, 2000).match(/\d+(\.\d+){3}|\w[\w-]{5,}\w/g) ?? [];
+  const isDate = (word: string) => /^\d{4}-\d\d-\d\d/.test(word);
+  return [...new Set(words)]
+    .filter(
+      (word) =>
+        /\d\D*\d\D*\d/.test(word) && !isDate(word) && !fields.some(({ value }) => value === word),
+    )
+    .slice(0, 5);
 }
 
 function FieldList({ title, fields }: { title: string; fields: readonly Field[] }) {
@@ -62,7 +80,7 @@ function FieldList({ title, fields }: { title: string; fields: readonly Field[] 
               <Button
                 icon="search"
                 name={`Find ${shownShort(field.value, 40)} in all streams`}
-                act={() => findEverywhere(field)}
+                act={() => findEverywhere(field.value, field.name)}
               />
               <Button
                 icon="columns3"

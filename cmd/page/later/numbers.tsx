@@ -1,12 +1,13 @@
 /** The answer of a metric query: a chart, and a table of the same. */
+
 import { signal, useSignal } from "@preact/signals";
 import { useEffect, useMemo, useRef } from "preact/hooks";
 import { theme } from "../state/choices.ts";
 import { saveFile } from "../state/download.ts";
 import { say } from "../state/notice.ts";
 import { numbers, searched, tookMs } from "../state/search.ts";
-import { linesBehind, type SeriesColumn, tableOf } from "../state/series.ts";
-import { setQuery, zoom } from "../state/steps.ts";
+import { isSummable, linesBehind, type SeriesColumn, tableOf } from "../state/series.ts";
+import { run, setQuery, zoom } from "../state/steps.ts";
 import { nsOfSeconds, range } from "../state/time-range.ts";
 import { show } from "../state/view.ts";
 import { csvRow } from "../text/file-formats.ts";
@@ -14,14 +15,16 @@ import { shownShort } from "../text/marks.ts";
 import { countOf } from "../text/sizes.ts";
 import { exactText, spanText } from "../text/times.ts";
 import { shownMoment, zone } from "../text/zone.ts";
+import { COLOURS } from "../view/bar-shapes.ts";
 import { Button, Choice, Problem } from "../view/controls.tsx";
+import { StepSelect } from "../view/step-select.tsx";
 import { useAnswer } from "../view/use-answer.ts";
 import type { Shape } from "./chart.ts";
 import { Card, Table } from "./pieces.tsx";
 
 const DRAWN = 24;
 const LISTED = 500;
-const COLOURS = ["blue", "yellow", "green", "magenta", "red", "cyan"];
+const TOOLTIP_SERIES = 8;
 const SUMS = ["min", "max", "last", "sum"] as const;
 const shape = signal<Shape>("Line");
 
@@ -32,6 +35,7 @@ export function Numbers() {
   // The peak is what people came for.
   const point = useSignal(Math.max(0, columns[0]?.values.indexOf(columns[0].max) ?? 0));
   const order = useSignal<(typeof SUMS)[number]>("max");
+  const sums = SUMS.filter((name) => name !== "sum" || isSummable(asked.query, step));
   const box = useRef<HTMLDivElement>(null);
   const chart = useAnswer(() => import("./chart.ts"), []);
   useEffect(() => {
@@ -39,6 +43,15 @@ export function Numbers() {
     return chart.value?.drawChart(box.current, {
       ...{ times, shape: shape.value, zone: zone.value.name, colours: COLOURS, point },
       series: columns.slice(0, DRAWN).map(({ values }) => values),
+      tooltip: (at) =>
+        [
+          shownMoment(nsOfSeconds(times[at]!)),
+          ...columns
+            .filter(({ values }) => values[at] !== null)
+            .sort((a, b) => b.values[at]! - a.values[at]!)
+            .slice(0, TOOLTIP_SERIES)
+            .map(({ name, values }) => `${numberText(values[at])}  ${shownShort(name, 60)}`),
+        ].join("\n"),
       zoom: (start, end) => zoom({ start: nsOfSeconds(start), end: nsOfSeconds(end) }),
     });
   }, [chart.value, columns, shape.value, theme.value, zone.value]);
@@ -72,9 +85,10 @@ export function Numbers() {
       tools={
         <>
           <small>
-            {columns.length > DRAWN && `the ${DRAWN} highest are drawn · `}a point every{" "}
-            {spanText(1000 * step)} · {spanText(tookMs.value)}
+            {columns.length > DRAWN && `the ${DRAWN} highest are drawn · `}
+            {spanText(tookMs.value)}
           </small>
+          <StepSelect step={step} reload={() => run({ ofAddress: true, atAnyCost: true })} />
           <Choice name="Shape" of={shape} among={["Line", "Bars", "Stacked"]} />
           <Button icon="download" act={saveCsv}>
             CSV
@@ -102,11 +116,12 @@ export function Numbers() {
           />
         </label>
         <small>Order by</small>
-        <Choice name="Order by" of={order} among={SUMS} />
+        <Choice name="Order by" of={order} among={sums} />
       </div>
       <Table
         name="Series"
-        heads={["Series", ...SUMS.map((name) => `#${name}`), `#at ${moment}`, "_Lines"]}
+        kind="series"
+        heads={["Series", ...sums.map((name) => `#${name}`), `#at ${moment}`, "_Lines"]}
       >
         {listed.map(([rank, column]) => (
           <tr key={rank}>
@@ -114,12 +129,12 @@ export function Numbers() {
               {rank < DRAWN && <i class={`dot a-${COLOURS[rank % COLOURS.length]}`} />}
               <code>{shownShort(column.name)}</code>
             </td>
-            {SUMS.map((name) => (
-              <td class="number" key={name}>
+            {sums.map((name) => (
+              <td class="number" key={name} data-label={name}>
                 {numberText(column[name])}
               </td>
             ))}
-            <td class="number">
+            <td class="number" data-label={`at ${moment}`}>
               <b>{numberText(column.values[point.value])}</b>
             </td>
             <td class="number">

@@ -57,14 +57,16 @@ export function Card({
 export function Table({
   name,
   heads,
+  kind = "",
   children,
 }: {
   name: string;
+  kind?: string;
   heads: readonly string[];
   children: ComponentChildren;
 }) {
   return (
-    <div class="table" role="group" aria-label={name} tabIndex={0}>
+    <div class={`table ${kind}`} role="group" aria-label={name} tabIndex={0}>
       <table>
         <thead>
           <tr>

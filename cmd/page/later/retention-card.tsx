@@ -52,7 +52,8 @@ export function RetentionCard() {
             {!takesAny && (
               <p class="soft">
                 Nothing is removed until <code>compactor.retention_enabled</code> and{" "}
-                <code>limits_config.retention_period</code> are set.
+                <code>limits_config.retention_period</code> are set, as by{" "}
+                <code>lokits serve --retention 30d</code>.
               </p>
             )}
             {enabled && period_seconds > 0 && Boolean(daily) && (

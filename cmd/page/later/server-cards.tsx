@@ -1,8 +1,7 @@
-/** The lower part of the server's screen: alerts, parts and ring, and what operators can do. */
+/** The lower part of the server's screen: parts and ring, and what operators can do. */
 import { useSignal } from "@preact/signals";
 import { ask, getJson, post } from "../state/api.ts";
 import { session } from "../state/session.ts";
-import { addressOf } from "../state/view.ts";
 import { shownShort } from "../text/marks.ts";
 import { spanText } from "../text/times.ts";
 import { Button, Problem } from "../view/controls.tsx";
@@ -11,39 +10,6 @@ import { Awaited, attempt, Card, Table } from "./pieces.tsx";
 
 export const textOf = async (path: string, signal: AbortSignal) =>
   (await (await ask(path, { signal })).text()).trim();
-
-interface Rules {
-  readonly data: {
-    groups: {
-      rules: { type: string; name: string; query: string; state: string; lastError?: string }[];
-    }[];
-  };
-}
-
-/** Nothing where there are no rules. */
-export function Alerts({ turn }: { turn: number }) {
-  const { value } = useAnswer(
-    (signal) => getJson<Rules>("prometheus/api/v1/rules", signal),
-    [turn],
-  );
-  const alerts =
-    value?.data.groups.flatMap(({ rules }) => rules).filter(({ type }) => type === "alerting") ??
-    [];
-  if (alerts.length === 0) return null;
-  return (
-    <Card title="Alerts">
-      {alerts.map(({ name, query, state, lastError }, index) => (
-        <div class="item row" key={index}>
-          <a class="grow" href={addressOf({ screen: "search", query })}>
-            {shownShort(name)}
-          </a>
-          {lastError && <span class="wrong">{shownShort(lastError)}</span>}
-          <span class={`badge ${{ firing: "error", pending: "warn" }[state] ?? ""}`}>{state}</span>
-        </div>
-      ))}
-    </Card>
-  );
-}
 
 export function Parts({ turn }: { turn: number }) {
   const parts = useAnswer(

@@ -1,4 +1,4 @@
-/** How the process is: what comes in, what it refuses and why, its parts, its ring, its alerts. */
+/** How the process is: what comes in, what it refuses and why, its parts, its ring. */
 import { useSignal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
 import { problemOf } from "../state/api.ts";
@@ -10,7 +10,7 @@ import { Switch } from "../view/controls.tsx";
 import { useAnswer } from "../view/use-answer.ts";
 import { TestLine, WaysToSend } from "./first-use.tsx";
 import { Awaited, Card, Figures, Table } from "./pieces.tsx";
-import { Alerts, Operating, Parts, textOf } from "./server-cards.tsx";
+import { Operating, Parts, textOf } from "./server-cards.tsx";
 
 const REFRESH_MS = 3000;
 
@@ -69,7 +69,6 @@ export function ServerScreen() {
           </div>
         </details>
       </Card>
-      {!isSeveral() && <Alerts turn={turn.value} />}
       <Parts turn={turn.value} />
       <Operating />
     </>

@@ -1,7 +1,9 @@
 /** What is seen here, for other people and other programs. */
+
 import { useSignal } from "@preact/signals";
 import { type Asked, commandOf, grafanaLink } from "../state/commands.ts";
 import { currentLine } from "../state/rows.ts";
+import { resolveQuery } from "../state/search.ts";
 import { session } from "../state/session.ts";
 import { copyLineLink, copyLink, copyMovingLink, fixedRange } from "../state/share.ts";
 import { boundsOf, nowNs } from "../state/time-range.ts";
@@ -13,7 +15,8 @@ import { Snippet } from "./pieces.tsx";
 
 export function askedNow(): Asked {
   const { query, tenant } = view.value;
-  return { ...boundsOf(fixedRange(), nowNs()), server: serverUrl(), query, tenant };
+  const bounds = boundsOf(fixedRange(), nowNs());
+  return { ...bounds, server: serverUrl(), query: resolveQuery(query, bounds), tenant };
 }
 
 export function ShareDialog() {

@@ -1,7 +1,7 @@
 /** Which streams take the room. */
 import { useSignal } from "@preact/signals";
 import { postJson } from "../state/api.ts";
-import { labelNames } from "../state/every-stream.ts";
+import { labelNames } from "../state/label-names.ts";
 import type { Names } from "../state/line.ts";
 import { selectorFor } from "../state/query-edit.ts";
 import { isSeveral, settingFor } from "../state/session.ts";

@@ -1,68 +1,50 @@
 /** Behind the chart: what is different in a selection, and the bars as a table. */
-import { differences, piecesOf } from "../state/difference.ts";
-import { fetchLines } from "../state/fetch-lines.ts";
-import type { Line } from "../state/line.ts";
-import { SAMPLE_LINES, searched } from "../state/search.ts";
-import { zoom } from "../state/steps.ts";
-import type { Bounds } from "../state/time-range.ts";
+
+import type { ComponentChildren } from "preact";
+import { quote } from "../../../core/golang/quote.ts";
+import { compareWindow } from "../state/comparison.ts";
+import { differences } from "../state/difference.ts";
+import { searched } from "../state/search.ts";
+import { addStage, zoom } from "../state/steps.ts";
 import { selectedBounds, volume } from "../state/volume.ts";
-import { SHOWN_LEVELS } from "../text/level.ts";
 import { shownShort } from "../text/marks.ts";
 import { countOf, countText, percentText, sizeText } from "../text/sizes.ts";
 import { shownBounds, shownMoment } from "../text/zone.ts";
+import { chartLayers } from "../view/bar-shapes.ts";
 import { Button, FilterButton } from "../view/controls.tsx";
 import { useAnswer } from "../view/use-answer.ts";
-import { levelName } from "../view/volume-chart.tsx";
 import { Dialog } from "./dialog.tsx";
 import { Awaited, Meter, Table } from "./pieces.tsx";
 
 const SHOWN = 20;
-const PIECES = 5;
+const PATTERNS_SHOWN = 8;
+
+interface Row {
+  readonly kind: string;
+  readonly text: string;
+  readonly here: number;
+  readonly elsewhere: number;
+  readonly filters: ComponentChildren;
+}
 
 export function DifferenceDialog() {
   const answer = useAnswer(compare, []);
   return (
     <Dialog title="What is different here?" kind="broad">
       <Awaited answer={answer}>
-        {({ chosen, here, elsewhere, found }) => (
+        {({ chosen, here, elsewhere, patterns, fields }) => (
           <>
             <p class="soft">
-              {countOf(here, "line")} of {shownBounds(chosen)}, compared with{" "}
+              A sample of {countOf(here, "line")} of {shownBounds(chosen)}, compared with{" "}
               {countOf(elsewhere, "line")} of the rest.
             </p>
-            {found.length === 0 ? (
-              <p>
-                {here && elsewhere
-                  ? "No label or field differs by more than chance."
-                  : "A comparison needs lines inside the selection and outside."}
-              </p>
+            {here && elsewhere ? (
+              <>
+                <Differences title="Pattern" rows={patterns} />
+                <Differences title="Field value" rows={fields} />
+              </>
             ) : (
-              <Table
-                name="Differences"
-                heads={["Field and value", "_Shares", "#Here", "#Elsewhere", "_Filters"]}
-              >
-                {found.map((each, index) => (
-                  <tr key={index}>
-                    <td>
-                      <code>
-                        <span class="soft">{each.name}</span> {shownShort(each.value)}
-                      </code>
-                    </td>
-                    <td class="share">
-                      <Meter share={each.here / largest(found)} />
-                      <Meter share={each.elsewhere / largest(found)} kind="other" />
-                    </td>
-                    <td class="number">
-                      <b>{percentText(each.here)}</b>
-                    </td>
-                    <td class="number soft">{percentText(each.elsewhere)}</td>
-                    <td class="number">
-                      <FilterButton field={each} />
-                      <FilterButton field={each} without />
-                    </td>
-                  </tr>
-                ))}
-              </Table>
+              <p>A comparison needs lines inside the selection and outside.</p>
             )}
           </>
         )}
@@ -71,32 +53,101 @@ export function DifferenceDialog() {
   );
 }
 
-function largest(found: ReturnType<typeof differences>): number {
-  return Math.max(...found.flatMap(({ here, elsewhere }) => [here, elsewhere]));
+function Differences({ title, rows }: { title: string; rows: readonly Row[] }) {
+  if (rows.length === 0) return <p>No {title.toLowerCase()} differs by more than chance.</p>;
+  const largest = Math.max(...rows.flatMap(({ here, elsewhere }) => [here, elsewhere]));
+  return (
+    <Table
+      name={`${title}s`}
+      kind="differences"
+      heads={[title, "_Shares", "#Here", "#Elsewhere", "_Filters"]}
+    >
+      {rows.map(({ kind, text, here, elsewhere, filters }, index) => (
+        <tr key={index}>
+          <td>
+            <code>
+              <span class="soft">{kind}</span> {shownShort(text, 300)}
+            </code>
+          </td>
+          <td class="share">
+            <Meter share={here / largest} />
+            <Meter share={elsewhere / largest} kind="other" />
+          </td>
+          <td class="number" data-label="here">
+            <b>{percentText(here)}</b>
+          </td>
+          <td class="number soft" data-label="elsewhere">
+            {percentText(elsewhere)}
+          </td>
+          <td class="number">{filters}</td>
+        </tr>
+      ))}
+    </Table>
+  );
 }
 
 async function compare(signal: AbortSignal) {
-  const [{ query, start, end }, chosen] = [searched.value!, selectedBounds.value!];
-  const sampleOf = async (...times: Bounds[]): Promise<Line[]> => {
-    const pieces = piecesOf(times, PIECES);
-    const limit = Math.floor(SAMPLE_LINES / pieces.length);
-    return (
-      await Promise.all(pieces.map((piece) => fetchLines({ ...piece, query, limit }, signal)))
-    ).flat();
-  };
-  const here = await sampleOf(chosen);
-  const elsewhere = await sampleOf({ start, end: chosen.start }, { start: chosen.end, end });
+  const asked = searched.value!;
+  const chosen = selectedBounds.value!;
+  const { here, elsewhere, patterns } = await compareWindow(asked.query, asked, chosen, signal);
+  const changes = patterns
+    .changes(here.length / elsewhere.length)
+    // A rare line that is in one sample only is chance, but a new error or warning is worth a look.
+    .filter(
+      ({ count, baselineCount, level }) =>
+        count + baselineCount >= 5 || (count > 0 && ["error", "warn"].includes(level)),
+    )
+    .map(
+      ({ change, pattern, count, baselineCount }): Row => ({
+        kind: change,
+        text: pattern,
+        here: count / here.length,
+        elsewhere: baselineCount / elsewhere.length,
+        filters: (
+          <>
+            <Button
+              icon="equal"
+              name="Only this pattern"
+              act={() => addStage(`|> ${quote(pattern)}`)}
+            />
+            <Button
+              icon="equalNot"
+              name="Without this pattern"
+              act={() => addStage(`!> ${quote(pattern)}`)}
+            />
+          </>
+        ),
+      }),
+    );
   return {
     chosen,
     here: here.length,
     elsewhere: elsewhere.length,
-    found: differences(here, elsewhere).slice(0, SHOWN),
+    patterns: changes
+      .sort((a, b) => b.here - b.elsewhere - (a.here - a.elsewhere))
+      .slice(0, PATTERNS_SHOWN),
+    fields: differences(here, elsewhere)
+      .slice(0, SHOWN)
+      .map(
+        (field): Row => ({
+          ...field,
+          kind: field.name,
+          text: field.value,
+          filters: (
+            <>
+              <FilterButton field={field} />
+              <FilterButton field={field} without />
+            </>
+          ),
+        }),
+      ),
   };
 }
 
 export function CountsDialog() {
   const { bars = [], state } = volume.value ?? {};
-  const heads = state === "bytes" ? ["bytes"] : SHOWN_LEVELS.map(levelName);
+  const layers = volume.value ? chartLayers(volume.value) : [];
+  const heads = state === "bytes" ? ["bytes"] : layers.map(({ name }) => shownShort(name, 24));
   return (
     <Dialog title="Lines over time">
       <Table name="Bars" heads={["From", ...heads.map((head) => `#${head}`)]}>
@@ -109,7 +160,7 @@ export function CountsDialog() {
             </td>
             {(state === "bytes"
               ? [sizeText(bar.bytes)]
-              : SHOWN_LEVELS.map((level) => countText(bar.levels[level]))
+              : layers.map(({ counts }) => countText(counts[index]!))
             ).map((text, column) => (
               <td class="number" key={column}>
                 {text}

@@ -4,7 +4,7 @@
  */
 import { isRange, LAST_HOUR, type TimeRange } from "./time-range.ts";
 
-export const SCREENS = ["search", "storage", "deletes", "server"] as const;
+export const SCREENS = ["overview", "search", "alerts", "storage", "deletes", "server"] as const;
 export type Screen = (typeof SCREENS)[number];
 
 export interface Column {
@@ -26,6 +26,10 @@ export interface View {
   /** A line that is marked: its moment, and a hash of its text. */
   readonly line: string;
   readonly tenant: string;
+  /** Seconds between bars or points; 0 is automatic. */
+  readonly step: number;
+  /** The label that groups the overview or the histogram; "" for the default. */
+  readonly by: string;
 }
 
 export function readAddress(hash: string): View {
@@ -34,7 +38,9 @@ export function readAddress(hash: string): View {
   const range = { from: text("from"), to: text("to") };
   const screen = SCREENS.find((each) => each === text("screen"));
   return {
-    screen: screen ?? "search",
+    screen: screen ?? defaultScreen(text("q")),
+    step: Number(text("step")) || 0,
+    by: /^\w+$/.test(text("by")) ? text("by") : "",
     query: text("q"),
     range: isRange(range) ? range : LAST_HOUR,
     columns: text("cols")
@@ -50,12 +56,14 @@ export function readAddress(hash: string): View {
 
 export function printAddress(view: View): string {
   const parts: [name: string, value: string, isSaid: boolean][] = [
-    ["screen", view.screen, view.screen !== "search"],
+    ["screen", view.screen, view.screen !== defaultScreen(view.query)],
     ["tenant", view.tenant, view.tenant !== ""],
     ["q", view.query, view.query !== ""],
     ["from", view.range.from, true],
     ["to", view.range.to, true],
     ["cols", view.columns.map(printColumn).join(","), view.columns.length > 0],
+    ["step", String(view.step), view.step > 0],
+    ["by", view.by, view.by !== ""],
     ["wrap", "1", view.isWrapped],
     ["order", "oldest", view.oldestFirst],
     ["line", view.line, view.line !== ""],
@@ -64,6 +72,10 @@ export function printAddress(view: View): string {
     .filter(([, , isSaid]) => isSaid)
     .map(([name, value]) => `${name}=${escaped(value)}`)
     .join("&")}`;
+}
+
+function defaultScreen(query: string): Screen {
+  return query === "" ? "overview" : "search";
 }
 
 /** One name or several. It goes into headers, and into commands that people copy. */

@@ -13,6 +13,7 @@ export type DialogName =
   | "DownloadDialog"
   | "ExplainDialog"
   | "FieldsDialog"
+  | "HistoryDialog"
   | "KeysDialog"
   | "PlainDialog"
   | "SavedDialog"

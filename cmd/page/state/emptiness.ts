@@ -1,9 +1,11 @@
 /** Why a search found nothing, so that the page can offer the next step. */
+import { ALL_STREAMS } from "../../../core/model/matcher.ts";
 import { postJson } from "./api.ts";
-import { labelNames } from "./every-stream.ts";
+import { labelNames } from "./label-names.ts";
 import { selectorOf } from "./query-edit.ts";
-import type { Searched } from "./search.ts";
 import { type Bounds, nowNs } from "./time-range.ts";
+
+type LogQuery = Bounds & { readonly query: string };
 
 export type Emptiness =
   /** The server has no lines at all. */
@@ -24,8 +26,12 @@ export interface StageLines {
 /** A querier looks no further back in one query than its limits let it; this is within Loki's. */
 const LOOK_BACK = 30n * 86_400_000_000_000n;
 
+export const MINUTE = 60_000_000_000n;
+/** The start of the year 2000. */
+const OLDEST = 946_684_800_000_000_000n;
+
 export async function reasonFor(
-  asked: Searched,
+  asked: LogQuery,
   signal: AbortSignal,
 ): Promise<Emptiness | undefined> {
   const selector = selectorOf(asked.query);
@@ -53,7 +59,7 @@ interface Explained {
 
 /** Lines in the time that is searched, and those that each stage leaves. */
 async function stagesOf(
-  { query, start, end }: Searched,
+  { query, start, end }: LogQuery,
   signal: AbortSignal,
 ): Promise<readonly StageLines[]> {
   const parameters = { query, start: String(start), end: String(end), analyze: true };
@@ -82,4 +88,19 @@ async function newestOf(
 async function hasStreams(signal: AbortSignal): Promise<boolean> {
   const end = nowNs();
   return (await labelNames({ start: end - LOOK_BACK, end }, signal)).length > 0;
+}
+
+/** The day up to the newest line, looking back month by month through the index; undefined if there is none. */
+export async function findOlderLines(
+  progress: (time: bigint) => void,
+  signal: AbortSignal,
+): Promise<Bounds | undefined> {
+  for (let end = nowNs(); end > OLDEST; end -= LOOK_BACK) {
+    progress(end);
+    const newest = await newestOf(ALL_STREAMS, { start: end - LOOK_BACK, end }, signal);
+    if (newest === undefined) continue;
+    const after = (BigInt(newest) / MINUTE + 1n) * MINUTE;
+    return { start: after - 1440n * MINUTE, end: after };
+  }
+  return undefined;
 }

@@ -1,13 +1,15 @@
 /** Finds a text in the loaded lines, and says what is highlighted in them. */
+
 import { computed, signal } from "@preact/signals";
 import { lex } from "../../../core/logql/syntax/lexer.ts";
 import { STRING, TOKEN_NAMES } from "../../../core/logql/syntax/tokens.ts";
 import { say } from "./notice.ts";
+import { escapeRegex } from "./query-edit.ts";
 import { goToNext, rows } from "./rows.ts";
 import { searched } from "./search.ts";
 
 export const sought = signal("");
-const pattern = computed(() => new RegExp(literal(sought.value), "i"));
+const pattern = computed(() => new RegExp(escapeRegex(sought.value), "i"));
 
 export const foundCount = computed(() => {
   const { value: wanted } = pattern;
@@ -21,18 +23,25 @@ export async function findNext(step: 1 | -1): Promise<void> {
     say("no other match among the loaded lines");
 }
 
-/** What is sought, or else what the query's `|=` ask for; as one group. */
+/** What is sought, or else what the query's line filters ask for; as one group. */
 export const highlighted = computed(() => {
-  if (sought.value !== "") return new RegExp(`(${literal(sought.value)})`, "i");
-  const words = lex(searched.value?.query ?? "")
-    .tokens.filter(
-      ({ kind, text }, at, all) =>
-        kind === STRING && text !== "" && TOKEN_NAMES[all[at - 1]?.kind ?? 0] === "|=",
+  if (sought.value !== "") return new RegExp(`(${escapeRegex(sought.value)})`, "i");
+  const { tokens } = lex(searched.value?.query ?? "");
+  let operator = "";
+  let flags = "";
+  const words = tokens.flatMap(({ kind, text }) => {
+    if (kind !== STRING && TOKEN_NAMES[kind] !== "or") operator = TOKEN_NAMES[kind]!;
+    if (kind !== STRING || text === "") return [];
+    if (operator === "|=") return escapeRegex(text);
+    // Only alternatives of literals: any other expression could make the browser backtrack for ever.
+    const literals = text.replace("(?i)", "");
+    if (
+      operator !== "|~" ||
+      /[\\^$.*+?()[\]{}]|^\||\|\||\|$|^$/.test(literals.replace(/\\\W/g, "x"))
     )
-    .map(({ text }) => literal(text));
-  return words.length === 0 ? undefined : new RegExp(`(${words.join("|")})`);
+      return [];
+    if (literals !== text) flags = "i";
+    return literals;
+  });
+  return words.length === 0 ? undefined : new RegExp(`(${words.join("|")})`, flags);
 });
-
-function literal(text: string): string {
-  return text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
-}

@@ -1,37 +1,34 @@
-/** A stage that leaves out the lines of a level. Lines tell their level in three ways, and each needs its own stage. */
-import { LEVEL_NAMES, LEVEL_WORDS } from "../../../core/model/levels.ts";
-import { LEVEL_FIELD, LEVEL_LABELS, type Level, levelNamed } from "../text/level.ts";
-import type { Line } from "./line.ts";
+/** The stage that filters by level. It uses the level that the chart counts and the list shows. */
+import { DETECTED_LEVEL, LEVEL_NAMES } from "../../../core/model/levels.ts";
+import { DETECT_LEVEL_STAGE } from "../../../core/model/line-level.ts";
+import { type Level, levelNamed, SHOWN_LEVELS } from "../text/level.ts";
+import { withStage } from "./query-edit.ts";
 
-/** The one that the query has. */
-export function hidingStageIn(query: string, level: Level): string | undefined {
-  const { byLabel, byField, byWord } = stagesOf(level);
-  return [...LEVEL_LABELS.map(byLabel), byField, byWord].find((stage) => query.includes(stage));
+/** Every proper, non-empty subset of the levels. */
+const SUBSETS = Array.from({ length: 2 ** SHOWN_LEVELS.length - 2 }, (_, index) =>
+  SHOWN_LEVELS.filter((_, bit) => (index + 1) & (1 << bit)),
+);
+
+/** The levels that the query's level filter lets through. */
+export function selectedLevels(query: string): readonly Level[] {
+  return SUBSETS.find((levels) => query.includes(filterStage(levels))) ?? SHOWN_LEVELS;
 }
 
-/** The most exact one that fits these lines. */
-export function hidingStage(level: Level, lines: readonly Line[]): string {
-  const { byLabel, byField, byWord } = stagesOf(level);
-  const known = lines.filter((line) => line.level !== "none");
-  if (known.length === 0) return byWord;
-  const label = LEVEL_LABELS.find((name) =>
-    known.every(
-      ({ labels: { stream, metadata, parsed } }) => stream[name] ?? metadata[name] ?? parsed[name],
-    ),
+/** Replaces the level filter; all levels, or none, remove it. `isStored`: every line has `detected_level`. */
+export function withLevels(query: string, levels: readonly Level[], isStored: boolean): string {
+  const bare = query
+    .replace(` ${filterStage(selectedLevels(query))}`, "")
+    .replace(` ${DETECT_LEVEL_STAGE}`, "");
+  if (levels.length === 0 || levels.length === SHOWN_LEVELS.length) return bare;
+  const detects = !isStored || query.includes(DETECT_LEVEL_STAGE);
+  return withStage(detects ? withStage(bare, DETECT_LEVEL_STAGE) : bare, filterStage(levels));
+}
+
+function filterStage(levels: readonly Level[]): string {
+  // "No level" is any other value, so a set that has it is written as the exclusion of the rest.
+  const excludes = levels.includes("none");
+  const names = [...LEVEL_NAMES.keys()].filter(
+    (name) => levels.includes(levelNamed(name)) !== excludes,
   );
-  if (label !== undefined) return byLabel(label);
-  return known.every(({ text }) => LEVEL_FIELD.test(` ${text.slice(0, 512)}`)) ? byField : byWord;
-}
-
-function stagesOf(level: Level) {
-  // Lines without a level go when only those with one stay.
-  const isNone = level === "none";
-  const words = (names: ReadonlyMap<string, string>) =>
-    [...names.keys()].filter((name) => isNone || levelNamed(name) === level).join("|");
-  const filter = isNone ? "|~" : "!~";
-  return {
-    byLabel: (label: string) => `| ${label}${isNone ? "=~" : "!~"}"(?i)(${words(LEVEL_NAMES)})"`,
-    byField: `${filter} \`(?i)(level|lvl|severity)\\W+(${words(LEVEL_NAMES)})\\b\``,
-    byWord: `${filter} \`(?i)\\b(${words(LEVEL_WORDS)})\\b\``,
-  };
+  return `| ${DETECTED_LEVEL}${excludes ? "!~" : "=~"}"(?i)(${names.join("|")})"`;
 }

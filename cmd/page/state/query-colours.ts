@@ -1,4 +1,6 @@
 /** The query as the server's lexer reads it: what each piece of the text is, for its colour, and what is wrong. */
+
+import { nearest } from "../../../core/config/nearest.ts";
 import { lex } from "../../../core/logql/syntax/lexer.ts";
 import { MessageTable } from "../../../core/logql/syntax/message-table.ts";
 import { OUR_TABLE } from "../../../core/logql/syntax/messages.gen.ts";
@@ -13,6 +15,7 @@ import {
   TOKEN_NAMES,
   type Token,
 } from "../../../core/logql/syntax/tokens.ts";
+import { maskVariables } from "./query-variables.ts";
 
 export type PieceKind = "plain" | "name" | "string" | "number" | "word" | "sign" | "wrong";
 
@@ -36,7 +39,7 @@ export const table = new MessageTable(OUR_TABLE);
 const NUMBERS = [NUMBER, DURATION, BYTES, RANGE];
 
 export function checkQuery(text: string): Checked {
-  const { tokens, error } = lex(text);
+  const { tokens, error } = lex(maskVariables(text));
   const stop = table.run(tokens);
   const wrong = stop === undefined ? undefined : tokens[stop.index];
   const problemAt = wrong?.offset ?? error?.offset ?? -1;
@@ -48,8 +51,27 @@ export function checkQuery(text: string): Checked {
           .filter((kind) => kind !== END)
           .map(wordOf);
   const problem =
-    wrong !== undefined ? wrongText(wrong, expected) : error === undefined ? "" : error.reason;
+    wrong !== undefined
+      ? (misspelling(tokens, stop!.index) ?? wrongText(wrong, expected))
+      : error === undefined
+        ? ""
+        : error.reason;
   return { pieces: piecesOf(text, { tokens, problemAt }), tokens, problem, problemAt, expected };
+}
+
+/** A mistyped stage reads as a label name, so the parser stops one token later. */
+function misspelling(tokens: readonly Token[], stop: number): string | undefined {
+  for (const at of [stop - 1, stop]) {
+    const token = tokens[at];
+    if (token?.kind !== IDENTIFIER) continue;
+    const keywords = table
+      .following(tokens.slice(0, at))
+      .map(wordOf)
+      .filter((word) => /^\w+$/.test(word));
+    const meant = nearest(token.text, keywords);
+    if (meant && meant !== token.text) return `unknown word ${token.text}: did you mean ${meant}?`;
+  }
+  return undefined;
 }
 
 function wrongText({ kind, text }: Token, expected: readonly string[]): string {

@@ -1,4 +1,5 @@
 /** Edits of a query: the server's own parser and stages say whether they select what they claim. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -6,11 +7,13 @@ import { parseQuery } from "../../../core/logql/syntax/parse.ts";
 import { Served } from "../../../fixtures/http/served.ts";
 import { levelOf, SHOWN_LEVELS } from "../text/level.ts";
 import { spotAt } from "./completion.ts";
-import { hidingStage, hidingStageIn } from "./level-filter.ts";
+import { selectedLevels, withLevels } from "./level-filter.ts";
 import { fieldsInText } from "./line-fields.ts";
-import { isPlain, plainQuery } from "./plain-search.ts";
+import { isPlain, splitInput, translate } from "./plain-search.ts";
 import { checkQuery } from "./query-colours.ts";
-import { countedBy, toggledStage, withFilter } from "./query-edit.ts";
+import { countedBy, withFilter } from "./query-edit.ts";
+import { expandVariables } from "./query-variables.ts";
+import { isSummable } from "./series.ts";
 
 const ALL = '{app="a"}';
 const QUERIES = [
@@ -78,36 +81,97 @@ test("withFilter() puts a stream's label between the braces, and the rest before
     withFilter(query, { name: "app", value: "a", origin });
   assert.equal(edited('{app=~".+"} |= "x"', "stream"), '{app="a"} |= "x"');
   assert.equal(edited('{myapp="a"}', "stream"), '{myapp="a", app="a"}');
-  assert.equal(edited('rate({b="c"}[1m])', "json"), 'rate({b="c"} | json | app="a" [1m])');
+  assert.equal(edited('rate({b="c"}[1m])', "json"), 'rate({b="c"} | json | logfmt | app="a" [1m])');
 });
 
-test("hidingStage() leaves out one level, and can be taken back", async () => {
-  for (const texts of [
-    ['level=error msg="no info"', '{"level":"INFO"}', "lvl=wrn a=b", "plain"],
-    ["[ERROR] a", "INFO b", "terror"],
-  ]) {
-    const find = await given(texts);
-    const lines = texts.map((text) => ({
-      time: "1",
-      text,
-      level: levelOf(text),
-      labels: { stream: {}, metadata: {}, parsed: {} },
-    }));
-    for (const level of SHOWN_LEVELS) {
-      const query = toggledStage(ALL, hidingStage(level, lines));
+test("withLevels() selects by the level that is shown, and can be taken back", async () => {
+  const texts = [
+    'level=error msg="no info"',
+    '{"level":"INFO"}',
+    "lvl=wrn a=b",
+    "ERROR no user info",
+    "\x1b[1mFATAL\x1b[0m",
+    "INFO b",
+    "terror",
+  ];
+  const find = await given(texts);
+  for (const level of SHOWN_LEVELS) {
+    for (const levels of [[level], SHOWN_LEVELS.filter((each) => each !== level)]) {
+      const query = withLevels(ALL, levels, false);
       assert.deepEqual(
         await find(query),
-        texts.filter((text) => levelOf(text) !== level),
+        texts.filter((text) => levels.includes(levelOf(text))),
       );
-      assert.equal(toggledStage(query, hidingStageIn(query, level)!), ALL);
+      assert.deepEqual(selectedLevels(query), levels);
+      assert.equal(withLevels(query, SHOWN_LEVELS, true), ALL);
     }
   }
+});
+
+const toLogql = (text: string, previous?: string) =>
+  translate(splitInput(text, previous), async (name) => name === "app");
+
+test("the search box takes words, alternatives, comparisons and stages", async () => {
+  const texts = [
+    "Failed password",
+    '{"status":502,"http":{"path":"/a"},"msg":"timeout"}',
+    "status=500 expired took=2s",
+    "status=none List<String>",
+    "status=200 failed (a.b)",
+  ];
+  const find = await given(texts);
+  const previous = `${ALL} | app="a"`;
+  for (const [text, ...wanted] of [
+    ["*", 0, 1, 2, 3, 4],
+    ["failed password", 0],
+    ["Failed", 0],
+    ['failed AND NOT "failed pass"', 4],
+    ["(a.b)", 4],
+    ["List<String>", 3],
+    [`${ALL} timeout`, 1],
+    [`${ALL} | drop x -status`, 0],
+    ['|= "timeout"', 1],
+    ["timeout OR expired", 1, 2],
+    ["list OR Failed", 0, 3],
+    ["app=a expired", 2],
+    ["app=b"],
+    ["status>=500", 1, 2],
+    ["status >= 500", 1, 2],
+    ["-status>=500", 4],
+    ["status>500 OR status=none", 1, 3],
+    ["took>1.5s OR http.path=/a", 1, 2],
+    [`${previous} status>=500`, 1, 2],
+    [`${previous} or app="b"`, 0, 1, 2, 3, 4],
+  ] as const) {
+    assert.deepEqual(
+      await find(await toLogql(text, previous)),
+      wanted.map((at) => texts[at]),
+      text,
+    );
+  }
+  assert.equal(await toLogql("app=a"), ALL);
+  await assert.rejects(toLogql("a OR b=c"), /OR joins/);
+});
+
+test("any words become valid LogQL", async () => {
+  const unit = fc.constantFrom(...'" ` \\ # a B 1 = - ( [ * . 😀 by'.split(" "), " ", " NOT ");
+  for (const text of fc.sample(fc.string({ unit, maxLength: 10 }), { seed: 1, numRuns: 150 }))
+    assert.equal(parseQuery(await toLogql(text)).kind, "log", text);
+});
+
+test("typos get a suggestion, Grafana's variables a value, and overlapping windows no sum", () => {
+  assert.match(checkQuery(`${ALL} | jsn`).problem, /did you mean json\?/);
+  assert.match(checkQuery(`cont_over_time(${ALL}[1m])`).problem, /did you mean count_over_time/);
+  const pasted = `sum(count_over_time(${ALL} |= "$__auto" [$__auto]))`;
+  assert.equal(checkQuery(pasted).problem, "");
+  const query = expandVariables(pasted, 60, 3600);
+  assert.equal(query, `sum(count_over_time(${ALL} |= "$__auto" [60s]))`);
+  assert.deepEqual([isSummable(query, 60), isSummable(query, 30)], [true, false]);
 });
 
 test("words are told from LogQL", () => {
   for (const text of ["", "connect()", '"{a"', "rate limit"]) assert.ok(isPlain(text), text);
   for (const text of ["{", "vector(1)", "sum by (a"]) assert.ok(!isPlain(text), text);
-  assert.equal(plainQuery('a "b c" -d', ALL), `${ALL} |= "a" |= "b c" != "d"`);
 });
 
 test("whatever is typed is coloured letter for letter, and can be completed", () => {

@@ -1,4 +1,5 @@
 /** Changes the text of a query as a person would: a filter more, the rest as it was. */
+
 import { quote } from "../../../core/golang/quote.ts";
 import { lex } from "../../../core/logql/syntax/lexer.ts";
 import {
@@ -9,7 +10,9 @@ import {
   TOKEN_NAMES,
   type Token,
 } from "../../../core/logql/syntax/tokens.ts";
-import type { Field, Origin } from "./line-fields.ts";
+import { DETECTED_LEVEL } from "../../../core/model/levels.ts";
+import { ALL_LABEL } from "../../../core/model/matcher.ts";
+import type { Field } from "./line-fields.ts";
 
 interface Pipeline {
   readonly tokens: readonly Token[];
@@ -36,34 +39,55 @@ export function withFilter(
   return withStage(parsed.query, `| ${parsed.label}${operator}${quote(value)}`);
 }
 
-const PARSERS: Readonly<Partial<Record<Origin, readonly string[]>>> = {
-  json: ["json"],
-  logfmt: ["logfmt"],
-  both: ["json", "logfmt"],
-};
+/** Only lines whose field has one of the values. */
+export function withAnyValue(
+  query: string,
+  field: Omit<Field, "value">,
+  values: readonly string[],
+): string {
+  const { name, origin } = field;
+  const pipeline = pipelineOf(query);
+  if (pipeline && origin === "stream") {
+    const filter = `${name}=~${quote(values.map(escapeRegex).join("|"))}`;
+    return withMatcher(query, pipeline, { name, filter, without: false });
+  }
+  const parsed = withParser(query, field);
+  return withStage(
+    parsed.query,
+    `| ${values.map((value) => `${parsed.label}=${quote(value)}`).join(" or ")}`,
+  );
+}
+
+export function escapeRegex(text: string): string {
+  return text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
+}
+
+export const DROP_ERRORS = "| drop __error__, __error_details__";
 
 /** The query with what makes a label of the field, and that label: a word of LogQL such as `offset` cannot be one. */
-function withParser(
+export function withParser(
   query: string,
   { name, origin }: Omit<Field, "value">,
 ): { query: string; label: string } {
   const pipeline = pipelineOf(query);
-  let label = name;
-  for (const parser of PARSERS[origin] ?? []) {
-    if (RESERVED.has(name.toLowerCase())) {
-      label = `${name}_`;
-      query = withStage(query, `| ${parser} ${label}=${quote(name)}`);
-    } else if (pipeline && !hasStage(pipeline, parser)) query = withStage(query, `| ${parser}`);
+  if (!pipeline || origin === "stream" || name === DETECTED_LEVEL) return { query, label: name };
+  const isReserved = RESERVED.has(name.toLowerCase());
+  const label = isReserved ? `${name}_` : name;
+  // Both parsers, wherever this line had the field: other lines may have it in the other format.
+  for (const parser of ["json", "logfmt"]) {
+    if (!hasStage(pipeline, parser)) query = withStage(query, `| ${parser}`);
   }
-  return { query, label };
+  return {
+    query: isReserved ? withStage(query, `| label_format ${label}="{{.${name}}}"`) : query,
+    label,
+  };
 }
 
 /** Numbers instead of lines: how many have each value of a field. */
 export function countedBy(lines: string, field: Omit<Field, "value">, range: string): string {
   const { query, label } = withParser(lines, field);
   // Lines that a parser cannot read would end a count with an error.
-  const sound =
-    query === selectorOf(query) ? query : withStage(query, "| drop __error__, __error_details__");
+  const sound = query === selectorOf(query) ? query : withStage(query, DROP_ERRORS);
   return `sum by (${label}) (count_over_time(${sound} [${range}]))`;
 }
 
@@ -75,7 +99,11 @@ export function toggledStage(query: string, stage: string): string {
 /** More text behind the last stage: ` |= "timeout"`. */
 export function withStage(query: string, stage: string): string {
   const pipeline = pipelineOf(query);
-  return pipeline === undefined ? query : insert(query, pipeline, ` ${stage}`);
+  if (pipeline === undefined) return query;
+  // After `| drop name`, `!= "x"` would be read as a condition on that name.
+  const isAmbiguous =
+    stage.startsWith("!") && pipeline.tokens[pipeline.end - 1]!.kind === IDENTIFIER;
+  return insert(query, pipeline, `${isAmbiguous ? ' |= ""' : ""} ${stage}`);
 }
 
 /** Every line that the selector has. */
@@ -131,7 +159,12 @@ function withMatcher(
   for (let index = open + 1; index < close && !without; index++) {
     const [token, operator, , next] = tokens.slice(index, index + 4);
     // What was asked for before under this name gives way.
-    if (token?.text !== name || !["=", "=~"].includes(nameOf(operator))) continue;
+    if (
+      !token ||
+      ![name, ALL_LABEL].includes(token.text) ||
+      !["=", "=~"].includes(nameOf(operator))
+    )
+      continue;
     const until = nameOf(next) === "," || nameOf(next) === "}" ? next!.offset : undefined;
     if (until !== undefined) return query.slice(0, token.offset) + filter + query.slice(until);
   }

@@ -1,10 +1,13 @@
 /** The search and its answer: lines page by page, numbers, or a tail. A new search ends all requests of the last. */
+
 import { batch, computed, signal } from "@preact/signals";
 import { postJson, problemOf } from "./api.ts";
 import { type Cost, learnSpeed } from "./cost.ts";
 import { linePortions } from "./fetch-lines.ts";
 import { type Line, LineReader, type Names } from "./line.ts";
-import { type Bounds, stepSeconds } from "./time-range.ts";
+import { expandVariables } from "./query-variables.ts";
+import { allowedSteps, type Bounds, stepSeconds } from "./time-range.ts";
+import { view } from "./view.ts";
 
 /** Lines of one request; most lines, and characters of them, that are held. */
 const PAGE_LINES = 1000;
@@ -135,7 +138,7 @@ async function loadLines(
 
 async function loadNumbers(asked: Searched): Promise<void> {
   const { query, start, end } = asked;
-  const step = numbersStep(asked);
+  const step = chartStep(asked);
   const answer = await postJson<{ data: { result: Series[] }; warnings?: string[] }>(
     "loki/api/v1/query_range",
     { query, start, end, step },
@@ -145,7 +148,17 @@ async function loadNumbers(asked: Searched): Promise<void> {
   warnings.value = answer.warnings ?? [];
 }
 
-/** Seconds between two points. */
-export function numbersStep(bounds: Bounds): number {
-  return stepSeconds(bounds, 200);
+/** Seconds between two points or bars: the user's choice if it suits the range. */
+export function chartStep(bounds: Bounds, stepsMax = 200): number {
+  const { step } = view.value;
+  return allowedSteps(bounds).includes(step) ? step : stepSeconds(bounds, stepsMax);
+}
+
+/** The query as the server gets it. */
+export function resolveQuery(query: string, bounds: Bounds): string {
+  return expandVariables(
+    query,
+    chartStep(bounds),
+    Math.ceil(Number(bounds.end - bounds.start) / 1e9),
+  );
 }

@@ -1,9 +1,11 @@
 /** The answer of a metric query as columns over the same times, and the way from a point back to its lines. */
+
 import { parsePromDuration } from "../../../core/golang/duration.ts";
+import { quote } from "../../../core/golang/quote.ts";
 import { lex } from "../../../core/logql/syntax/lexer.ts";
 import { RANGE, TOKEN_NAMES } from "../../../core/logql/syntax/tokens.ts";
 import type { Names } from "./line.ts";
-import { linesOf, selectorFor, withFilter } from "./query-edit.ts";
+import { linesOf, selectorFor, withStage } from "./query-edit.ts";
 import type { Series } from "./search.ts";
 import { type Bounds, nsOfSeconds } from "./time-range.ts";
 
@@ -54,6 +56,17 @@ export function tableOf(
   };
 }
 
+/** Whether the points add up to a total: counts or sums over windows that neither overlap nor leave gaps. */
+export function isSummable(query: string, step: number): boolean {
+  const { tokens } = lex(query);
+  const ranges = tokens.filter(({ kind }) => kind === RANGE);
+  return (
+    /^(sum\s*((by|without)\s*\([^)]*\))?\s*\(\s*)?(count|bytes|sum)_over_time\b/.test(query) &&
+    ranges.length === 1 &&
+    parsePromDuration(ranges[0]!.text) === nsOfSeconds(step)
+  );
+}
+
 /** The lines of the query's first selector that went into a point of a series. */
 export function linesBehind(
   query: string,
@@ -70,7 +83,7 @@ export function linesBehind(
     const end =
       nsOfSeconds(seconds) + 1n - (hasOffset ? parsePromDuration(tokens[at + 2]!.text) : 0n);
     const narrowed = Object.entries(labels).reduce(
-      (text, [name, value]) => withFilter(text, { name, value, origin: "parsed" }),
+      (text, [name, value]) => withStage(text, `| ${name}=${quote(value)}`),
       lines,
     );
     return { query: narrowed, start: end - parsePromDuration(tokens[at]!.text), end };

@@ -52,3 +52,8 @@ export function may(access: Access): boolean {
 export function isSeveral(): boolean {
   return view.value.tenant.includes("|");
 }
+
+/** Whether a query may run without the user's consent. */
+export function isWithinBudget({ bytes }: { bytes: number }, bytesMax = Infinity): boolean {
+  return bytes <= Math.min(bytesMax, session.value?.ask_above_bytes ?? Infinity);
+}

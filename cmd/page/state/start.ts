@@ -14,7 +14,7 @@ export async function start(): Promise<void> {
   const { query, line } = view.value;
   closeDialog();
   const signal = forget();
-  draft.value = query;
+  draft.value = view.value.screen === "overview" ? "" : query;
   try {
     await loadSession();
   } catch (error) {

@@ -1,21 +1,22 @@
 /** Steps from one search to the next: what buttons and keys do. */
+
 import { signal } from "@preact/signals";
-import { quote } from "../../../core/golang/quote.ts";
 import { COLUMN_WIDTH } from "./address.ts";
 import { problemOf } from "./api.ts";
 import { costOf, highCost } from "./cost.ts";
 import { closeDialog, openDialog } from "./dialog.ts";
-import { everyStream } from "./every-stream.ts";
+import { addToHistory } from "./history.ts";
+import { labelNames } from "./label-names.ts";
 import type { Field } from "./line-fields.ts";
 import { say } from "./notice.ts";
-import { isPlain, plainQuery } from "./plain-search.ts";
+import { splitInput, translate } from "./plain-search.ts";
 import { givesLines } from "./query-colours.ts";
-import { selectorOf, withFilter } from "./query-edit.ts";
-import { fail, forget, isLive, phase, search } from "./search.ts";
-import { isSeveral, session } from "./session.ts";
+import { selectorOf, withFilter, withStage } from "./query-edit.ts";
+import { fail, forget, isLive, phase, resolveQuery, search } from "./search.ts";
+import { isSeveral, isWithinBudget } from "./session.ts";
 import { type Bounds, boundsOf, LAST_HOUR, nowNs, range, type TimeRange } from "./time-range.ts";
 import { show, view } from "./view.ts";
-import { loadVolume } from "./volume.ts";
+import { loadStreamLabels, loadVolume } from "./volume.ts";
 
 /** The text as it is being written; the address has it once it has run. */
 export const draft = signal(view.value.query);
@@ -39,41 +40,47 @@ export async function run({
   closeDialog();
   try {
     const typed = ofAddress ? view.value.query : draft.value;
-    const query = await logQlOf(typed, signal);
+    const written = await logQlOf(typed, signal);
     signal.throwIfAborted();
     // The reader may be writing the next one by now.
-    if (draft.value === typed) draft.value = query;
-    show({ screen: "search", query, ...(!ofAddress && { line: "" }) }, { replace: ofAddress });
-    const kind = !givesLines(query) ? "numbers" : live ? "live" : "lines";
+    if (draft.value === typed) draft.value = written;
+    show(
+      { screen: "search", query: written, ...(!ofAddress && { line: "" }) },
+      { replace: ofAddress },
+    );
+    const kind = !givesLines(written) ? "numbers" : live ? "live" : "lines";
     const bounds = boundsOf(kind === "live" ? LAST_HOUR : view.value.range, nowNs());
+    const query = resolveQuery(written, bounds);
     const cost = await costOf(query, bounds, signal);
+    addToHistory(written);
     // Without filters the first page is there at once, however much lies behind it.
     const isCheap = kind === "live" || query === selectorOf(query);
-    if (!atAnyCost && !isCheap && cost.bytes > (session.value?.ask_above_bytes ?? Infinity)) {
+    if (!atAnyCost && !isCheap && !isWithinBudget(cost)) {
       highCost.value = cost;
       phase.value = "idle";
       return openDialog("CostDialog");
     }
     await search({ ...bounds, kind, query, cost, oldestFirst: view.value.oldestFirst });
-    if (kind === "lines") void loadVolume();
+    if (kind === "lines") void Promise.all([loadVolume(), loadStreamLabels()]);
   } catch (error) {
     if (!signal.aborted) fail(problemOf(error));
   }
 }
 
-/** Words become filters on all streams. */
 export async function logQlOf(text: string, signal?: AbortSignal): Promise<string> {
-  if (!isPlain(text)) return text.trim();
-  const within = (time: TimeRange) => everyStream(boundsOf(time, nowNs()), signal);
-  // A month may be more than the server's limits allow.
-  const earlier = () => within({ from: "now-30d", to: "now" }).catch(() => undefined);
-  return plainQuery(text, (await within(view.value.range)) ?? (await earlier()) ?? '{app=~".+"}');
+  const input = splitInput(text, view.value.query);
+  const bounds = boundsOf(view.value.range, nowNs());
+  return await translate(input, async (name) => {
+    const query = selectorOf(input.logql)!;
+    if (!(await labelNames({ ...bounds, query }, signal)).includes(name)) return false;
+    const lacking = `{${name}="", ${query.slice(1)}`;
+    return (await labelNames({ ...bounds, query: lacking }, signal)).length === 0;
+  });
 }
 
 export function switchLive(): void {
   if (isSeveral()) say("Live follows one tenant: choose one");
-  else if (!isPlain(draft.value) && !givesLines(draft.value))
-    say("Live follows lines, not numbers");
+  else if (!givesLines(splitInput(draft.value).logql)) say("Live follows lines, not numbers");
   else void run({ live: !isLive.value });
 }
 
@@ -96,15 +103,8 @@ export function setQuery(text: string): void {
   void run();
 }
 
-/** Everything that has this value, whatever the stream: one request in all services. */
-export async function findEverywhere(field: Field): Promise<void> {
-  try {
-    const all = await logQlOf("");
-    const isInText = field.origin !== "stream" && field.origin !== "metadata";
-    setQuery(isInText ? `${all} |= ${quote(field.value)}` : withFilter(all, field));
-  } catch (error) {
-    fail(problemOf(error));
-  }
+export function addStage(stage: string): void {
+  setQuery(withStage(view.value.query, stage));
 }
 
 export function switchColumn(name: string): void {
@@ -121,7 +121,7 @@ export function switchColumn(name: string): void {
 export function setRange(range: TimeRange, zooms: readonly TimeRange[] = []): void {
   zoomedFrom.value = zooms;
   show({ range });
-  void run({ live: false });
+  if (view.value.screen === "search") void run({ live: false });
 }
 
 export function zoom(bounds: Bounds): void {

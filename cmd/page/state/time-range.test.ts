@@ -10,6 +10,12 @@ test("readRange() takes times as people type and paste them, and as the page sho
   for (const [typed, shown] of [
     ["14:05", "14:00 – 14:10"],
     ["17:05", "2026-12-17 17:00 – 17:10"],
+    ["now-6h", "Last 6 hours"],
+    ["now-6h to now", "Last 6 hours"],
+    ["now-6h to now-1h", "10:00 – 15:00"],
+    ["[Mon Dec 05 19:15:00 2005]", "2005-12-05 19:10 – 19:20"],
+    ["Mon Dec  5 19:15:00 UTC 2005", "2005-12-05 19:10 – 19:20"],
+    ["Mon, 05 Dec 2005 19:15:00 GMT", "2005-12-05 19:10 – 19:20"],
     ["3d", "Last 3 days"],
     ["-15m", "Last 15 minutes"],
     ["1h30m", "Last 1h30m"],
@@ -44,5 +50,5 @@ test("an address gives back the view that it was made of", () => {
 
 test("what an address has wrong is left out", () => {
   const { range, tenant, screen } = readAddress("#from=&to=now&tenant=a;rm&screen=x&cols=%25");
-  assert.deepEqual([range, tenant, screen], [LAST_HOUR, "", "search"]);
+  assert.deepEqual([range, tenant, screen], [LAST_HOUR, "", "overview"]);
 });

@@ -33,7 +33,9 @@ export function readRange(
   text: string,
   { zone, now }: { zone: Zone; now: bigint },
 ): TimeRange | undefined {
-  const words = ofLogStamp(text.trim().toLowerCase());
+  const words = ofLogStamp(text.trim().toLowerCase())
+    .replace(/\bnow ?- ?(?=\d)/g, "-")
+    .replace(/^(-\w+) to now$/, "$1");
   const back = /^(?:last |-)?(\d+) ?([a-z]+)$/.exec(words);
   if (back !== null) return lastOf(`${back[1]}${UNITS[back[2]!] ?? back[2]}`);
   if (/^(last |-)?(\d+[smhdw])+$/.test(words)) return lastOf(words.replace(/^\D+/, ""));
@@ -49,9 +51,14 @@ export function readRange(
   return range({ start: start - AROUND, end: start + AROUND });
 }
 
-/** `[18/dec/2026:14:05:02 +0000]` as people would write it. */
+/** `[18/dec/2026:14:05:02 +0000]`, `[mon dec 05 19:15:57 2005]` and `mon, 05 dec 2005 19:15:57 gmt` as people would write it. */
 function ofLogStamp(text: string): string {
-  return text.replace(/^["[]|["\]]$/g, "").replace(/^(\d\d)\/([a-z]{3})\/(\d{4}):/, "$2 $1 $3 ");
+  return text
+    .replace(/^["[]|["\]]$/g, "")
+    .replace(/^(\d\d)\/([a-z]{3})\/(\d{4}):/, "$2 $1 $3 ")
+    .replace(/^(?:mon|tue|wed|thu|fri|sat|sun),? (?=[a-z]{3} +\d|\d+ [a-z]{3} )/, "")
+    .replace(/^(\d\d?) ([a-z]{3}) (\d{4})/, "$2 $1 $3")
+    .replace(/^([a-z]{3} +\d\d?) (\d\d:\S+(?: \S+)?) (\d{4})$/, "$1 $3 $2");
 }
 
 const UNITS: Readonly<Record<string, string>> = {
@@ -139,6 +146,16 @@ const STEP_SECONDS = [
 export function stepSeconds({ start, end }: Bounds, stepsMax: number): number {
   const least = Number(end - start) / 1e9 / stepsMax;
   return STEP_SECONDS.find((step) => step >= least) ?? 86_400 * Math.ceil(least / 86_400);
+}
+
+const CHOSEN_STEPS_MAX = 1500;
+
+/** The steps that the user can choose for a range, in seconds. */
+export function allowedSteps({ start, end }: Bounds): number[] {
+  const seconds = Number(end - start) / 1e9;
+  return [...STEP_SECONDS, 86_400].filter(
+    (step) => step <= seconds && seconds / step <= CHOSEN_STEPS_MAX,
+  );
 }
 
 export function nowNs(): bigint {

@@ -35,6 +35,10 @@ export function addressOf(change: Partial<View>): string {
   return `${origin}${pathname}${printAddress({ ...view.value, ...change })}`;
 }
 
+export function searchAddress(query: string, range = view.value.range): string {
+  return addressOf({ screen: "search", query, range, line: "", by: "" });
+}
+
 /** Where the API begins, as this browser reaches it. */
 export function serverUrl(): string {
   return new URL(".", location.origin + location.pathname).href.slice(0, -1);

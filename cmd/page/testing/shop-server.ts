@@ -41,7 +41,11 @@ export async function startPageServer(more: string): Promise<PageServer> {
 
 export interface PushedStream {
   readonly stream: Readonly<Record<string, string>>;
-  readonly values: readonly (readonly [time: string, line: string])[];
+  readonly values: readonly (readonly [
+    time: string,
+    line: string,
+    metadata?: Record<string, string>,
+  ])[];
 }
 
 export async function push(

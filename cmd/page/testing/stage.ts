@@ -13,6 +13,7 @@ export const SHOP = '{namespace="shop"}';
 const CONFIG = `
 auth_enabled: false
 limits_config:
+  allow_structured_metadata: true
   volume_enabled: true
   retention_period: 30d
   retention_stream: [{selector: '{pod="archive-1"}', period: 2d}]

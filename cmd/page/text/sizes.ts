@@ -26,3 +26,6 @@ export function percentText(share: number): string {
   const percent = 100 * share;
   return percent > 0 && percent < 1 ? "<1%" : `${Math.round(percent)}%`;
 }
+
+/** `1.2K` */
+export const compactText = new Intl.NumberFormat("en-US", { notation: "compact" }).format;

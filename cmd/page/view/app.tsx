@@ -1,4 +1,5 @@
 /** The frame around all screens. */
+
 import { effect } from "@preact/signals";
 import { printAddress, SCREENS } from "../state/address.ts";
 import { largeText, theme } from "../state/choices.ts";
@@ -11,9 +12,17 @@ import { shownShort } from "../text/marks.ts";
 import { Button, Notice, Problem } from "./controls.tsx";
 import { Icon } from "./icon.tsx";
 import { Later } from "./later.tsx";
+import { OverviewScreen } from "./overview-screen.tsx";
 import { SearchScreen } from "./search-screen.tsx";
 
-const NAMES = { search: "Search", storage: "Storage", deletes: "Deletes", server: "Server" };
+const NAMES = {
+  overview: "Overview",
+  search: "Search",
+  alerts: "Alerts",
+  storage: "Storage",
+  deletes: "Deletes",
+  server: "Server",
+};
 
 effect(() => {
   document.documentElement.className = `${theme.value}${largeText.value ? " large" : ""}`;
@@ -33,7 +42,7 @@ export function App() {
             {SCREENS.map((each) => (
               <a
                 key={each}
-                href={printAddress({ ...view.value, screen: each, line: "" })}
+                href={printAddress({ ...view.value, screen: each, line: "", by: "" })}
                 aria-current={each === screen.value ? "page" : undefined}
               >
                 {NAMES[each]}
@@ -65,7 +74,12 @@ function Screen() {
   return (
     <main class="screen">
       <Problem text={problem.value} />
-      {session.value && <Later key={view.value.tenant} part={screen.value} />}
+      {session.value &&
+        (screen.value === "overview" ? (
+          <OverviewScreen key={view.value.tenant} />
+        ) : (
+          <Later key={view.value.tenant} part={screen.value} />
+        ))}
     </main>
   );
 }

@@ -1,8 +1,10 @@
 /** Where the bars of the chart and the times below them are drawn. */
 
+import { sum } from "../state/health.ts";
 import { nsOfSeconds, stepSeconds } from "../state/time-range.ts";
 import { windowWidth } from "../state/view.ts";
-import type { Bar } from "../state/volume.ts";
+import type { Bar, Volume } from "../state/volume.ts";
+import { type Level, SHOWN_LEVELS } from "../text/level.ts";
 import { clockText, dayText } from "../text/times.ts";
 import { zone } from "../text/zone.ts";
 
@@ -10,9 +12,51 @@ const TICK_PIXELS = 100;
 /** Of the chart's height: one error among a million lines can still be seen. */
 const HEIGHT_MIN = 0.025;
 
+export const COLOURS = ["blue", "yellow", "green", "magenta", "red", "cyan"];
+
+export const levelName = (level: Level) => (level === "none" ? "no level" : level);
+
+export interface Layer {
+  readonly name: string;
+  /** A CSS class that gives the colour. */
+  readonly kind: string;
+  readonly counts: readonly number[];
+}
+
+/** One layer for each level, or for each of the largest groups and one for all other lines. */
+export function chartLayers({ bars, by }: Volume): Layer[] {
+  if (by === "")
+    return SHOWN_LEVELS.map((kind) => ({
+      name: levelName(kind),
+      kind,
+      counts: bars.map(({ levels }) => levels[kind]),
+    }));
+  const totals = new Map<string, number>();
+  for (const [value, lines] of bars.flatMap(({ groups }) => [...groups]))
+    if (value !== "") totals.set(value, (totals.get(value) ?? 0) + lines);
+  const top = [...totals]
+    .sort(([, a], [, b]) => b - a)
+    .slice(0, COLOURS.length)
+    .map(([name], rank) => ({
+      name,
+      kind: `a-${COLOURS[rank]}`,
+      counts: bars.map(({ groups }) => groups.get(name) ?? 0),
+    }));
+  const rest = bars.map(({ lines }, at) => lines - sum(top.map(({ counts }) => counts[at]!)));
+  return [...top, { name: "other", kind: "none", counts: rest }];
+}
+
+/** The top of the y axis: a round number whose half is whole. */
+export function axisMax(highest: number): number {
+  const unit = 2 * 10 ** Math.floor(Math.log10(Math.max(1, highest / 4)));
+  return Math.ceil(highest / unit) * unit || unit;
+}
+
 /** A path for each layer of the bars, the first at the bottom. */
-export function stacked(bars: readonly (readonly number[])[]): string[] {
-  const most = Math.max(...bars.map((layers) => layers.reduce((a, b) => a + b)));
+export function stacked(
+  bars: readonly (readonly number[])[],
+  most = Math.max(...bars.map(sum)),
+): string[] {
   const paths = bars[0]!.map(() => "");
   for (const [index, layers] of bars.entries()) {
     let top = 1;

@@ -1,8 +1,10 @@
 /** Small things that all screens have. */
+
 import type { Signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import type { Field } from "../state/line-fields.ts";
 import { notice } from "../state/notice.ts";
+import { warnings } from "../state/search.ts";
 import { filterFor } from "../state/steps.ts";
 import { shownLines, shownShort } from "../text/marks.ts";
 import { Icon, type IconName } from "./icon.tsx";
@@ -93,6 +95,50 @@ export function Choice<T extends string>({
         </Button>
       ))}
     </div>
+  );
+}
+
+export function Select({
+  name,
+  value,
+  among,
+  text,
+  set,
+}: {
+  name: string;
+  value: string;
+  among: readonly string[];
+  text: (each: string) => string;
+  set: (value: string) => void;
+}) {
+  return (
+    <label class="select">
+      {name}
+      <select
+        aria-label={name}
+        value={value}
+        onChange={({ currentTarget }) => set(currentTarget.value)}
+      >
+        {[...new Set([...among, value])].map((each) => (
+          <option key={each} value={each}>
+            {text(each)}
+          </option>
+        ))}
+      </select>
+    </label>
+  );
+}
+
+/** What the server left out of its answers. */
+export function Warnings() {
+  return (
+    <>
+      {warnings.value.map((text) => (
+        <p class="warning" key={text}>
+          {shownLines(text)}
+        </p>
+      ))}
+    </>
   );
 }
 

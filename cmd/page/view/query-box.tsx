@@ -2,14 +2,22 @@
 import { computed, useSignal } from "@preact/signals";
 import { useRef } from "preact/hooks";
 import type { Offers } from "../state/offers.ts";
-import { isPlain } from "../state/plain-search.ts";
+import { isPlain, splitInput } from "../state/plain-search.ts";
 import { checkQuery } from "../state/query-colours.ts";
 import { draft, run } from "../state/steps.ts";
 import { view } from "../state/view.ts";
 import { shownShort } from "../text/marks.ts";
 import { loadRest } from "./later.tsx";
 
-export const checked = computed(() => (isPlain(draft.value) ? undefined : checkQuery(draft.value)));
+/** Undefined unless the input starts with LogQL. Words after that are not coloured. */
+export const checked = computed(() => {
+  const { value: text } = draft;
+  const { logql, words } = splitInput(text, view.value.query);
+  if (!text.trimStart().startsWith(logql)) return undefined;
+  const end = words ? text.lastIndexOf(words) : text.length;
+  const { pieces, problem } = checkQuery(text.slice(0, end));
+  return { problem, words, pieces: [...pieces, { text: text.slice(end), kind: "plain" }] };
+});
 
 export function QueryBox() {
   const field = useRef<HTMLTextAreaElement>(null);
@@ -79,10 +87,10 @@ export function QueryBox() {
         aria-label="Query"
         aria-autocomplete="list"
         aria-controls="offers"
-        aria-describedby="query-hint"
+        aria-describedby={view.value.screen === "search" ? "query-hint" : undefined}
         aria-invalid={Boolean(checked.value?.problem)}
         aria-activedescendant={chosen.value < 0 ? undefined : `offer-${chosen.value}`}
-        placeholder='Words, or {app="shop"} |= "timeout"'
+        placeholder="Search: words, status>=500, LogQL"
         value={draft.value}
         onInput={({ currentTarget: { value }, data }) => {
           draft.value = value;

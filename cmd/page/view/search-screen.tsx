@@ -1,28 +1,32 @@
 /** The search: what is asked, and what came. */
+
 import { computed } from "@preact/signals";
 import { costOf, costText } from "../state/cost.ts";
 import { openDialog } from "../state/dialog.ts";
-import { isPlain } from "../state/plain-search.ts";
+import { opened } from "../state/rows.ts";
 import {
   isLive,
   lines,
   numbers,
   phase,
   problem,
+  resolveQuery,
   searched,
   stop,
-  warnings,
 } from "../state/search.ts";
+import { selectedText } from "../state/selected-text.ts";
 import { draft, run, switchLive } from "../state/steps.ts";
 import { boundsOf, nowNs } from "../state/time-range.ts";
 import { view } from "../state/view.ts";
-import { shownShort, shownText } from "../text/marks.ts";
-import { Button, Problem } from "./controls.tsx";
+import { selection, volume } from "../state/volume.ts";
+import { shownShort } from "../text/marks.ts";
+import { Button, Problem, Warnings } from "./controls.tsx";
 import { Fields } from "./fields.tsx";
 import { Later } from "./later.tsx";
 import { LineList } from "./line-list.tsx";
 import { checked, QueryBox } from "./query-box.tsx";
 import { RangePicker } from "./range-picker.tsx";
+import { AutoRefresh } from "./refresh.tsx";
 import { ResultBar } from "./result-bar.tsx";
 import { useAnswer } from "./use-answer.ts";
 import { VolumeChart } from "./volume-chart.tsx";
@@ -48,6 +52,10 @@ export function SearchScreen() {
         </Button>
         <QueryHint />
         <div class="tools">
+          {!isLive.value && <AutoRefresh refresh={refresh} />}
+          <Button icon="clock" act={() => openDialog("HistoryDialog")}>
+            History
+          </Button>
           <Button icon="listTree" act={() => openDialog("ExplainDialog")}>
             Explain
           </Button>
@@ -60,11 +68,10 @@ export function SearchScreen() {
         </div>
       </section>
       <Problem text={problem.value} />
-      {warnings.value.map((text) => (
-        <p class="warning" key={text}>
-          {shownText(text)}
-        </p>
-      ))}
+      <Warnings />
+      {selectedText.value && (
+        <Later part="TextFilters" props={{ text: selectedText.value, kind: "card selection" }} />
+      )}
       {numbers.value ? (
         <Later part="Numbers" />
       ) : isEmpty.value ? (
@@ -85,21 +92,36 @@ export function SearchScreen() {
   );
 }
 
+/** Skipped while the user is typing or reading: a new result would take their place away. */
+function refresh(): void {
+  const isReading =
+    opened.value.size > 0 ||
+    selection.value ||
+    selectedText.value ||
+    document.getElementById("lines")?.scrollTop;
+  const isDone = ["ready", "failed"].includes(phase.value) && volume.value?.state !== "counting";
+  if (isDone && !isReading && draft.value === view.value.query)
+    void run({ ofAddress: true, atAnyCost: searched.value !== undefined });
+}
+
 /** What is wrong with the query, or what it would cost. */
 function QueryHint() {
   const { value: text } = draft;
   const { range, query } = view.value;
   const wrong = checked.value?.problem;
-  const isNew = text !== query && !wrong && !isPlain(text);
+  const hasWords = checked.value?.words !== "";
+  const isNew = text !== query && !wrong && !hasWords;
+  const bounds = boundsOf(range, nowNs());
   const asked = useAnswer(
-    async (signal) => (isNew ? await costOf(text, boundsOf(range, nowNs()), signal) : undefined),
+    async (signal) =>
+      isNew ? await costOf(resolveQuery(text, bounds), bounds, signal) : undefined,
     [text, range],
     COST_MS,
   );
   const refused = wrong || (isNew && asked.isFresh && asked.problem);
   const cost = isNew ? asked.isFresh && asked.value : !isLive.value && searched.value?.cost;
-  const hint = isPlain(text)
-    ? "Words find lines that have them all; -word leaves out; { begins LogQL"
+  const hint = hasWords
+    ? 'word, "a phrase", -without, this OR that, field=value, status>=500; { begins LogQL'
     : cost &&
       (cost.streams > 0
         ? `May read ${costText(cost)}`

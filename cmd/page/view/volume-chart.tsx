@@ -1,33 +1,36 @@
 /** Lines over time. For keyboards and screen readers the bars are one slider: each alone would be too small a target. */
+
 import { useSignal } from "@preact/signals";
 import { openDialog } from "../state/dialog.ts";
-import { hidingStage, hidingStageIn } from "../state/level-filter.ts";
-import { toggledStage } from "../state/query-edit.ts";
-import { sample, searched } from "../state/search.ts";
+import { sum } from "../state/health.ts";
+import { selectedLevels, withLevels } from "../state/level-filter.ts";
+import { searched } from "../state/search.ts";
 import { setQuery, zoom, zoomBack, zoomedFrom } from "../state/steps.ts";
+import { show } from "../state/view.ts";
 import {
-  type Bar,
   loadVolume,
   selectedBounds,
   selection,
+  streamLabels,
   type Volume,
   volume,
 } from "../state/volume.ts";
 import { type Level, SHOWN_LEVELS } from "../text/level.ts";
-import { countOf, countText, sizeText } from "../text/sizes.ts";
-import { spanText } from "../text/times.ts";
+import { shownShort } from "../text/marks.ts";
+import { compactText, countOf, countText, sizeText } from "../text/sizes.ts";
 import { shownBounds, shownMoment } from "../text/zone.ts";
-import { stacked, ticksOf } from "./bar-shapes.ts";
-import { Button } from "./controls.tsx";
-
-export const levelName = (level: Level) => (level === "none" ? "no level" : level);
+import { axisMax, chartLayers, type Layer, levelName, stacked, ticksOf } from "./bar-shapes.ts";
+import { Button, Check, FilterButton, Select } from "./controls.tsx";
+import { StepSelect } from "./step-select.tsx";
 
 export function VolumeChart() {
   const { value: shown } = volume;
   const { value: bounds } = selectedBounds;
+  const layers = shown ? chartLayers(shown) : [];
+  const reload = () => void loadVolume({ atAnyCost: shown?.state !== "bytes" });
   return (
     <section class="card volume" aria-label="Lines over time">
-      {shown && <Bars shown={shown} />}
+      {shown && <Bars shown={shown} layers={layers} />}
       {shown && (
         <div class="row">
           {shown.state === "bytes" ? (
@@ -37,14 +40,12 @@ export function VolumeChart() {
               </Button>
               <small>{shown.problem ?? "Bars are all bytes of these streams"}</small>
             </>
+          ) : shown.state === "counting" ? (
+            <small class="pending">Counting …</small>
+          ) : shown.by ? (
+            <GroupLegend by={shown.by} layers={layers} />
           ) : (
-            SHOWN_LEVELS.map((level) => (
-              <LevelSwitch
-                key={level}
-                level={level}
-                count={shown.bars.reduce((sum, { levels }) => sum + levels[level], 0)}
-              />
-            ))
+            <LevelLegend shown={shown} />
           )}
           <div class="row end">
             {bounds ? (
@@ -57,11 +58,20 @@ export function VolumeChart() {
                 <Button icon="x" name="Select nothing" act={() => (selection.value = undefined)} />
               </>
             ) : (
-              <small class="wide">
-                {shown.state === "counting"
-                  ? "Counting …"
-                  : `${spanText(1000 * shown.step)} a bar · drag to select`}
-              </small>
+              <>
+                <small class="wide">Drag to select</small>
+                <Select
+                  name="Group by"
+                  value={shown.by}
+                  among={["", ...streamLabels.value]}
+                  text={(each) => each || "log level"}
+                  set={(by) => {
+                    show({ by }, { replace: true });
+                    reload();
+                  }}
+                />
+                <StepSelect step={shown.step} reload={reload} />
+              </>
             )}
             {zoomedFrom.value.length > 0 && (
               <Button kind="link" act={zoomBack}>
@@ -78,27 +88,88 @@ export function VolumeChart() {
   );
 }
 
-function LevelSwitch({ level, count }: { level: Level; count: number }) {
+function LevelLegend({ shown: { bars, storedLevels } }: { shown: Volume }) {
   const query = searched.value?.query ?? "";
-  const hiding = hidingStageIn(query, level);
-  if (count === 0 && !hiding) return null;
+  const selected = selectedLevels(query);
+  const select = (levels: readonly Level[]) => setQuery(withLevels(query, levels, storedLevels));
   return (
-    <Button
-      kind={`legend ${level}`}
-      pressed={!hiding}
-      act={() => setQuery(toggledStage(query, hiding ?? hidingStage(level, sample.value)))}
-    >
-      {levelName(level)} {!hiding && <b>{countText(count)}</b>}
-    </Button>
+    <>
+      {SHOWN_LEVELS.map((level) => {
+        const isOn = selected.includes(level);
+        const count = sum(bars.map(({ levels }) => levels[level]));
+        if (isOn && count === 0) return null;
+        return (
+          <div class={`legend ${level}`} key={level}>
+            <Check
+              on={isOn}
+              set={(on) =>
+                select(on ? [...selected, level] : selected.filter((each) => each !== level))
+              }
+            >
+              {levelName(level)} {isOn && <b>{countText(count)}</b>}
+            </Check>
+            {isOn && selected.length > 1 && (
+              <Button kind="link" name={`Only ${levelName(level)}`} act={() => select([level])}>
+                only
+              </Button>
+            )}
+          </div>
+        );
+      })}
+      {selected.length < SHOWN_LEVELS.length && (
+        <Button kind="link" act={() => select(SHOWN_LEVELS)}>
+          All levels
+        </Button>
+      )}
+    </>
   );
 }
 
-function Bars({ shown: { bars, state, step } }: { shown: Volume }) {
+function GroupLegend({ by, layers }: { by: string; layers: readonly Layer[] }) {
+  return (
+    <>
+      {layers.map(
+        ({ name, kind, counts }) =>
+          sum(counts) > 0 && (
+            <div class="legend" key={kind}>
+              <i class={`dot ${kind}`} />
+              <span>
+                {shownShort(name, 24)} <b>{countText(sum(counts))}</b>
+              </span>
+              {kind !== "none" && (
+                <FilterButton field={{ name: by, value: name, origin: "stream" }} />
+              )}
+            </div>
+          ),
+      )}
+    </>
+  );
+}
+
+function Bars({
+  shown: { bars, state, step },
+  layers,
+}: {
+  shown: Volume;
+  layers: readonly Layer[];
+}) {
+  const isCounted = state === "counted";
+  const drawn = isCounted ? layers : [{ kind: "bytes", counts: bars.map(({ bytes }) => bytes) }];
+  const heights = bars.map((_, index) => drawn.map(({ counts }) => counts[index]!));
+  const top = axisMax(Math.max(...heights.map(sum)));
+  /** `14:05, 103 lines: 91 error, 12 warn` */
+  const barText = (index: number) => {
+    const { start, bytes, lines } = bars[index]!;
+    const parts = layers.flatMap(({ name, counts }) =>
+      counts[index] ? `${countText(counts[index])} ${shownShort(name, 24)}` : [],
+    );
+    return `${shownMoment(start)}, ${isCounted ? countOf(lines, "line") : sizeText(bytes)}${parts.length > 0 ? ": " : ""}${parts.join(", ")}`;
+  };
   const hovered = useSignal<number | undefined>(undefined);
   const { value: ends } = selection;
   const last = bars.length - 1;
   const at = ends?.[1] ?? last;
-  const told = hovered.value ?? at;
+  const told = Math.min(last, hovered.value ?? at);
   const percent = (count: number) => `${(100 * count) / bars.length}%`;
   const within = (index: number) => Math.max(0, Math.min(last, index));
   const select = (index: number, widens: boolean) => {
@@ -134,7 +205,7 @@ function Bars({ shown: { bars, state, step } }: { shown: Volume }) {
       aria-valuemin={0}
       aria-valuemax={last}
       aria-valuenow={at}
-      aria-valuetext={barText(bars[at]!, state)}
+      aria-valuetext={barText(at)}
       onKeyDown={onKeyDown}
       onPointerDown={(event) => {
         event.currentTarget.setPointerCapture(event.pointerId);
@@ -155,31 +226,23 @@ function Bars({ shown: { bars, state, step } }: { shown: Volume }) {
         />
       )}
       <svg viewBox={`0 0 ${bars.length} 1`} preserveAspectRatio="none" aria-hidden="true">
-        {state !== "counted" && (
-          <path class="bytes" d={stacked(bars.map(({ bytes }) => [bytes]))[0]} />
-        )}
-        {stacked(bars.map(({ levels }) => SHOWN_LEVELS.map((level) => levels[level]))).map(
-          (path, index) => (
-            <path key={index} class={SHOWN_LEVELS[index]} d={path} />
-          ),
-        )}
+        {stacked(heights, top).map((path, index) => (
+          <path key={index} class={drawn[index]!.kind} d={path} />
+        ))}
       </svg>
+      <div class="axis">
+        {[top, top / 2, 0].map((tick) => (
+          <div key={tick}>{(isCounted ? compactText : sizeText)(tick)}</div>
+        ))}
+      </div>
       {ticksOf(bars, step).map(([place, text]) => (
         <small key={place} style={{ left: percent(place) }}>
           {text}
         </small>
       ))}
       <span style={{ left: percent(told + 0.5), translate: `-${percent(told)}` }}>
-        {barText(bars[told]!, state)}
+        {barText(told)}
       </span>
     </div>
   );
-}
-
-/** `14:05, 103 lines: 91 error, 12 warn` */
-function barText({ start, bytes, lines, levels }: Bar, state: Volume["state"]): string {
-  const counts = SHOWN_LEVELS.filter((level) => level !== "none" && levels[level] > 0).map(
-    (level) => `${countText(levels[level])} ${level}`,
-  );
-  return `${shownMoment(start)}, ${state === "bytes" ? sizeText(bytes) : countOf(lines, "line")}${counts.length > 0 ? ": " : ""}${counts.join(", ")}`;
 }

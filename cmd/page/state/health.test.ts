@@ -1,0 +1,54 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Random } from "../../../core/sim/random.ts";
+import { assess, type Health, sum } from "./health.ts";
+
+function service(
+  seed: number,
+  volume: (step: number) => number,
+  share: (step: number) => number,
+): Health {
+  const random = new Random(seed);
+  const lines = Array.from({ length: 60 }, (_, step) => volume(step));
+  const errors = lines.map((length, step) =>
+    sum(Array.from({ length }, () => Number(random.chance(share(step))))),
+  );
+  return assess({ lines, errors, warnings: lines.map(() => 0) });
+}
+
+test("a small outage outranks steady errors of any volume, which are no incident", () => {
+  const outage = service(
+    0,
+    () => 4,
+    (step) => (step >= 40 && step < 45 ? 1 : 0.03),
+  );
+  assert.deepEqual(outage.incident, { kind: "errors", from: 40, to: 45 });
+  for (let seed = 1; seed <= 60; seed++) {
+    const steady = service(
+      seed,
+      (step) => seed * (1 + (step % 7)),
+      () => 0.05,
+    );
+    assert.equal(steady.incident, undefined);
+    assert.ok(steady.severity < outage.severity);
+  }
+});
+
+test("a steady service that stops is reported, an occasional job is not", () => {
+  assert.deepEqual(
+    service(
+      1,
+      (step) => (step < 50 ? 9 : 0),
+      () => 0,
+    ).incident,
+    { kind: "silence", from: 50, to: 60 },
+  );
+  assert.equal(
+    service(
+      1,
+      (step) => (step % 20 ? 0 : 9),
+      () => 0,
+    ).incident,
+    undefined,
+  );
+});

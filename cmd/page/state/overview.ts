@@ -1,0 +1,95 @@
+/** Every service with its lines and errors over time. Each stream belongs to exactly one row. */
+import { quote } from "../../../core/golang/quote.ts";
+import { ALL_STREAMS } from "../../../core/model/matcher.ts";
+import { levelNamed } from "../text/level.ts";
+import { fetchCounts } from "./counts.ts";
+import { assess, type Health, type StepCounts, sum } from "./health.ts";
+import { labelNames } from "./label-names.ts";
+import { type Bounds, nsOfSeconds, stepSeconds } from "./time-range.ts";
+import { barsOf } from "./volume.ts";
+
+export interface Service extends StepCounts, Health {
+  readonly name: string;
+  readonly selector: string;
+  readonly storedLevels: boolean;
+}
+
+export interface Overview extends Bounds {
+  readonly labels: readonly string[];
+  readonly steps: readonly Bounds[];
+  /** The worst first. */
+  readonly services: readonly Service[];
+}
+
+/** The first of these that a stream has names its service. */
+const SERVICE_LABELS = [
+  "service_name",
+  "service",
+  "app",
+  "application",
+  "container",
+  "unit",
+  "job",
+];
+/** What ingestion puts in `service_name` when it finds no name. */
+const UNNAMED = "unknown_service";
+const STEPS_MAX = 72;
+
+/** `by` is a label to group by in place of the service. */
+export async function loadOverview(
+  bounds: Bounds,
+  by: string,
+  signal: AbortSignal,
+): Promise<Overview> {
+  const labels = await labelNames(bounds, signal);
+  const usual = SERVICE_LABELS.filter((name) => labels.includes(name));
+  const names = by ? [by] : usual.length > 0 ? usual : labels.slice(0, 1);
+  const step = stepSeconds(bounds, STEPS_MAX);
+  const steps = barsOf(bounds, nsOfSeconds(step));
+  const first = Number(bounds.start / nsOfSeconds(step));
+  const groups = [...names, ""].map(async (name, index) => {
+    const unclaimed = names
+      .slice(0, index)
+      .map((each) => (each === "service_name" ? `${each}=~"|${UNNAMED}"` : `${each}=""`));
+    const select = (own: string) =>
+      `{${[name ? name + own : ALL_STREAMS.slice(1, -1), ...unclaimed].join(", ")}}`;
+    const query = select(name === "service_name" ? `=~".+", ${name}!="${UNNAMED}"` : '=~".+"');
+    const { series, storedLevels } = await fetchCounts(
+      "line_counts",
+      bounds,
+      { query, step, by: name },
+      signal,
+    );
+    const byValue = new Map<string, typeof series>();
+    for (const each of series) byValue.set(each.value, [...(byValue.get(each.value) ?? []), each]);
+    return Array.from(byValue, ([value, own]): Service => {
+      const perStep = (wanted?: string) => {
+        const totals = steps.map(() => 0);
+        for (const { level, counts } of own) {
+          if (wanted && levelNamed(level) !== wanted) continue;
+          for (const [ms, lines] of counts) totals[ms / 1000 / step - first]! += lines;
+        }
+        return totals;
+      };
+      const counts = { lines: perStep(), errors: perStep("error"), warnings: perStep("warn") };
+      return {
+        name: value || "(other streams)",
+        selector: select(`=${quote(value)}`),
+        storedLevels,
+        ...counts,
+        ...assess(counts),
+      };
+    });
+  });
+  const services = (await Promise.all(groups))
+    .flat()
+    .sort((a, b) => b.severity - a.severity || sum(b.lines) - sum(a.lines));
+  return { ...bounds, labels, steps, services };
+}
+
+export function incidentBounds(
+  { steps }: Overview,
+  { from, to }: { from: number; to: number },
+): Bounds {
+  return { start: steps[Math.max(0, from)]!.start, end: steps[to - 1]!.end };
+}

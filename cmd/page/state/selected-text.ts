@@ -1,0 +1,17 @@
+/** The text that the user has selected within one log line. */
+import { signal } from "@preact/signals";
+import { rows } from "./rows.ts";
+import { searched } from "./search.ts";
+
+export const selectedText = signal("");
+
+searched.subscribe(() => (selectedText.value = ""));
+
+document.addEventListener("selectionchange", () => {
+  const selection = getSelection();
+  const text = String(selection).trim();
+  const row = selection?.anchorNode?.parentElement?.closest("#lines .line");
+  const line = row && rows.value[Number(row.ariaRowIndex) - 1];
+  // What is shown can differ from what is stored, and a filter for that would match nothing.
+  selectedText.value = line?.text.includes(text) ? text : "";
+});

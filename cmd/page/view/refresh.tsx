@@ -1,0 +1,28 @@
+/** The auto-refresh control. */
+import { useEffect } from "preact/hooks";
+import { dialog } from "../state/dialog.ts";
+import { remembered } from "../state/remembered.ts";
+import { spanText } from "../text/times.ts";
+import { Select } from "./controls.tsx";
+
+const SECONDS = ["", "5", "30", "60", "300"];
+const seconds = remembered("refresh", "");
+
+/** `refresh` must keep its identity between renders, or the timer starts over. */
+export function AutoRefresh({ refresh }: { refresh: () => void }) {
+  useEffect(() => {
+    const ms = 1000 * Number(seconds.value);
+    if (!ms) return;
+    const timer = setInterval(() => document.hidden || dialog.value || refresh(), ms);
+    return () => clearInterval(timer);
+  }, [seconds.value, refresh]);
+  return (
+    <Select
+      name="Refresh"
+      value={seconds.value}
+      among={SECONDS}
+      set={(value) => (seconds.value = value)}
+      text={(each) => (each ? spanText(1000 * Number(each)) : "off")}
+    />
+  );
+}
