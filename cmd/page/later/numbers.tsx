@@ -50,7 +50,10 @@ export function Numbers() {
             .filter(({ values }) => values[at] !== null)
             .sort((a, b) => b.values[at]! - a.values[at]!)
             .slice(0, TOOLTIP_SERIES)
-            .map(({ name, values }) => `${numberText(values[at])}  ${shownShort(name, 60)}`),
+            .map(
+              ({ labels, values }) =>
+                `${numberText(values[at])}  ${shownShort(Object.values(labels).join(" "), 60)}`,
+            ),
         ].join("\n"),
       zoom: (start, end) => zoom({ start: nsOfSeconds(start), end: nsOfSeconds(end) }),
     });

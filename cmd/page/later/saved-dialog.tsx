@@ -38,7 +38,7 @@ export function SavedDialog() {
       {saved.value.map(({ name, view }) => (
         <Item key={name} name={name} query={view.query} own={view} />
       ))}
-      {ofTeam.length > 0 && <h3>For everybody</h3>}
+      {ofTeam.length > 0 && <h3>For all users</h3>}
       {ofTeam.map(({ name, query }) => (
         <Item key={name} name={name} query={query} />
       ))}

@@ -41,7 +41,7 @@ function Problems({ service, overview }: Props) {
   const window = incident
     ? incidentBounds(overview, { ...incident, from: incident.from - 1 })
     : overview;
-  const answer = useAnswer((signal) => compareWindow(query, overview, window, signal), [service]);
+  const answer = useAnswer((signal) => compareWindow(query, window, window, signal), [service]);
   return (
     <Awaited answer={answer}>
       {({ here, patterns }) => (

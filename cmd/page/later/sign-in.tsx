@@ -1,4 +1,5 @@
 /** Who asks, and for which tenant. */
+
 import { useSignal } from "@preact/signals";
 import { useLayoutEffect } from "preact/hooks";
 import { isTenant } from "../state/address.ts";
@@ -10,6 +11,7 @@ import {
   needsSignIn,
   waitSeconds,
 } from "../state/credentials.ts";
+import { clearHistory } from "../state/history.ts";
 import { session } from "../state/session.ts";
 import { start } from "../state/start.ts";
 import { show, view } from "../state/view.ts";
@@ -88,6 +90,7 @@ export function TenantDialog() {
   const { name, tenants } = session.value ?? {};
   const signOut = () => {
     keepCredentials("", { inTab: false });
+    clearHistory();
     // Nothing that was read stays in memory, nor the search in the address.
     location.replace(location.pathname);
   };

@@ -90,12 +90,15 @@ async function compare(signal: AbortSignal) {
   const asked = searched.value!;
   const chosen = selectedBounds.value!;
   const { here, elsewhere, patterns } = await compareWindow(asked.query, asked, chosen, signal);
+  const scale = here.length / elsewhere.length;
   const changes = patterns
-    .changes(here.length / elsewhere.length)
+    .changes(scale)
     // A rare line that is in one sample only is chance, but a new error or warning is worth a look.
     .filter(
       ({ count, baselineCount, level }) =>
-        count + baselineCount >= 5 || (count > 0 && ["error", "warn"].includes(level)),
+        count >= 5 ||
+        baselineCount * scale >= 10 ||
+        (count > 0 && ["error", "warn"].includes(level)),
     )
     .map(
       ({ change, pattern, count, baselineCount }): Row => ({

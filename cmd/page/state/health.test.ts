@@ -52,3 +52,9 @@ test("a steady service that stops is reported, an occasional job is not", () => 
     undefined,
   );
 });
+
+test("steps after the end of all logs are no silence", () => {
+  const lines = Array.from({ length: 60 }, (_, step) => Number(step < 30));
+  const none = lines.map(() => 0);
+  assert.equal(assess({ lines, errors: none, warnings: none }, 30).incident, undefined);
+});

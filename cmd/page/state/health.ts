@@ -28,7 +28,8 @@ const SILENT_STEPS_MIN = 4;
 
 export const sum = (counts: readonly number[]) => counts.reduce((a, b) => a + b, 0);
 
-export function assess({ lines, errors, warnings }: StepCounts): Health {
+/** Lines are expected up to step `to`. */
+export function assess({ lines, errors, warnings }: StepCounts, to = lines.length): Health {
   const failing = findSpike(errors, lines);
   if (failing)
     return {
@@ -43,7 +44,6 @@ export function assess({ lines, errors, warnings }: StepCounts): Health {
       incident: { ...warning.steps, kind: "warnings" },
     };
   const from = lines.findLastIndex(Boolean) + 1;
-  const to = lines.length;
   // A job that only runs now and then is not missed.
   const wasSteady = from >= 2 * SILENT_STEPS_MIN && lines.filter(Boolean).length >= 0.95 * from;
   return wasSteady && to - from >= SILENT_STEPS_MIN

@@ -62,7 +62,7 @@ export async function loadOverview(
     );
     const byValue = new Map<string, typeof series>();
     for (const each of series) byValue.set(each.value, [...(byValue.get(each.value) ?? []), each]);
-    return Array.from(byValue, ([value, own]): Service => {
+    return Array.from(byValue, ([value, own]) => {
       const perStep = (wanted?: string) => {
         const totals = steps.map(() => 0);
         for (const { level, counts } of own) {
@@ -77,12 +77,14 @@ export async function loadOverview(
         selector: select(`=${quote(value)}`),
         storedLevels,
         ...counts,
-        ...assess(counts),
       };
     });
   });
-  const services = (await Promise.all(groups))
-    .flat()
+  const counted = (await Promise.all(groups)).flat();
+  // Where all logs end, such as at the present moment, no single service has fallen silent.
+  const length = steps.findLastIndex((_, at) => counted.some(({ lines }) => lines[at])) + 1;
+  const services = counted
+    .map((service) => ({ ...service, ...assess(service, length) }))
     .sort((a, b) => b.severity - a.severity || sum(b.lines) - sum(a.lines));
   return { ...bounds, labels, steps, services };
 }

@@ -80,7 +80,8 @@ export async function logQlOf(text: string, signal?: AbortSignal): Promise<strin
 
 export function switchLive(): void {
   if (isSeveral()) say("Live follows one tenant: choose one");
-  else if (!givesLines(splitInput(draft.value).logql)) say("Live follows lines, not numbers");
+  else if (!givesLines(splitInput(draft.value).logql))
+    say("Live needs a log query, not a metric query");
   else void run({ live: !isLive.value });
 }
 

@@ -13,7 +13,7 @@ export async function loadRest(): Promise<Rest | undefined> {
   try {
     rest.value ??= await import("../later/rest.ts");
   } catch {
-    say("the server is away or has been updated: load the page again");
+    say("the server is unreachable or was upgraded: reload the page");
   }
   return rest.value;
 }
