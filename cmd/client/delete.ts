@@ -132,5 +132,10 @@ async function say(flags: Flags, text: string, object: Record<string, string>): 
 async function send(flags: Flags, method: string, params: URLSearchParams): Promise<Response> {
   const client = new Client(flags);
   if (!flags.on("quiet")) logToStderr(client.url(PATH, params));
-  return await client.send(withParams(PATH, params), { method });
+  return await client.send(withParams(PATH, params), { method }).catch((error: Error) => {
+    if (error.message.includes("404 page not found"))
+      error.message +=
+        "\nDeletes are off on this server. Set compactor.retention_enabled, or start it with\n--retention (0 expires nothing). In a cluster, --addr must reach the compactor.";
+    throw error;
+  });
 }

@@ -1,5 +1,7 @@
 /** Checks that an address is a bucket: a mistyped path must not pass for one that has nothing wrong. */
+import { existsSync } from "node:fs";
 import { stat } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
 import { OWN } from "../../../core/compactor/places.ts";
 import { readChunkName } from "../../../core/repair/chunk-name.ts";
 import type { PeriodStore } from "./store-config.ts";
@@ -11,9 +13,21 @@ export async function assertBucketExists(stores: readonly PeriodStore[]): Promis
     const problem = (await folderProblem(store)) ?? (await contentProblem(store));
     // Of a schema's stores one may be new and another not be needed any more.
     if (problem === undefined) return;
-    problems.push(`${store.name}: ${problem}`);
+    problems.push(`${store.name}: ${problem}${dataDirectoryHint(store)}`);
   }
   throw new Error(problems.join("; "));
+}
+
+/** A server's data directory is easily taken for its bucket, and its newest lines are not in the bucket yet. */
+function dataDirectoryHint({ folder }: PeriodStore): string {
+  if (folder === undefined) return "";
+  const directory = basename(folder) === "chunks" ? dirname(folder) : folder;
+  const wal = join(directory, "wal");
+  if (!existsSync(wal)) return "";
+  return `
+${directory} is a server's data directory. Its bucket is ${join(directory, "chunks")}.
+Lines that are not flushed yet are in the write-ahead log: query the running
+server, or print them with: lokits wal-replay ${wal}`;
 }
 
 /** Throws when a store cannot be one that is written to. A folder that is not there yet will be made. */
