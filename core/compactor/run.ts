@@ -23,7 +23,11 @@ export interface CompactOptions extends TableOptions {
 }
 
 /** Told of every table that was gone through: how many of how many, and what was done. */
-export type OnTable = (done: number, total: number, what: "compacted" | "retention") => void;
+export type OnTable = (
+  done: number,
+  total: number,
+  what: "compacted" | "retention" | "indexed",
+) => void;
 
 /** Which tables are compacted, and how many at a time. */
 export interface TableChoice {

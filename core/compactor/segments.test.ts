@@ -12,7 +12,7 @@ import { SEGMENTS_PREFIX } from "../store/segments/keys.ts";
 import { Metrics } from "../telemetry/metrics.ts";
 import { runPass } from "./pass.ts";
 import { type MaintenancePolicy, SegmentMaintenance } from "./segments.ts";
-import { Compactor } from "./service.ts";
+import { Compactor, underLease } from "./service.ts";
 import { DAY_0, HOUR_MS, World } from "./testing/world.ts";
 
 const NOW = DAY_0 + DAY_MS + 12 * HOUR_MS;
@@ -115,9 +115,10 @@ test("a trickle of flushes yields few segments, and all of it is covered in the 
   assert.deepEqual([(await keys()).length, new Set(await rows())], [5, new Set([4])]);
 });
 
-test("a server catches up after a start and after a failed build, and reports coverage", async () => {
+test("a server catches up after a crash and after a failed build, and reports coverage", async () => {
   const { world, flush, rows, options } = given();
   await world.store([chunk("a"), chunk("b", 1)]);
+  await underLease({ ...options, holder: "crashed" }, async () => {});
   const meter = new Metrics();
   const compactor = new Compactor({
     ...options,

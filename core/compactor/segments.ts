@@ -38,6 +38,7 @@ export type MaintenanceOptions = Pick<
   | "signal"
   | "dryRun"
   | "buildsSegments"
+  | "onTable"
 >;
 
 export interface MaintenancePolicy extends ReconcilePolicy {
@@ -113,7 +114,9 @@ export class SegmentMaintenance {
     for (const [number, site] of [...sites.entries()].toReversed()) {
       // Sites that share a store share its segments.
       if (site !== sites.findLast(({ objects }) => objects === site.objects)) continue;
-      for (const day of await this.#chooseDays(site, run)) {
+      const days = await this.#chooseDays(site, run);
+      for (const [done, day] of days.entries()) {
+        options.onTable?.(done, days.length, "indexed");
         try {
           addCounts(run.report, await this.#visit(number, day, run));
         } catch (error) {

@@ -101,7 +101,8 @@ export class Compactor {
       const catchesUp = this.#segments.hasBacklog(this.#options.sites);
       if (!sweeps && !catchesUp) return;
       const twoPassesMs = 2 * compactionIntervalMs;
-      const turns = { yieldMs: twoPassesMs, unreadMs: twoPassesMs };
+      // After a crash the last holder is this server's predecessor, so a catch-up does not defer to it.
+      const turns = { yieldMs: catchesUp && !isPass ? 0 : twoPassesMs, unreadMs: twoPassesMs };
       const held = await underLease({ ...this.#options, signal, ...turns }, async (options) => {
         this.#hasWorked = true;
         meter.gauge(RUNNING, 1);
