@@ -40,9 +40,9 @@ export async function openBucket(address: BucketAddress): Promise<Bucket> {
 
 /** All buckets that are meant. Throws UsageError when neither a store nor a configuration is given. */
 export async function openBuckets(address: BucketAddress): Promise<Buckets> {
-  const { stores, schema, unread } = await openStores(address);
+  const { stores, schema, unread, usesSegments } = await openStores(address);
   return new Buckets(
-    stores.map((store) => bucketOf(store, schema, address)),
+    stores.map((store) => bucketOf(store, schema, address, usesSegments)),
     unread,
   );
 }
@@ -98,6 +98,7 @@ async function withSchema(bucket: Bucket): Promise<{ bucket: Bucket; schema: Sch
 }
 
 interface Stores {
+  readonly usesSegments?: boolean;
   readonly stores: readonly PeriodStore[];
   readonly schema?: Schema;
   readonly unread?: readonly UnreadPeriod[];
@@ -121,9 +122,19 @@ export async function storesAt({
   return { stores: [{ ...(await openStore(store)), indexPrefix: "index/" }] };
 }
 
-function bucketOf(store: PeriodStore, schema: Schema | undefined, { journal }: BucketAddress) {
+function bucketOf(
+  store: PeriodStore,
+  schema: Schema | undefined,
+  { journal }: BucketAddress,
+  usesSegments = true,
+) {
   const uploader = `lokits-${runtime.clock.now()}`;
-  return makeBucket(store, schema, { limits: COMMAND_LIMITS, journal, uploader });
+  return makeBucket(store, schema, {
+    limits: COMMAND_LIMITS,
+    journal,
+    uploader,
+    segments: commandSegments(usesSegments),
+  });
 }
 
 function makeBucket(
@@ -142,7 +153,6 @@ function makeBucket(
     ...(schema !== undefined && { schema }),
     ...(periods !== undefined && { periods }),
     ...(indexObjects !== undefined && { indexObjects }),
-    segments: commandSegments(),
     ...parts,
     keeping,
   });

@@ -67,14 +67,15 @@ export async function storeOfConfig(
   configFile: string,
   store: string | undefined,
   read = readTextFile,
-): Promise<ConfiguredStore> {
+): Promise<ConfiguredStore & { readonly usesSegments: boolean }> {
   const { config } = await loadConfig({
     // The name is one file's: commas in it are no list.
     args: ["-config.file", configFile],
     readFile: read,
     env: process.env,
   });
-  if (store === undefined) return await openConfigured(config);
+  const usesSegments = config.bool("storage_config.skip_files");
+  if (store === undefined) return { ...(await openConfigured(config)), usesSegments };
   const schema = schemaOf(config);
   const indexPrefix = indexPrefixOf(config, config.items("schema_config.configs").at(-1));
   const unread = unreadOf(config);
@@ -83,6 +84,7 @@ export async function storeOfConfig(
     unread,
     stores: [{ ...(await openStore(store)), indexPrefix }],
     tellTo: () => {},
+    usesSegments,
   };
 }
 
