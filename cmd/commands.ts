@@ -13,6 +13,7 @@ export const COMMANDS: Record<string, (args?: readonly string[]) => Promise<Comm
   compact: async (args = []) => (await import("./compact/compact.ts")).commandOf(args),
   rules: async (args = []) => (await import("./rules/rules.ts")).commandOf(args),
   ring: async () => (await import("./ring/ring.ts")).command,
+  doctor: async () => (await import("./doctor/doctor.ts")).command,
   "wal-replay": async () => (await import("./wal-replay.ts")).command,
   "instant-query": async () => (await import("./query/query.ts")).instantCommand,
   labels: async () => (await import("./client/labels.ts")).command,

@@ -7,7 +7,7 @@ import { Semaphore } from "../concurrency/semaphore.ts";
 import { Corrupt, Unavailable } from "../model/errors.ts";
 import type { Clock, Random } from "../ports/clock.ts";
 import { Deadlines } from "./deadlines.ts";
-import { cureOf, DAMAGED, NO_ANSWER, RemoteFailure } from "./failure.ts";
+import { cureOf, DAMAGED, NO_ANSWER, NO_CREDENTIALS, RemoteFailure } from "./failure.ts";
 import { Pace } from "./pace.ts";
 import { Presence } from "./presence.ts";
 import { type Patience, watch } from "./watch.ts";
@@ -169,7 +169,8 @@ export class Caller {
 /** The error that those above the store see; it names the place and the service's code. */
 export function explain(error: unknown, verb: string, { bucket, key }: ObjectPlace): unknown {
   if (!(error instanceof RemoteFailure)) return error;
-  const status = error.status === NO_ANSWER ? "" : ` (status ${error.status})`;
+  const isAnswered = error.status !== NO_ANSWER && error.code !== NO_CREDENTIALS;
+  const status = isAnswered ? ` (status ${error.status})` : "";
   const text = `${verb} ${key} in bucket ${bucket}: ${error.message}${status}`;
   return error.code === DAMAGED
     ? new Corrupt(text, { cause: error })

@@ -75,7 +75,7 @@ export function memberLookup(
   };
 }
 
-function splitHost(name: string, portWhenLeftOut: number): { host: string; port: number } {
+export function splitHost(name: string, portWhenLeftOut: number): { host: string; port: number } {
   const found = /^(\[[^\]]+\]|[^:]+)(?::(\d+))?$/.exec(name);
   // An address of IPv6 without brackets has no port.
   if (found === null) return { host: name, port: portWhenLeftOut };

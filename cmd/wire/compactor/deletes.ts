@@ -136,7 +136,7 @@ export async function bucketRequests(
   settings: AppSettings,
   journal: Journal,
 ): Promise<BucketDeleteRequests> {
-  const { objects } = await storeOf(settings);
+  const { objects } = await deleteRequestStore(settings);
   // Who asks for a delete is told when the bucket is away, and the compactor comes again.
   return new BucketDeleteRequests({
     objects: new ImpatientStore(objects),
@@ -178,7 +178,11 @@ async function openFile(path: string, journal: Journal): Promise<SqliteDeleteReq
 }
 
 /** The store that the configuration names for requests; that of the newest period when it names none. */
-async function storeOf({ loaded, schema, storage }: AppSettings): Promise<OpenedStore> {
+export async function deleteRequestStore({
+  loaded,
+  schema,
+  storage,
+}: AppSettings): Promise<OpenedStore> {
   const name = loaded.config.text("compactor.delete_request_store");
   if (name !== "") return await openNamed(loaded.config, name);
   const newest = schema.at(-1);
@@ -192,7 +196,7 @@ export async function importFromLoki(
   requests: DeleteRequests,
   journal: Journal,
 ): Promise<boolean> {
-  const objects = new ImpatientStore((await storeOf(settings)).objects);
+  const objects = new ImpatientStore((await deleteRequestStore(settings)).objects);
   try {
     return await importLokiDeletes(settings, objects, requests, journal);
   } finally {

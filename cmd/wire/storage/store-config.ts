@@ -97,13 +97,17 @@ export function storesProblem(config: Config): string | undefined {
 }
 
 /** Throws BadRequest for a store that cannot be opened. */
-export async function openConfigured(config: Config): Promise<ConfiguredStore> {
+export async function openConfigured(
+  config: Config,
+  patience: Pick<Told, "triesMax"> = {},
+): Promise<ConfiguredStore> {
   const schema = schemaOf(config);
   const problem = storesProblem(config);
   if (problem !== undefined) throw new BadRequest(problem);
   // Stores are open before there is a meter: what nobody counts yet goes nowhere.
   let [meter, journal] = [UNMETERED, SILENT];
   const told: Told = {
+    ...patience,
     meter: { observe: (...observation) => meter.observe(...observation) },
     journal: { log: (...line: Parameters<Journal["log"]>) => journal.log(...line) },
   };

@@ -1,0 +1,99 @@
+/** `lokits doctor`: the command line and the report. */
+import { type ArgsDef, defineCommand } from "citty";
+import { parseGoDuration } from "../../core/golang/duration.ts";
+import { msOf } from "../../core/model/time.ts";
+import { parseFlags, UsageError } from "../common/flags.ts";
+import { print } from "../common/output.ts";
+import { programState } from "../common/program-state.ts";
+import type { Finding } from "./probe.ts";
+
+const OWN: ArgsDef = {
+  "loki-version": {
+    type: "string",
+    description: "The Loki release that shares the cluster or the bucket",
+    valueHint: "X.Y[.Z]",
+  },
+  output: { type: "string", alias: "o", description: "default or jsonl", valueHint: "MODE" },
+  strict: { type: "boolean", description: "Exit with 1 for warnings too" },
+  timeout: {
+    type: "string",
+    description: "Limit for each check; default: 30s",
+    valueHint: "DURATION",
+  },
+};
+
+export const command = defineCommand<ArgsDef>({
+  meta: {
+    name: "doctor",
+    description: `Check a configuration against its bucket, ring, caches and receivers
+
+It only reads, and joins no ring. Give it the flags and the environment of the server. The exit code is 1 if it finds an error.
+
+Examples:
+  lokits doctor -config.file=/etc/loki/config.yaml -config.expand-env
+  lokits doctor -config.file=loki.yaml --loki-version 3.5 --output jsonl`,
+  },
+  args: {
+    "config.file": { type: "string", description: "The server's configuration", valueHint: "FILE" },
+    ...OWN,
+  },
+  run: ({ rawArgs }) => doctor(rawArgs),
+});
+
+async function doctor(rawArgs: readonly string[]): Promise<number> {
+  const { own, serverArgs } = splitArguments(rawArgs);
+  const flags = parseFlags(own, { args: OWN });
+  const output = flags.text("output") ?? "default";
+  if (output !== "default" && output !== "jsonl")
+    throw new UsageError(`--output is "${output}", want default or jsonl`);
+  const timeoutMs = readTimeout(flags.text("timeout") ?? "30s");
+  const { examine } = await import("./examine.ts");
+  const counts = { ok: 0, warning: 0, error: 0 };
+  const onWait = (what: string) => console.error(`waiting for ${what}`);
+  for await (const finding of examine(serverArgs, {
+    timeoutMs,
+    lokiVersion: flags.text("loki-version"),
+    onWait,
+  })) {
+    counts[finding.status]++;
+    await print([output === "jsonl" ? JSON.stringify(finding) : formatFinding(finding)]);
+  }
+  console.error(`passed: ${counts.ok}, warnings: ${counts.warning}, errors: ${counts.error}`);
+  const code = counts.error > 0 || (flags.on("strict") && counts.warning > 0) ? 1 : 0;
+  // A check that timed out may still hold a connection.
+  if (programState.isProgram) setTimeout(() => process.exit(code), 200).unref();
+  return code;
+}
+
+/** Every flag that is not ours is the server's. Like those, ours may have one dash. */
+function splitArguments(args: readonly string[]) {
+  const own: string[] = [];
+  const serverArgs: string[] = [];
+  for (let at = 0; at < args.length; at++) {
+    const [, given = "", value = ""] = /^--?([^=]+)(=.*)?$/s.exec(args[at]!) ?? [];
+    const name = given === "o" ? "output" : given;
+    if (!Object.hasOwn(OWN, name)) {
+      serverArgs.push(args[at]!);
+      continue;
+    }
+    own.push(`--${name}${value}`);
+    if (value === "" && OWN[name]!.type === "string" && at + 1 < args.length) own.push(args[++at]!);
+  }
+  return { own, serverArgs };
+}
+
+function readTimeout(text: string): number {
+  try {
+    const ms = msOf(parseGoDuration(text));
+    if (ms > 0) return ms;
+  } catch {
+    // Reported below.
+  }
+  throw new UsageError(`--timeout is "${text}", want a duration such as 30s`);
+}
+
+function formatFinding(finding: Finding): string {
+  const { status, check, subject, message } = finding;
+  const text = `${status.padEnd(8)}${check} ${subject}: ${message}${finding.status === "ok" ? "" : `\nfix: ${finding.fix}`}`;
+  return text.replaceAll("\n", "\n        ");
+}

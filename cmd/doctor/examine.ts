@@ -1,0 +1,58 @@
+/** Loads a configuration as the server does, and runs all probes that apply to it. */
+import { ConfigError } from "../../core/config/config-error.ts";
+import { UsageError } from "../common/flags.ts";
+import { reachThisMachine } from "../common/proxy.ts";
+import { type CheckedSettings, loadSettings } from "../wire/config.ts";
+import { configProbe, portsProbe } from "./config.ts";
+import { lokiProbe, parseLokiVersion } from "./loki.ts";
+import { cacheProbes, peerProbes } from "./peers.ts";
+import { diagnose, type Finding, runProbe } from "./probe.ts";
+import { receiverProbes } from "./receivers.ts";
+import { ringProbes } from "./ring.ts";
+import { storageProbes } from "./storage.ts";
+
+export interface ExamineOptions {
+  readonly timeoutMs: number;
+  readonly lokiVersion?: string | undefined;
+  /** Told of a probe that holds up the report. */
+  readonly onWait?: (what: string) => void;
+}
+
+const SLOW_MS = 3000;
+
+/** Probes run at once; their findings come in a fixed order. Throws UsageError. */
+export async function* examine(
+  serverArgs: readonly string[],
+  { timeoutMs, lokiVersion, onWait }: ExamineOptions,
+): AsyncGenerator<Finding> {
+  const release = lokiVersion === undefined ? undefined : parseLokiVersion(lokiVersion);
+  reachThisMachine(process.env);
+  let settings: CheckedSettings;
+  try {
+    settings = await loadSettings(["-verify-config", ...serverArgs]);
+  } catch (error) {
+    if (error instanceof ConfigError && error.kind === "flag") throw new UsageError(error.message);
+    yield {
+      check: "config",
+      subject: "file",
+      ...diagnose(error, "correct the configuration; nothing else was checked"),
+    };
+    return;
+  }
+  const { config } = settings.loaded;
+  const probes = [
+    configProbe(settings),
+    ...(release === undefined ? [] : [lokiProbe(settings, release)]),
+    portsProbe(config),
+    ...(await storageProbes(settings)),
+    ...ringProbes(config),
+    ...peerProbes(config),
+    ...cacheProbes(config),
+    ...receiverProbes(config),
+  ];
+  const running = probes.map((probe) => runProbe(probe, timeoutMs));
+  for (const [index, { check, subject }] of probes.entries()) {
+    const slow = setTimeout(() => onWait?.(`${check} ${subject}`), SLOW_MS);
+    yield* await running[index]!.finally(() => clearTimeout(slow));
+  }
+}

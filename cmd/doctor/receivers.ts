@@ -1,0 +1,95 @@
+/** Asks Alertmanagers and remote write receivers with the ruler's credentials. Only GET is used, so nothing is delivered. */
+import { systemResolver } from "../../adapters/dns/resolver.ts";
+import type { Config } from "../../core/config/config.ts";
+import { SINGLE_TENANT } from "../../core/model/tenant.ts";
+import { findMembers } from "../../core/remote/members.ts";
+import type { AlertTarget } from "../../core/ruler/send/alert-targets.ts";
+import { addressesOf, type Endpoint } from "../../core/ruler/send/endpoint.ts";
+import { checkResolved } from "../../core/ruler/send/guard.ts";
+import type { WriteTarget } from "../../core/ruler/send/write-targets.ts";
+import { tenantRuling } from "../../core/ruler/settings.ts";
+import { ReceiverClient } from "../wire/ruler/receiver-client.ts";
+import { failure, ok, type Probe, warning } from "./probe.ts";
+
+export function receiverProbes(config: Config): Probe[] {
+  try {
+    const { alertTargets, writeTargets } = tenantRuling(config);
+    return [
+      ...alertTargets.filter(({ isWebhook }) => !isWebhook).map(alertmanagerProbe),
+      ...writeTargets.map(remoteWriteProbe),
+    ];
+  } catch (error) {
+    return [
+      {
+        check: "config",
+        subject: "ruler",
+        fix: "correct the setting",
+        run: () => Promise.reject(error),
+      },
+    ];
+  }
+}
+
+function alertmanagerProbe({ endpoint, lookup }: AlertTarget): Probe {
+  const { host, hostname, origin } = new URL(endpoint.url);
+  const fix =
+    "correct ruler.alertmanager_url, which has no /api/… at its end, or start Alertmanager";
+  const ask = async (address: string, signal: AbortSignal) => {
+    const url = Object.assign(new URL(endpoint.url), { host: address });
+    url.pathname = `${url.pathname.replace(/\/$/, "")}/api/v2/status`;
+    const status = await getStatus({ ...endpoint, url: url.href }, {}, signal);
+    const text = `${address} answers ${status}`;
+    if (status === 401 || status === 403)
+      return failure(text, "correct the credentials in ruler.alertmanager_client");
+    // A multi-tenant Alertmanager answers so for a tenant that it does not know.
+    return status < 300 || status === 406 || status === 412 ? ok(text) : failure(text, fix);
+  };
+  return {
+    check: "alertmanager",
+    subject: origin,
+    fix,
+    run: async (signal) => {
+      const hosts =
+        lookup === "services"
+          ? await findMembers(`dnssrvnoa+${hostname}`, systemResolver, 0)
+          : [host];
+      return await Promise.all(hosts.map((address) => ask(address, signal)));
+    },
+  };
+}
+
+function remoteWriteProbe({ name, endpoint, headers }: WriteTarget): Probe {
+  const fix = `correct the url or the credentials of the remote write client ${name}`;
+  return {
+    check: "remote-write",
+    subject: new URL(endpoint.url).origin,
+    fix,
+    run: async (signal) => {
+      const status = await getStatus(endpoint, headers, signal);
+      const text = `answers ${status} to GET`;
+      if (status < 300 || [400, 405, 415].includes(status)) return [ok(text)];
+      // Gateways that route by method may refuse a GET and still take samples.
+      return [
+        status === 403 || status === 404
+          ? warning(text, `if no samples arrive, ${fix}`)
+          : failure(text, fix),
+      ];
+    },
+  };
+}
+
+async function getStatus(
+  endpoint: Endpoint,
+  own: Readonly<Record<string, string>>,
+  signal: AbortSignal,
+): Promise<number> {
+  for (const address of addressesOf(endpoint)) await checkResolved(address, systemResolver);
+  const headers = { "x-scope-orgid": SINGLE_TENANT, ...Object.fromEntries(new Headers(own)) };
+  const response = await new ReceiverClient(endpoint.http).send("GET", endpoint.url, {
+    headers,
+    body: new Uint8Array(),
+    signal,
+  });
+  await response.body?.cancel();
+  return response.status;
+}

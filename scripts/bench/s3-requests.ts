@@ -1,0 +1,77 @@
+/** CPU time of one S3 request, for each client in fresh processes: `bun scripts/bench/s3-requests.ts`. */
+import { execFile } from "node:child_process";
+import { promisify } from "node:util";
+import { openS3Options } from "../../cmd/wire/storage/s3.ts";
+import { pooled } from "../../core/concurrency/pooled.ts";
+import { REQUESTS_MAX } from "../../core/remote/open.ts";
+import type { S3Options } from "../../core/remote/s3-settings.ts";
+
+type Figures = Record<string, number>;
+
+const OBJECTS = 1000;
+const RUNS = 3;
+const bytes = crypto.getRandomValues(new Uint8Array(15_000));
+
+if (process.argv[2] === undefined) await compare();
+else console.log(JSON.stringify(await measure(JSON.parse(process.argv[2]))));
+
+async function compare(): Promise<void> {
+  const { startMinio, WITHOUT_MINIO } = await import("../services/minio.ts");
+  const minio = await startMinio();
+  if (minio === undefined) throw new Error(WITHOUT_MINIO);
+  try {
+    await minio.makeBucket("bench");
+    const { endpoint, keys } = minio;
+    const options = {
+      endpoint,
+      region: "us-east-1",
+      bucketnames: "bench",
+      access_key_id: keys.accessKeyId,
+      secret_access_key: keys.secretAccessKey,
+    };
+    await (await openS3Options(options)).put("object", bytes);
+    const table: Record<string, Figures> = {};
+    for (const client of ["sdk", "auto"]) {
+      const runs: Figures[] = [];
+      while (runs.length < RUNS) {
+        console.error(`${client}: run ${runs.length + 1} of ${RUNS}`);
+        const args = [import.meta.filename, JSON.stringify(options)];
+        const { stdout } = await promisify(execFile)(process.execPath, args, {
+          env: { LOKITS_S3_CLIENT: client },
+        });
+        runs.push(JSON.parse(stdout));
+      }
+      for (const name of Object.keys(runs[0]!)) {
+        const median = runs.map((run) => run[name]!).sort((a, b) => a - b)[RUNS >> 1]!;
+        table[name] = { ...table[name], [`${client}, ms`]: Number(median.toPrecision(2)) };
+      }
+    }
+    console.table(table);
+  } finally {
+    await minio.close();
+  }
+}
+
+async function measure(options: S3Options): Promise<Figures> {
+  const figures: Figures = {};
+  const time = async <T>(name: string, count: number, request: (index: number) => Promise<T>) => {
+    const start = process.cpuUsage();
+    const [first] = await pooled([...Array(count).keys()], REQUESTS_MAX, request);
+    const { user, system } = process.cpuUsage(start);
+    figures[name] = (user + system) / 1000 / count;
+    return first!;
+  };
+  const store = await time("open and first GET", 1, async () => {
+    const opened = await openS3Options(options);
+    await opened.get("object");
+    return opened;
+  });
+  const asQuery = { signal: new AbortController().signal, impatient: true };
+  const range = { offset: 100, size: 4000 };
+  await time("next 100 GETs", 100, () => store.get("object", asQuery));
+  await time("GET", OBJECTS, () => store.get("object", asQuery));
+  await time("ranged GET", OBJECTS, () => store.get("object", { ...asQuery, range }));
+  await time("PUT", OBJECTS, (index) => store.put(`many/${index}`, bytes));
+  await time("LIST of 1000", 5, () => Array.fromAsync(store.list("many/")));
+  return figures;
+}
