@@ -22,6 +22,7 @@ import type { TenantSettings } from "../../../core/http/tenant.ts";
 import type { Listening, ListenOptions } from "../../../core/ports/http-server.ts";
 import type { Journal } from "../../../core/ports/journal.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
+import { systemFetch } from "../../common/network.ts";
 import { listen } from "../listen.ts";
 import { runtime } from "../runtime.ts";
 import { withKeysInError } from "../telemetry/error-keys.ts";
@@ -122,7 +123,7 @@ async function openSignIn(
   groups: ReloadedFiles[],
 ): Promise<SignIn> {
   const { clock, journal, meter } = reload;
-  const source = new SignInFiles(config, { clock, journal });
+  const source = new SignInFiles(config, { clock, journal, fetch: systemFetch });
   let signIn: SignIn | undefined;
   const files = new ReloadedFiles(
     "sign-in",

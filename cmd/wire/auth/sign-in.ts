@@ -19,10 +19,12 @@ import type { Item } from "../../../core/config/value.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { Journal } from "../../../core/ports/journal.ts";
 import type { TokenVerifier } from "../../../core/ports/sign-in.ts";
-import { systemFetch } from "../../common/network.ts";
+import type { Fetch } from "../../../core/remote/transport.ts";
 
 export interface SignInFilesParts {
   readonly clock: Clock;
+  /** For the identity provider; the runtime's own when left out. */
+  readonly fetch?: Fetch;
   readonly journal: Journal;
 }
 
@@ -138,11 +140,11 @@ function listsAt(config: Config, path: string) {
 
 async function openVerifier(
   config: Config,
-  { keys, clock, journal }: SignInFilesParts & { readonly keys: KeySource },
+  { keys, clock, journal, fetch }: SignInFilesParts & { readonly keys: KeySource },
 ): Promise<TokenVerifier> {
   const { joseVerifier } = await import("../../../adapters/jose/verify.ts");
   return joseVerifier({
-    fetch: systemFetch,
+    ...(fetch && { fetch }),
     keys,
     issuer: config.text("auth.jwt.issuer"),
     audience: config.list("auth.jwt.audience"),
