@@ -1,7 +1,8 @@
 /** Data that earlier releases stored opens whole and answers as it did: copies of all of fixtures/stored. */
 import assert from "node:assert/strict";
+import { existsSync } from "node:fs";
 import { cp, readdir, readFile, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { answersOf, deletesOf } from "../../fixtures/stored/answers.ts";
 import { type StoredPlace, settingsOf } from "../../fixtures/stored/settings.ts";
@@ -62,6 +63,10 @@ async function opensWhole(place: StoredPlace, kept: Kept): Promise<void> {
   await withServer(place, async ({ url }) => {
     assert.deepEqual(await deletesOf(url), kept.deletes);
     assert.deepEqual(await answersOf(url), kept.answers);
+    const metrics = await (await fetch(`${url}/metrics`)).text();
+    assert.match(metrics, /^lokits_segments_damaged_total 0$/m);
+    if (kept.hasSegments)
+      assert.match(metrics, /^lokits_segment_lookups_total\{result="covered"\} [1-9]/m);
     await flushed(url);
     assert.deepEqual(await answersOf(url), kept.answers);
   });
@@ -82,12 +87,15 @@ async function opensWhole(place: StoredPlace, kept: Kept): Promise<void> {
 }
 
 interface Kept {
+  /** Stored index segments must be used: a fallback to the chunks would give the same answers. */
+  readonly hasSegments: boolean;
   readonly deletes: unknown;
   readonly answers: unknown;
 }
 
 async function keptAnswers(name: string): Promise<Kept> {
-  return JSON.parse(await readFile(join(STORED, name), "utf8")) as Kept;
+  const hasSegments = existsSync(join(STORED, dirname(name), "bucket/lokits/segments"));
+  return { ...JSON.parse(await readFile(join(STORED, name), "utf8")), hasSegments };
 }
 
 async function configured(place: StoredPlace): Promise<string> {
