@@ -2,13 +2,14 @@
 // Starts the program on the Bun that npm installed, whatever runtime called this file. Whoever ends this process, or the npm
 // that started it, ends the program: in order, and even where there was no time to say so.
 import { spawn } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import { BUN_FLAGS, bun, program, SERVER_ENGINE } from "./program.mjs";
 
+const args = process.argv.slice(2);
 const engine = process.argv.includes("serve") ? SERVER_ENGINE : {};
 // The program looks whether we are still there (stop-signals.ts).
 const env = { ...engine, ...process.env, LOKITS_LAUNCHER: String(process.pid) };
-const child = spawn(bun(), [...BUN_FLAGS, program(), ...process.argv.slice(2)], {
+const child = spawn(bun(), [...BUN_FLAGS, program(args), ...args], {
   stdio: "inherit",
   env,
 });
@@ -42,6 +43,7 @@ function isNpmsCommand(script) {
 
 /** Undefined for what is no shell, and where the system does not tell. */
 function parentOfShell(pid) {
+  const { readFileSync } = createRequire(import.meta.url)("node:fs");
   try {
     return /^\d+ \(\w*sh\) \w (\d+)/.exec(readFileSync(`/proc/${pid}/stat`, "utf8"))?.[1];
   } catch {

@@ -30,6 +30,16 @@ test("a bundle younger than its sources starts", () => {
   assert.equal(tree.program(), BUNDLE);
 });
 
+test("a query starts the small bundle, unless it names a bucket or a source has changed", () => {
+  const small = "dist/bundle/query/lokits.js";
+  using tree = given([BUNDLE, small]);
+  writeFileSync(join(tree.root, dirname(small), "sources.txt"), "core/deep/part.ts");
+  assert.equal(tree.program("query", "x", "a.log"), small);
+  assert.equal(tree.program("query", "{}", "--store-config=loki.yaml"), BUNDLE);
+  writeFileSync(join(tree.root, "core/deep/part.ts"), "");
+  assert.equal(tree.program("query", "x", "a.log"), SOURCES);
+});
+
 test("a changed test makes no bundle stale", () => {
   using tree = given([BUNDLE, "core/deep/part.test.ts"]);
   assert.equal(tree.program(), BUNDLE);
@@ -92,11 +102,11 @@ function given(later: readonly string[]) {
   copyFileSync(join(here, "program.mjs"), join(root, "cmd/program.mjs"));
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
   for (const name of later) write(name);
-  const ask = `import(${JSON.stringify(join(root, "cmd/program.mjs"))}).then((m) => console.log(m.program()))`;
+  const ask = `import(${JSON.stringify(join(root, "cmd/program.mjs"))}).then((m) => console.log(m.program(process.argv.slice(1))))`;
   return {
     root,
-    program: () => {
-      const said = execFileSync("node", ["-e", ask], { encoding: "utf8" }).trim();
+    program: (...args: string[]) => {
+      const said = execFileSync("node", ["-e", ask, "--", ...args], { encoding: "utf8" }).trim();
       return said.slice(root.length + 1);
     },
     [Symbol.dispose]: () => rmSync(root, { recursive: true }),

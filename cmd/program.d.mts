@@ -2,5 +2,5 @@
 export const BUNDLES: string;
 export const BUN_FLAGS: readonly string[];
 export const SERVER_ENGINE: Readonly<Record<string, string>>;
-export function program(): string;
+export function program(args?: readonly string[]): string;
 export function bun(): string;

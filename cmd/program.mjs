@@ -1,14 +1,20 @@
 // What launch.mjs starts: the Bun that npm installed, and the program as one file where an install made one.
-import { existsSync, lstatSync, readdirSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+
+// Not imported: that would also load the streams and promises of node:fs, at each start.
+const require = createRequire(import.meta.url);
+const { existsSync, lstatSync, readdirSync, readFileSync } = require("node:fs");
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 
 /** Where scripts/bundle.mjs leaves the program as one file with its bytecode. It loads in half the time of 600 sources. */
 export const BUNDLES = join(root, "dist/bundle");
 const BUNDLE = join(BUNDLES, "lokits.js");
+/** A quarter of the size, for `query` without a bucket (scripts/bundles.ts). */
+const QUERY_BUNDLE = join(BUNDLES, "query/lokits.js");
+const NEEDS_ALL = /^(--store|--config\.file|--help|-h$)/;
 
 /** Bun would take `.env` and `bunfig.toml` from the folder in which a user searches logs, and run what they name. */
 export const BUN_FLAGS = ["--no-env-file", `--config=${join(root, "bunfig.toml")}`];
@@ -40,10 +46,19 @@ export const SERVER_ENGINE = {
 };
 
 /** The program's file: the bundle, unless a source has changed since it was made. A package has no sources. */
-export function program() {
+export function program(args = []) {
   const sources = join(root, "cmd/lokits.ts");
-  if (!existsSync(sources)) return BUNDLE;
+  const isQuery =
+    args[0] === "query" && !args.some((arg) => NEEDS_ALL.test(arg)) && existsSync(QUERY_BUNDLE);
+  if (!existsSync(sources)) return isQuery ? QUERY_BUNDLE : BUNDLE;
   try {
+    if (isQuery) {
+      const built = changed(QUERY_BUNDLE);
+      const inputs = readFileSync(join(BUNDLES, "query/sources.txt"), "utf8").split("\n");
+      return [...inputs, "package-lock.json"].every((name) => changed(`${root}/${name}`) < built)
+        ? QUERY_BUNDLE
+        : sources;
+    }
     const time = changed(BUNDLE);
     const fresh = ["cmd", "core", "adapters"].every((name) => isOlder(join(root, name), time));
     return fresh && changed(join(root, "package-lock.json")) < time ? BUNDLE : sources;
@@ -54,7 +69,6 @@ export function program() {
 
 /** Bun's package keeps its binary in a package per platform; we look there, so that a refused install script is no obstacle. */
 export function bun() {
-  const require = createRequire(import.meta.url);
   const name = process.platform === "win32" ? "bun.exe" : "bun";
   const platform = { win32: "windows" }[process.platform] ?? process.platform;
   const arch = { arm64: "aarch64" }[process.arch] ?? process.arch;

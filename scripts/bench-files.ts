@@ -42,13 +42,15 @@ if (values.write !== undefined) {
 Bun.spawnSync([process.execPath, import.meta.path, "--write", folder]);
 
 // As npx starts it: the bundle where it is as new as the sources.
-const own = (...args: string[]) => [bun(), program(), "query", ...args, "-q"];
+const own = (...args: string[]) => [bun(), program(["query"]), "query", ...args, "-q"];
 const COUNT = "sum by (level) (count_over_time({} | logfmt [1m]))";
 const CASES: readonly (readonly [
   name: string,
   ours: (path: string) => string[],
   peer: string[],
 ])[] = [
+  ["a count", (path) => own("-c", "timeout", path), ["rg", "-c", "timeout", log!]],
+  ["a count, -i", (path) => own("-ci", "timeout", path), ["rg", "-ci", "timeout", log!]],
   ["a literal", (path) => own("payment refused", path), ["rg", "payment refused", log!]],
   [
     "(?i)error.*timeout",

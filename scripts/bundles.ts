@@ -1,5 +1,5 @@
 /** Every form in which the sources are shipped, each with the page inside. `bun scripts/bundles.ts FOLDER` writes npm's. */
-import { join, resolve } from "node:path";
+import { join, relative, resolve } from "node:path";
 import type { BuildConfig, BuildOutput, BunPlugin, CompileBuildOptions } from "bun";
 import { buildPage } from "../cmd/page/build.ts";
 
@@ -17,8 +17,45 @@ let page: Promise<BunPlugin> | undefined;
 /** What an npm package has in `dist/bundle`. */
 export async function writeBundles(folder: string): Promise<void> {
   await build({ ...FOR_BUN, entrypoints: [PROGRAM], outdir: folder });
+  await writeQueryBundle(join(folder, "query"));
   await writePortable(join(folder, "portable"));
   await Bun.write(join(folder, "worker.mjs"), await bundleWorker());
+}
+
+/**
+ * The program with nothing but `query` on files and servers: Bun reads all of a bundle before it runs any of it.
+ * `cmd/program.mjs` starts it only for command lines that need no more, and checks only the listed sources for changes.
+ */
+export async function writeQueryBundle(outdir: string): Promise<void> {
+  const plugin: BunPlugin = {
+    name: "query",
+    setup(builder) {
+      builder.onResolve({ filter: /^\.\/.*\.ts$/ }, ({ path, importer, kind }) => {
+        const isUnused =
+          importer === join(cmd, "commands.ts")
+            ? path !== "./query/query.ts"
+            : ["./bucket.ts", "./background-thread.ts"].includes(path);
+        return kind === "dynamic-import" && isUnused ? { path, external: true } : undefined;
+      });
+      // Ohm builds grammars of its own when it is imported, and a text search never parses with it.
+      builder.onLoad({ filter: /ohm-js[\\/]index\.mjs$/ }, () => ({
+        contents:
+          'export const makeRecipe = (recipe) => require("./src/main.js").makeRecipe(recipe);',
+        loader: "js",
+      }));
+    },
+  };
+  const { metafile } = await build({
+    ...FOR_BUN,
+    entrypoints: [PROGRAM],
+    outdir,
+    plugins: [plugin],
+    metafile: true,
+  });
+  const sources = Object.keys(metafile!.inputs)
+    .map((path) => relative(join(cmd, ".."), path))
+    .filter((path) => /^(cmd|core|adapters)\b/.test(path));
+  await Bun.write(join(outdir, "sources.txt"), sources.join("\n"));
 }
 
 /** The program and the library for any runtime; each loads only the pieces that it needs. */
@@ -60,7 +97,7 @@ async function build(config: BuildConfig): Promise<BuildOutput> {
   page ??= pagePlugin();
   // Whitespace goes, but not names: they stand in errors.
   const minify = { syntax: true, whitespace: true };
-  return await Bun.build({ ...config, minify, plugins: [await page] });
+  return await Bun.build({ ...config, minify, plugins: [await page, ...(config.plugins ?? [])] });
 }
 
 async function pagePlugin(): Promise<BunPlugin> {

@@ -1,4 +1,4 @@
-/** Log files of a disk and of standard input: plain, packed or in archives. */
+/** Log files of a disk and of standard input: plain, packed or in archives. Decompressors load when a file needs them. */
 import {
   closeSync,
   createReadStream,
@@ -10,9 +10,8 @@ import {
 } from "node:fs";
 import { Readable } from "node:stream";
 import type { LogFile } from "../../core/ports/log-file.ts";
-import { keepBytes, membersOf } from "./archive.ts";
 import { descriptorStream, fileStream, PieceStream } from "./byte-streams.ts";
-import { HEAD_BYTES, packingOf, unpacked } from "./packed.ts";
+import { HEAD_BYTES, packingOf } from "./packing.ts";
 
 /** The logs at a path: one, or those of an archive. Throws when it cannot be read. */
 export async function logFilesAt(path: string, name = path): Promise<LogFile[]> {
@@ -30,6 +29,7 @@ export async function logFilesAt(path: string, name = path): Promise<LogFile[]> 
   }
   const source = () => createReadStream(path, { highWaterMark: PIECE_BYTES });
   if (packing === "zip" || packing === "tar") return await inArchive(name, source(), packing);
+  const { unpacked } = await import("./packed.ts");
   const begin = await peeked(unpacked(source(), packing));
   if (packingOf(begin.head) === "tar") return await inArchive(name, begin.rest(), "tar");
   begin.rest().destroy();
@@ -57,7 +57,7 @@ async function streamed(source: Readable, name: string): Promise<LogFile[]> {
   let { head, rest } = await peeked(source);
   const packing = packingOf(head);
   if (packing !== undefined && packing !== "zip" && packing !== "tar")
-    ({ head, rest } = await peeked(unpacked(rest(), packing)));
+    ({ head, rest } = await peeked((await import("./packed.ts")).unpacked(rest(), packing)));
   const archive = packingOf(head);
   if (archive === "zip" || archive === "tar") return await inArchive(name, rest(), archive);
   const open = async () => new PieceStream(rest());
@@ -72,6 +72,7 @@ export async function kept(
   async function* own(): AsyncGenerator<Uint8Array> {
     for await (const piece of pieces) yield piece.slice();
   }
+  const { keepBytes } = await import("./archive.ts");
   const path = await keepBytes(own());
   const openAt = async (offset: number) => fileStream(path, offset);
   return { name, modifiedMs, size: statSync(path).size, open: () => openAt(0), openAt };
@@ -86,6 +87,7 @@ export function heldFile({ name, modifiedMs }: LogFile, bytes: Uint8Array): LogF
 const PIECE_BYTES = 1 << 18;
 
 async function inArchive(name: string, source: Readable, kind: "tar" | "zip"): Promise<LogFile[]> {
+  const { membersOf } = await import("./archive.ts");
   const files: LogFile[] = [];
   for (const member of await membersOf(source, kind)) {
     const inside = await logFilesAt(member.path, `${name}/${member.name}`);

@@ -1,28 +1,9 @@
-/** Packed texts, known by how they begin and not by their names, and unpacked as they are read. */
+/** Decompresses text as it is read. */
+
 import { spawn } from "node:child_process";
 import { PassThrough, type Readable } from "node:stream";
 import * as zlib from "node:zlib";
-
-export type Packing = "gzip" | "zstd" | "bzip2" | "xz" | "zip" | "tar";
-
-const MAGIC: readonly (readonly [Packing, at: number, bytes: string])[] = [
-  ["gzip", 0, "\x1f\x8b\x08"],
-  ["zstd", 0, "\x28\xb5\x2f\xfd"],
-  ["bzip2", 0, "BZh"],
-  ["xz", 0, "\xfd7zXZ\x00"],
-  ["zip", 0, "PK\x03\x04"],
-  ["tar", 257, "ustar"],
-];
-
-/** Bytes that tell. */
-export const HEAD_BYTES = 512;
-
-export function packingOf(head: Uint8Array): Packing | undefined {
-  const found = MAGIC.find(([, at, bytes]) =>
-    [...bytes].every((char, index) => head[at + index] === char.charCodeAt(0)),
-  );
-  return found?.[0];
-}
+import type { Packing } from "./packing.ts";
 
 const PIECE_BYTES = 1 << 18;
 

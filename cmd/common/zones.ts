@@ -1,10 +1,21 @@
 /** The zone in which times are printed, and read where they name none: `--timezone`. */
+import { readlinkSync } from "node:fs";
 import { loadZone, UTC, type Zone } from "../../core/golang/zone.ts";
 import { type Flags, UsageError } from "./flags.ts";
 
 /** The zone of this machine. */
 export function localZone(): Zone {
+  if (isUtcMachine()) return UTC;
   return loadZone(new Intl.DateTimeFormat().resolvedOptions().timeZone) ?? UTC;
+}
+
+/** Most CI runners and containers are, and starting Intl takes a tenth of a short search. */
+function isUtcMachine(): boolean {
+  try {
+    return /(^|\/)UTC$/.test(process.env["TZ"] ?? readlinkSync("/etc/localtime"));
+  } catch {
+    return false;
+  }
 }
 
 export function zoneOf(flags: Flags): Zone {

@@ -1,11 +1,13 @@
 /** `import { openBucket } from "lokits"`: queries as the command line asks them, for programs. */
+
 import { userQueryOf } from "../query/asked-query.ts";
 import { openToQuery } from "../query/bucket.ts";
 import { queryPlainFiles } from "../query/file-query.ts";
 import { labelOf, openFiles as openPlainFiles } from "../query/plain-files.ts";
 import { queryOfText } from "../query/search-text.ts";
-import { isMetric, queryServer } from "../query/server.ts";
+import { queryServer } from "../query/server.ts";
 import type { QueryResponse, UserQuery } from "../query/user-query.ts";
+import { isMetric } from "../query/user-query.ts";
 import { flagsOf, type Options, timeText, windowOptions } from "./options.ts";
 import { linesIn, seriesIn } from "./results.ts";
 import type * as Offered from "./types.d.ts";

@@ -1,13 +1,13 @@
 /** Options of `query`, and the query that they ask for. */
 
 import type { ArgsDef } from "citty";
+import { systemClock } from "../../adapters/bun/clock.ts";
 import type { Around } from "../../core/ports/query-service.ts";
 import { CLIENT_ARGS, CLIENT_ENVIRONMENT, CLIENT_REPEATABLE } from "../client/client-flags.ts";
 import { withBraces } from "../common/angle-selectors.ts";
 import { type Flags, parseFlags, UsageError } from "../common/flags.ts";
 import { parseDuration, parseTime, windowOf } from "../common/times.ts";
 import { zoneOf } from "../common/zones.ts";
-import { runtime } from "../wire/runtime.ts";
 import { PARTS_ARGS } from "./parallel-parts.ts";
 import { LINE_ARGS, LINE_REPEATABLE, SEARCH_ARGS, STORE_ARGS, WINDOW_ARGS } from "./query-flags.ts";
 import type { UserQuery } from "./user-query.ts";
@@ -131,7 +131,7 @@ export interface Asked {
 export function userQueryOf(flags: Flags, { text, instant, isText }: Asked): UserQuery {
   const [step, interval] = [flags.text("step"), flags.text("interval")];
   const at = flags.text("now");
-  const now = runtime.clock.now();
+  const now = systemClock.now();
   const [isForward, isBackward] = [flags.on("forward"), flags.on("backward")];
   if (isForward && isBackward) throw new UsageError("either --forward or --backward, not both");
   // As logcli with what is piped in: all of it is searched and printed, unless somebody says how much.

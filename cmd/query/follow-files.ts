@@ -1,4 +1,5 @@
 /** `query -f` over files: their last lines, then those that come, through rotation. */
+
 import { type FollowedFile, followedFile } from "../../adapters/disk/followed-file.ts";
 import { logFilesAt } from "../../adapters/disk/log-file.ts";
 import { LogReader } from "../../core/logfile/log-reader.ts";
@@ -9,7 +10,8 @@ import type { LogFile } from "../../core/ports/log-file.ts";
 import { UsageError } from "../common/flags.ts";
 import type { OutputEntry } from "../common/output.ts";
 import { filesOf } from "./file-names.ts";
-import { type FileQueryOptions, linesOf } from "./file-query.ts";
+import { linesOf } from "./file-query.ts";
+import type { FileQueryOptions } from "./plain-files.ts";
 import { openLogs, type PlainFiles, type PlainFilesOptions } from "./plain-files.ts";
 import type { UserQuery } from "./user-query.ts";
 

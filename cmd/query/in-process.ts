@@ -1,20 +1,20 @@
 /** Runs a query on buckets or files in this process: the querier without a server around it. */
-import { jsonStats } from "../../core/http/stats-json.ts";
+
 import { parseQuery } from "../../core/logql/syntax/parse.ts";
 import type { Tenant } from "../../core/model/tenant.ts";
 import type { LogSource } from "../../core/ports/log-source.ts";
-import type {
-  InstantRequest,
-  LineEntry,
-  QueryStats,
-  RangeRequest,
-} from "../../core/ports/query-service.ts";
+import type { InstantRequest, LineEntry, RangeRequest } from "../../core/ports/query-service.ts";
 import { Querier } from "../../core/query/service.ts";
 import type { OutputEntry } from "../common/output.ts";
 import { COMMAND_LIMITS } from "../wire/query/command-limits.ts";
 import { runtime } from "../wire/runtime.ts";
-import type { WireStats } from "./statistics.ts";
-import { type Diagnostics, defaultStep, type QueryResponse, type UserQuery } from "./user-query.ts";
+import {
+  defaultStep,
+  diagnosticsOf,
+  EVER,
+  type QueryResponse,
+  type UserQuery,
+} from "./user-query.ts";
 
 export interface LocalQuery extends UserQuery {
   readonly tenant: Tenant;
@@ -22,9 +22,6 @@ export interface LocalQuery extends UserQuery {
   /** First and last moment of what the sources have, for queries without bounds. */
   readonly bounds: () => Promise<{ start: bigint; end: bigint }>;
 }
-
-/** Wider than any bucket, narrower than 64 bits with room to subtract. */
-export const EVER = { start: -(2n ** 62n), end: 2n ** 62n };
 
 export const NEVER = new AbortController().signal;
 
@@ -73,11 +70,6 @@ async function explainQuery(
   const options = { analyze: userQuery.explain === "analyze", signal: NEVER };
   const explanation = await querier.explain([userQuery.tenant], request, options);
   return { kind: "explanation", explanation, diagnostics: { warnings: [], stats: () => [] } };
-}
-
-/** In the form that a server's answer has them. */
-export function diagnosticsOf(warnings: readonly string[], stats: () => QueryStats): Diagnostics {
-  return { warnings, stats: () => [JSON.parse(jsonStats(stats(), 0)) as WireStats] };
 }
 
 /** Lines have no steps: any will do. */

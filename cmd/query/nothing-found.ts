@@ -2,6 +2,8 @@
  * Why a query found nothing: no stream matches, the lines are of other times, or a stage took the last
  * one. A few lines of the same streams tell; of servers, buckets and files they are had cheaply.
  */
+
+import { systemClock } from "../../adapters/bun/clock.ts";
 import { portableSearch } from "../../core/bytes/search.ts";
 import { formatTime } from "../../core/golang/time-layout.ts";
 import { printMatchers } from "../../core/labels/matcher.ts";
@@ -12,7 +14,6 @@ import { logsOf, longestLookback } from "../../core/logql/syntax/visit.ts";
 import type { OutputEntry } from "../common/output.ts";
 import { lastHour } from "../common/times.ts";
 import { localZone } from "../common/zones.ts";
-import { runtime } from "../wire/runtime.ts";
 import type { QueryResponse, UserQuery } from "./user-query.ts";
 
 /** Lines that are looked at. */
@@ -60,7 +61,7 @@ async function reasonFor(log: LogExpr, search: Search): Promise<string | undefin
   const lines = await newest(search, search.window, SAMPLE);
   if (lines.length > 0) return lossText(log, lines);
   const { streams = "the text", window, sample } = search;
-  const now = runtime.clock.now();
+  const now = systemClock.now();
   const ever = sample.isServer
     ? { start: now - BACK, end: now }
     : { start: undefined, end: undefined };
@@ -122,6 +123,6 @@ function windowOf(
 ): Pick<UserQuery, "start" | "end"> {
   const reach = longestLookback(expr);
   if (at !== undefined) return { start: at - reach, end: at + 1n };
-  const window = isServer ? lastHour({ start, end }, runtime.clock.now()) : { start, end };
+  const window = isServer ? lastHour({ start, end }, systemClock.now()) : { start, end };
   return { ...window, start: window.start === undefined ? undefined : window.start - reach };
 }

@@ -9,7 +9,6 @@ import { join } from "node:path";
 import type { ArgsDef } from "citty";
 import { pooled } from "../../core/concurrency/pooled.ts";
 import { formatTime } from "../../core/golang/time-layout.ts";
-import { Client } from "../client/client.ts";
 import { type Flags, UsageError } from "../common/flags.ts";
 import { Output, writerOf } from "../common/output.ts";
 import { logToStderr } from "../common/stderr-log.ts";
@@ -17,8 +16,8 @@ import { parseDuration } from "../common/times.ts";
 import type { BoundedQuery } from "./pages.ts";
 import { Printer } from "./print.ts";
 import { lineOptions } from "./query-flags.ts";
-import { isMetric, linesOfServer, withBounds } from "./server.ts";
 import type { UserQuery } from "./user-query.ts";
+import { isMetric } from "./user-query.ts";
 
 export const PARTS_ARGS: ArgsDef = {
   "parallel-duration": {
@@ -101,6 +100,9 @@ export async function downloadParts(
     process.exit(130);
   };
   process.once("SIGINT", onStop);
+  // A search of files loads this module for its flags, and needs no network code.
+  const { Client } = await import("../client/client.ts");
+  const { linesOfServer, withBounds } = await import("./server.ts");
   const client = new Client(flags, "Query failed");
   const quiet = flags.on("quiet");
   const parts = cut({ ...withBounds(userQuery), limit: Number.POSITIVE_INFINITY }, plan, prefix);

@@ -28,6 +28,17 @@ export interface PlainFilesOptions {
   readonly onRemark: (text: string) => void;
 }
 
+export interface FileQueryOptions {
+  /** Steps of days and hours are those of this zone. */
+  readonly zone: string;
+  /** Whether lines are wanted with their numbers. */
+  readonly numbered: boolean;
+  /** Whether statistics are to count all lines that were searched. */
+  readonly isMeasured?: boolean;
+  /** Told of what is good to know about the answer. */
+  readonly onRemark: (text: string) => void;
+}
+
 export interface PlainFiles {
   /** In the order of their first times. */
   readonly texts: readonly PlainText[];

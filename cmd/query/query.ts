@@ -16,9 +16,9 @@ import { downloadParts, partsOf } from "./parallel-parts.ts";
 import { outputOf, Printer } from "./print.ts";
 import { printerOptions } from "./query-flags.ts";
 import { hasNoSelector, patternsIn, queryOfText, textSearchOf } from "./search-text.ts";
-import { isMetric, queryServer } from "./server.ts";
 import { checkUnusedFlags } from "./unused-flags.ts";
 import type { QueryResponse, UserQuery } from "./user-query.ts";
+import { isMetric } from "./user-query.ts";
 
 export const command = defineCommand({
   meta: {
@@ -71,7 +71,7 @@ async function runQuery(
   const source = isText ? "files" : isServer(flags) ? "server" : "bucket";
   const whole = isText ? queryOfText(logql, '{a="b"}', textSearchOf(flags)) : logql;
   checkUnusedFlags(flags, { source, isMetric: isMetric(whole) });
-  if (flags.on("fail-on-match")) closedPipe.exitCode = 1;
+  closedPipe.exitCode = flags.on("fail-on-match") ? 1 : 0;
   if (flags.on("format")) {
     await print([prettyExpr(parseQuery(logql))]);
     return 0;
@@ -128,6 +128,6 @@ function isServer(flags: Flags): boolean {
 }
 
 async function fetchResponse(flags: Flags, userQuery: UserQuery): Promise<QueryResponse> {
-  if (isServer(flags)) return await queryServer(userQuery, flags);
+  if (isServer(flags)) return await (await import("./server.ts")).queryServer(userQuery, flags);
   return await (await import("./bucket.ts")).queryBucket(userQuery, flags);
 }

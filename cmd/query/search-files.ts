@@ -10,11 +10,12 @@ import { onStop } from "../common/stop-signals.ts";
 import { terminalText } from "../common/terminal-text.ts";
 import { warn } from "../common/warn.ts";
 import { zoneOf } from "../common/zones.ts";
-import { printCounts } from "./counts.ts";
+import { countEntries, countLiteral, printCounts } from "./counts.ts";
 import { exitCodeOf } from "./exit-code.ts";
-import { type FileQueryOptions, queryPlainFiles, tailsOf } from "./file-query.ts";
+import { queryPlainFiles, tailsOf } from "./file-query.ts";
 import { followFiles } from "./follow-files.ts";
 import { explainNothingFound } from "./nothing-found.ts";
+import type { FileQueryOptions } from "./plain-files.ts";
 import { labelOf, openFiles, type PlainFiles, type PlainFilesOptions } from "./plain-files.ts";
 import { outputOf, Printer } from "./print.ts";
 import { type PrinterOptions, printerOptions } from "./query-flags.ts";
@@ -26,9 +27,9 @@ import {
   queryOfText,
   textSearchOf,
 } from "./search-text.ts";
-import { isMetric } from "./server.ts";
 import { guessedTimeRemarks, hasNoTimes, missingTimeRemarks } from "./time-remarks.ts";
 import type { UserQuery } from "./user-query.ts";
+import { isMetric } from "./user-query.ts";
 import { forWrappedLogs } from "./wrapped-query.ts";
 
 /** Gives the exit code. */
@@ -113,7 +114,11 @@ export async function searchFiles(
   if (isCounted) {
     if (response.kind !== "lines")
       throw new UsageError("-c and -l go with lines, and this query gives numbers");
-    const found = await printCounts(response.lines, files, {
+    const isLiteral = isWords(asked.text, search) && !NARROWING.some(flags.given);
+    const counts = isLiteral
+      ? await countLiteral(asked.text, search.ignoresCase, files)
+      : undefined;
+    const found = await printCounts(counts ?? (await countEntries(response.lines, files)), {
       onlyNames: flags.on("files-with-matches"),
     });
     return finish(found, true);
@@ -139,6 +144,20 @@ export async function searchFiles(
   if (flags.on("stats")) printer.printStats();
   return finish(found, !printer.warned);
 }
+
+/** Flags with which a count is more than the lines that contain a literal. */
+const NARROWING = [
+  "extended-regexp",
+  "word-regexp",
+  "invert-match",
+  "from",
+  "to",
+  "since",
+  "limit",
+  "interval",
+  "multiline",
+  "label",
+];
 
 /** Output modes that print times. */
 const TIMED_MODES = ["default", "jsonl", "pretty"];

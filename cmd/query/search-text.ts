@@ -55,6 +55,7 @@ export function isWords(
   if (isFixed || isRegex) return true;
   if (/^\s*(\(*\{|<\s*\w+\s*[=!]|\|[=~>]?|![=~>])/.test(text)) return false;
   if (CALL.test(text) || RANGE_CALL.test(text)) return false;
+  if (!text.includes("{")) return true;
   try {
     // `500` and `1 + 1` are queries too, but read nothing.
     return selectorsOf(parseQuery(withSelector(text, '{a="b"}'))).length === 0;
@@ -74,6 +75,8 @@ export function hasNoSelector(
 
 /** Sums such as `1 + 1` name no streams, and a server answers them. */
 function isQuery(text: string): boolean {
+  // Spares a search for plain words the start of the parser.
+  if (!/\d/.test(text)) return false;
   try {
     parseQuery(text);
     return true;

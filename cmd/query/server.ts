@@ -1,12 +1,11 @@
 /** `query` against a server: numbers and plans at once, lines in pages or as one stream. */
+
+import { systemClock } from "../../adapters/bun/clock.ts";
 import { isBeyond } from "../../core/logql/stages/reorder.ts";
-import type { Expr } from "../../core/logql/syntax/ast.ts";
-import { parseQuery } from "../../core/logql/syntax/parse.ts";
 import { Client } from "../client/client.ts";
 import { parseQueryResult } from "../client/query-result.ts";
 import type { Flags } from "../common/flags.ts";
 import { lastHour } from "../common/times.ts";
-import { runtime } from "../wire/runtime.ts";
 import { openStream, streamedLines } from "./line-stream.ts";
 import {
   type BoundedQuery,
@@ -20,6 +19,7 @@ import {
   seconds,
 } from "./pages.ts";
 import type { QueryResponse, UserQuery } from "./user-query.ts";
+import { isMetric, parsed } from "./user-query.ts";
 
 export async function queryServer(userQuery: UserQuery, flags: Flags): Promise<QueryResponse> {
   const client = new Client(flags, "Query failed");
@@ -41,7 +41,7 @@ export async function queryServer(userQuery: UserQuery, flags: Flags): Promise<Q
 
 /** The bounds of a query without --from and --to: the last hour. */
 export function withBounds(userQuery: UserQuery): BoundedQuery {
-  return { ...userQuery, ...lastHour(userQuery, runtime.clock.now()) };
+  return { ...userQuery, ...lastHour(userQuery, systemClock.now()) };
 }
 
 export async function linesOfServer(
@@ -56,20 +56,6 @@ export async function linesOfServer(
   }
   const lines = pages(client, userQuery, { diagnostics, quiet });
   return { kind: "lines", lines, paged: true, diagnostics };
-}
-
-export function isMetric(text: string): boolean {
-  const expr = parsed(text);
-  return expr !== undefined && expr.kind !== "log";
-}
-
-/** What our parser does not know, the server is left to judge: it is asked as for lines, and may give numbers. */
-function parsed(text: string): Expr | undefined {
-  try {
-    return parseQuery(text);
-  } catch {
-    return undefined;
-  }
 }
 
 /**

@@ -1,6 +1,9 @@
 /** A query as the command line gives it, and its response, the same for servers, buckets and files. */
+import { jsonStats } from "../../core/http/stats-json.ts";
+import type { Expr } from "../../core/logql/syntax/ast.ts";
+import { parseQuery } from "../../core/logql/syntax/parse.ts";
 import type { QueryResult } from "../../core/model/result.ts";
-import type { Around, Explanation } from "../../core/ports/query-service.ts";
+import type { Around, Explanation, QueryStats } from "../../core/ports/query-service.ts";
 import type { OutputEntry } from "../common/output.ts";
 import type { WireStats } from "./statistics.ts";
 
@@ -63,4 +66,26 @@ export interface Diagnostics {
 export function defaultStep(start: bigint, end: bigint): bigint {
   const seconds = (end - start) / 250n / 1_000_000_000n;
   return (seconds < 1n ? 1n : seconds) * 1_000_000_000n;
+}
+
+/** Wider than any bucket, narrower than 64 bits with room to subtract. */
+export const EVER = { start: -(2n ** 62n), end: 2n ** 62n };
+
+/** In the form that a server's answer has them. */
+export function diagnosticsOf(warnings: readonly string[], stats: () => QueryStats): Diagnostics {
+  return { warnings, stats: () => [JSON.parse(jsonStats(stats(), 0)) as WireStats] };
+}
+
+export function isMetric(text: string): boolean {
+  const expr = parsed(text);
+  return expr !== undefined && expr.kind !== "log";
+}
+
+/** What our parser does not know, the server is left to judge: it is asked as for lines, and may give numbers. */
+export function parsed(text: string): Expr | undefined {
+  try {
+    return parseQuery(text);
+  } catch {
+    return undefined;
+  }
 }

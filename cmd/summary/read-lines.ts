@@ -1,4 +1,5 @@
 /** The lines of files, or of a query on a bucket or server, as a summary takes them. */
+
 import { labelValue, printLabels } from "../../core/labels/labels.ts";
 import { LineBounds, rowTexts } from "../../core/logfile/line-pieces.ts";
 import { levelByName } from "../../core/logfile/message-level.ts";
@@ -9,8 +10,9 @@ import { type Flags, UsageError } from "../common/flags.ts";
 import type { Progress } from "../common/progress.ts";
 import type { Window } from "../common/times.ts";
 import type { PlainText } from "../query/plain-text.ts";
-import { isMetric, queryServer } from "../query/server.ts";
+import { queryServer } from "../query/server.ts";
 import type { QueryResponse, UserQuery } from "../query/user-query.ts";
+import { isMetric } from "../query/user-query.ts";
 
 export type Batches = AsyncIterable<readonly SummaryLine[]>;
 

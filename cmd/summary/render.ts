@@ -136,7 +136,7 @@ function parts(summary: Summary, { top, zone, width }: RenderOptions): Part[] {
       ? ""
       : `${format(pattern.firstMs, layout)} – ${format(pattern.lastMs!, layout)}  `;
   const span =
-    firstMs === undefined
+    firstMs === undefined || firstMs === lastMs
       ? ""
       : `, ${duration(lastMs - firstMs)} from ${format(firstMs, "2006-01-02T15:04:05Z07:00")}`;
   const counts = `${counted(summary.errors, "error")}, ${counted(summary.warnings, "warning")} in ${counted(summary.lines, "line")}`;

@@ -48,6 +48,12 @@ export const OPCODES: Readonly<Record<string, readonly number[]>> = {
   "i32.wrap_i64": [0xa7],
   "memory.fill": [0xfc, 0x0b],
   "v128.load": [0xfd, 0x00],
+  "i32.ctz": [0x68],
+  "i8x16.splat": [0xfd, 0x0f],
+  "i8x16.eq": [0xfd, 0x23],
+  "v128.and": [0xfd, 0x4e],
+  "v128.or": [0xfd, 0x50],
+  "i8x16.bitmask": [0xfd, 0x64],
   "v128.store": [0xfd, 0x0b],
   "v128.xor": [0xfd, 0x51],
 };

@@ -8,6 +8,8 @@ export interface Wrapper {
   readonly name: string;
   /** Matched at the start of the line. Must also be valid RE2, and bounded in length. */
   readonly prefix: string;
+  /** Text that every such line has, for a prefix that is slow to rule out. */
+  readonly hint?: string;
   /** What each capture group holds: `time`, or the name of a label. */
   readonly groups: readonly string[];
   /** Its message is `ready`. */
@@ -20,6 +22,7 @@ const TIME = String.raw`(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{1,9})?(?:Z|[+-]\d
 export const WRAPPERS: readonly Wrapper[] = [
   {
     name: "gh run view --log",
+    hint: "\t",
     prefix: String.raw`([^\t]{1,200})\t([^\t]{1,300})\t${"\ufeff"}?${TIME}(?: |$)`,
     groups: ["job", "step", "time"],
     sample: "build\tRun tests\t2024-05-14T09:30:07.1234567Z ready",

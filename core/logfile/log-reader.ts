@@ -86,6 +86,13 @@ export class LogReader {
     return this.#read();
   }
 
+  /** In place of `next`, for a caller that needs neither times nor labels. */
+  nextUntimed(): Uint8Array | undefined | Promise<Uint8Array | undefined> {
+    const first = this.#first;
+    this.#first = undefined;
+    return first ?? this.#pieces.next();
+  }
+
   #read(): Uint8Array | undefined | Promise<Uint8Array | undefined> {
     const next = this.#pieces.next();
     return next instanceof Promise ? next.then((piece) => this.#take(piece)) : this.#take(next);

@@ -22,11 +22,14 @@ const JENKINS_NOTE = /\x1b\[8mha:[^\x1b]*/g;
 
 /** Any one wrapper, for RegExp and RE2. */
 export const WRAPPER_PREFIX = `(?:${WRAPPERS.map(({ prefix }) => prefix).join("|")})`;
-const PREFIXES = WRAPPERS.map(({ prefix, groups }) => ({
+const PREFIXES = WRAPPERS.map(({ prefix, groups, hint }) => ({
   groups,
+  hint,
   pattern: new RegExp(`^${prefix}`),
 }));
-const ANY_PREFIX = new RegExp(PREFIXES.map(({ pattern }) => pattern.source).join("|"));
+const UNHINTED = new RegExp(
+  PREFIXES.flatMap(({ pattern, hint }) => (hint === undefined ? pattern.source : [])).join("|"),
+);
 const NESTING_MAX = 4;
 const NO_LABELS: readonly Label[] = [];
 
@@ -39,8 +42,10 @@ export function unwrap(line: string): Unwrapped {
   if (message.charCodeAt(0) === 0xfeff) message = message.slice(1);
   let time: string | undefined;
   let labels = NO_LABELS;
-  for (let depth = 0; depth < NESTING_MAX && ANY_PREFIX.test(message); depth++) {
-    const { pattern, groups } = PREFIXES.find((row) => row.pattern.test(message))!;
+  for (let depth = 0; depth < NESTING_MAX; depth++) {
+    const wrapper = findWrapper(message);
+    if (wrapper === undefined) break;
+    const { pattern, groups } = wrapper;
     const match = pattern.exec(message)!;
     // `error  | text` is a column with a level, not a container.
     if (groups[0] !== "time" && LEVEL_WORDS.has(match[1]!.toLowerCase()) && groups[0] !== "pod")
@@ -56,6 +61,14 @@ export function unwrap(line: string): Unwrapped {
     message = message.slice(match[0].length);
   }
   return { message, time, labels };
+}
+
+function findWrapper(line: string): (typeof PREFIXES)[number] | undefined {
+  const hasUnhinted = UNHINTED.test(line);
+  for (const row of PREFIXES)
+    if ((row.hint === undefined ? hasUnhinted : line.includes(row.hint)) && row.pattern.test(line))
+      return row;
+  return undefined;
 }
 
 /** Of a line of Docker's json-file driver. Its time is an ordinary JSON field. */

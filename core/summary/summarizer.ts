@@ -8,7 +8,7 @@ import {
   PatternComparison,
   type PatternCount,
 } from "../patterns/comparison.ts";
-import { classify, type Role, readableText } from "./classify.ts";
+import { type Classified, classify, type Role, readableText } from "./classify.ts";
 import { copyText, type Excerpt } from "./excerpt.ts";
 import { Section } from "./section.ts";
 import { Timeline, type TimelineCounts } from "./timeline.ts";
@@ -75,7 +75,7 @@ export class Summarizer {
   addBaseline(lines: Iterable<SummaryLine>): void {
     for (const { line, level = "" } of lines) {
       this.#hasBaseline = true;
-      const { role, text } = classify(visibleText(unwrap(line).message), level);
+      const { role, text } = classifyLine(line, visibleText(unwrap(line).message), level);
       if (text !== "")
         this.#patterns.add("baseline", { line: patternText(text), level: levelFor(role) });
     }
@@ -141,7 +141,8 @@ export class Summarizer {
     if (isNextStep) state.steps = steps.map(copyText);
     const { message, labels } = withStep(unwrap(line), steps);
     const section = this.#section(source, labels);
-    const { role, text } = classify(visibleText(message), stored);
+    const visible = visibleText(message);
+    const { role, text } = classifyLine(line, visible, stored);
     const level = levelFor(role);
     this.#counts.lines++;
     if (level === "error") this.#counts.errors++;
@@ -165,9 +166,11 @@ export class Summarizer {
       isCounted && this.#patterns.add("current", { line: patternText(text), level, timeMs }) > 0;
     const isFailure = level === "error" && FAILED.includes(role);
     this.#hasFailed ||= isFailure;
+    // The other fields of a structured error say whom and what it concerned.
+    const shown = level === "error" && text !== visible ? `${text}\n  ${visible}` : text;
     // An error that the baseline has too explains nothing.
     section.add(
-      { text, number },
+      { text: shown, number },
       inBaseline && level === "error" && !isFailure ? "other" : role,
       timeMs,
     );
@@ -219,6 +222,13 @@ export class Summarizer {
       exited[0]
     );
   }
+}
+
+/** GitHub Actions echoes the script of a step in this colour, with the error messages that it could print. */
+function classifyLine(line: string, visible: string, storedLevel: string): Classified {
+  return line.includes("Z \x1b[36;1m")
+    ? { role: "other", text: visible }
+    : classify(visible, storedLevel);
 }
 
 function byTime(a: Excerpt, b: Excerpt): number {

@@ -16,6 +16,7 @@ import { checkExpr } from "./check.ts";
 import { ParseError } from "./errors.ts";
 import { RECIPE } from "./grammar.gen.ts";
 import { type Lexed, lex } from "./lexer.ts";
+import { simpleQuery } from "./simple-query.ts";
 import { syntaxError } from "./syntax-error.ts";
 import { charOf, IDENTIFIER, kindOf, type Token } from "./tokens.ts";
 import { depthOf, logsOf } from "./visit.ts";
@@ -102,6 +103,8 @@ function parseAnew(text: string, options: ParseOptions): Expr {
   const lexed = lex(text, options);
   if (lexed.error !== undefined) throw syntaxError(text, lexed, options);
   checkSize(lexed.tokens);
+  const simple = simpleQuery(lexed.tokens);
+  if (simple !== undefined) return simple;
   const { grammar, read } = (parser ??= makeParser());
   const match = grammar.match(charsOf(lexed));
   if (match.failed()) throw syntaxError(text, lexed, options);

@@ -1,5 +1,5 @@
 /** What the first bytes of a file say of it: whether it is text, and how that is written. */
-import { packingOf } from "../../../../adapters/disk/packed.ts";
+import { packingOf } from "../../../../adapters/disk/packing.ts";
 import { encodingOf } from "../../../../core/logfile/encoding.ts";
 
 /** Bytes that are looked at. */

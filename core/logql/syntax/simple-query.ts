@@ -1,0 +1,54 @@
+/**
+ * Fast path for one matcher followed by plain line filters, which is what a text search of files becomes. Starting the
+ * general parser takes longer than searching a small file.
+ */
+import type { MatchOp } from "../../model/matcher.ts";
+import type { LogExpr } from "./ast.ts";
+import type { LineFilterOp, LineFilterStage } from "./ast-stages.ts";
+import { checkMatcher } from "./check-text.ts";
+import { END, IDENTIFIER, kindOf, STRING, type Token } from "./tokens.ts";
+
+const SELECTOR = [
+  [kindOf("{")],
+  [IDENTIFIER],
+  ["=", "!=", "=~", "!~"].map(kindOf),
+  [STRING],
+  [kindOf("}")],
+];
+const FILTERS = ["|=", "!=", "|~", "!~"].map(kindOf);
+const FILTERS_MAX = 4;
+
+/** Undefined for any other query. */
+export function simpleQuery(tokens: readonly Token[]): LogExpr | undefined {
+  if (
+    !SELECTOR.every((kinds, at) => kinds.includes(tokens[at]?.kind ?? END)) ||
+    !/^[a-z]\w*$/.test(tokens[1]!.text)
+  )
+    return undefined;
+  const stages: LineFilterStage[] = [];
+  for (let at = SELECTOR.length; tokens[at]!.kind !== END; at += 2) {
+    const op = tokens[at]!;
+    const { kind, text } = tokens[at + 1]!;
+    if (
+      !FILTERS.includes(op.kind) ||
+      kind !== STRING ||
+      !text.isWellFormed() ||
+      stages.length === FILTERS_MAX
+    )
+      return undefined;
+    stages.push({
+      kind: "line-filter",
+      op: op.text as LineFilterOp,
+      match: text,
+      ip: false,
+      or: [],
+    });
+  }
+  const matcher = {
+    name: tokens[1]!.text,
+    op: tokens[2]!.text as MatchOp,
+    value: tokens[3]!.text.toWellFormed(),
+  };
+  checkMatcher(matcher);
+  return { kind: "log", matchers: [matcher], stages };
+}
