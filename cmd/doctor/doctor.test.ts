@@ -74,7 +74,11 @@ async function doctorTests(minio: Required<S3Service>): Promise<void> {
         { from: "2024-01-01", schema: "v13", ...period },
       ],
     },
-    storage_config: { aws, object_prefix: "prod" },
+    storage_config: {
+      aws,
+      object_prefix: "prod",
+      boltdb_shipper: { index_gateway_client: { server_address: closed } },
+    },
     chunk_store_config: {
       chunk_cache_config: { memcached_client: { addresses: memcached.address } },
     },
@@ -206,8 +210,8 @@ async function doctorTests(minio: Required<S3Service>): Promise<void> {
     ["a wrong object prefix", '"prod"', '"prd"', /^error storage: .*some at prod.index/],
     [
       "a wrong index prefix",
-      "index_",
-      "loki_",
+      '"index_"',
+      '"loki_"',
       /^error storage: 2 of 2 index tables belong to no schema period/,
     ],
     ["a wrong schema version", "v11", "v12", /^error chunk: chunks are named as in schema v11/],

@@ -46,7 +46,7 @@ export async function* examine(
     portsProbe(config),
     ...(await storageProbes(settings)),
     ...ringProbes(config),
-    ...peerProbes(config),
+    ...peerProbes(config, settings.schema),
     ...cacheProbes(config),
     ...receiverProbes(config),
   ];

@@ -1,10 +1,12 @@
 /** Resolves the names of other roles and of memcached servers, and connects to each address. */
+
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { connectMemcached } from "../../adapters/memcached/server-connection.ts";
 import type { Config } from "../../core/config/config.ts";
 import { KEYS } from "../../core/config/keys.ts";
 import { unusedWhy } from "../../core/config/unused.ts";
+import { isBolt, type Schema } from "../../core/model/schema.ts";
 import { SILENT } from "../../core/ports/journal.ts";
 import { splitEntries, splitHost } from "../../core/remote/members.ts";
 import { trustSystemAuthorities } from "../common/authorities.ts";
@@ -16,8 +18,6 @@ const GRPC_PEERS = [
   "frontend.scheduler_address",
   "frontend_worker.scheduler_address",
   "frontend_worker.frontend_address",
-  "storage_config.tsdb_shipper.index_gateway_client.server_address",
-  "storage_config.boltdb_shipper.index_gateway_client.server_address",
   "ruler.evaluation.query_frontend.address",
   "common.compactor_grpc_address",
 ];
@@ -29,7 +29,13 @@ const HTTP_PEERS = [
   "ruler.webhook_url",
 ];
 
-export function peerProbes(config: Config): Probe[] {
+export function peerProbes(config: Config, schema: Schema): Probe[] {
+  // Charts set both; only that of the newest period is used.
+  const shipper = isBolt(schema.at(-1)) ? "boltdb_shipper" : "tsdb_shipper";
+  const grpcPeers = [
+    ...GRPC_PEERS,
+    `storage_config.${shipper}.index_gateway_client.server_address`,
+  ];
   const probe = (key: string, name: () => string): Probe => ({
     check: "peer",
     subject: key,
@@ -43,7 +49,7 @@ export function peerProbes(config: Config): Probe[] {
     },
   });
   return [
-    ...GRPC_PEERS.flatMap((key) =>
+    ...grpcPeers.flatMap((key) =>
       splitEntries(config.text(key)).map((name) => probe(key, () => name)),
     ),
     ...HTTP_PEERS.filter((key) => config.text(key) !== "").map((key) =>

@@ -92,7 +92,9 @@ export function checkWriteKeys({ path, values }: FreeBlock): void {
 }
 
 export function keysWithoutEffect(values: Item): string[] {
-  return Object.keys(values).filter((key) => WITHOUT_EFFECT.test(key));
+  return Object.keys(values).filter(
+    (key) => WITHOUT_EFFECT.test(key) || (key === "follow_redirects" && values[key] === true),
+  );
 }
 
 function unknownKey(values: Item): string | undefined {
