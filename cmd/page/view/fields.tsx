@@ -20,7 +20,7 @@ const VALUES_SHOWN = 8;
 const VALUES_MAX = 1000;
 const CHARTED_MAX = 100;
 /** Listing field names parses every line, so above this size it waits to be asked. */
-const LISTED_BYTES = 20e6;
+const LISTED_BYTES = 5e6;
 
 interface ListedField extends Omit<Field, "value"> {
   /** Lines that have it; undefined until all lines are counted. */
@@ -82,7 +82,7 @@ function FieldList() {
         <FieldItem
           key={field.name}
           field={field}
-          opens={opens && (index === 0 || field.name === "level")}
+          opens={index === 0 ? opens : field.name === "level" && (isLocal.value || listsAll.value)}
         />
       ))}
       {shown.length > most.value && (
