@@ -4,6 +4,7 @@ import { type ArgsDef, defineCommand } from "citty";
 import { labelsOf } from "../../core/labels/labels.ts";
 import type { LogReader } from "../../core/logfile/log-reader.ts";
 import type { Labels } from "../../core/model/labels.ts";
+import { NS_PER_SECOND, printSeconds } from "../../core/model/time.ts";
 import {
   CLIENT_ARGS,
   CLIENT_ENVIRONMENT,
@@ -18,6 +19,7 @@ import { zoneOf } from "../common/zones.ts";
 import { labelOf, openFiles } from "../query/plain-files.ts";
 import { MULTILINE_ARG, TIME_FIELD_ARG, TIME_FORMAT_ARG } from "../query/query-flags.ts";
 import { guessedTimeRemarks } from "../query/time-remarks.ts";
+import { runtime } from "../wire/runtime.ts";
 import { isForAgent } from "./agent/chosen.ts";
 import { type Batch, LineReader, type TimeField } from "./lines.ts";
 import { deliverWhileWaiting, piecesOf } from "./pieces.ts";
@@ -132,6 +134,7 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
   const untimed = { lines: 0, ahead: 0, first: "" };
   const proof = new TimeProof(sink, flags);
   let lines = 0;
+  let span: { first: bigint; last: bigint } | undefined;
   /** An open pipe would keep the process alive after a failure. */
   let log: LogReader | undefined;
   // Ctrl-C ends the reading: what came before is stored.
@@ -155,6 +158,13 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
         ? deliverWhileWaiting(pieces, () => sink.flush?.())
         : pieces) {
         const batch: Batch = reader.read(piece);
+        for (const { entries } of batch.streams) {
+          for (const { time } of entries) {
+            span ??= { first: time, last: time };
+            if (time < span.first) span.first = time;
+            if (time > span.last) span.last = time;
+          }
+        }
         await proof.send(batch, { lines: piece.lines.length, reader });
         lines += piece.lines.length;
         progress.add({ bytes: piece.bytes, lines: piece.lines.length, total: text.bytes });
@@ -191,6 +201,11 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
       `warning: ${untimed.lines} of ${lines} lines have no readable time: ${which}, the first: ${untimed.first.slice(0, 120)}`,
     );
   }
+  // A query covers the last hour by default, and would not find older lines.
+  if (span && span.first < runtime.clock.now() - 3600n * NS_PER_SECOND && !flags.on("quiet"))
+    console.error(
+      `time range: --from ${printSeconds(span.first)} --to ${printSeconds(span.last + NS_PER_SECOND)}`,
+    );
   console.error(`${signal.aborted ? "interrupted: " : ""}${lines} lines ingested`);
   return signal.aborted ? INTERRUPTED : unread > 0 ? 1 : 0;
 }

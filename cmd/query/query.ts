@@ -9,6 +9,7 @@ import { type Flags, UsageError } from "../common/flags.ts";
 import { closedPipe, print } from "../common/output.ts";
 import { logToStderr } from "../common/stderr-log.ts";
 import { withAdvice } from "./advice.ts";
+import { onAllStreams } from "./all-streams.ts";
 import { QUERY_ARGS, queryFlags, userQueryOf } from "./asked-query.ts";
 import { exitCodeOf, failureOf } from "./exit-code.ts";
 import { explainNothingFound } from "./nothing-found.ts";
@@ -68,6 +69,8 @@ async function runQuery(
 ): Promise<number> {
   const logql = withBraces(text);
   const isText = !flags.on("format") && isOfFiles(flags, logql, files);
+  const search = isText ? undefined : onAllStreams(text, flags);
+  if (search) return await runQuery(search.flags, { text: search.text, files, instant });
   const source = isText ? "files" : isServer(flags) ? "server" : "bucket";
   const whole = isText ? queryOfText(logql, '{a="b"}', textSearchOf(flags)) : logql;
   checkUnusedFlags(flags, { source, isMetric: isMetric(whole) });

@@ -1,0 +1,27 @@
+/** A newcomer's first commands on the default server: each works, or says what does. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { inFolder, lokits, startServer } from "../testing/process.ts";
+
+test("an old log is ingested and found by a word; dead ends name the way out", async () => {
+  await inFolder(async (cwd) => {
+    const server = await startServer([], { cwd });
+    const run = (args: string[], stdin = "") => lokits([...args, "--addr", server.url], { stdin });
+    try {
+      assert.ok(server.log().startsWith("lokits listens on"), server.log());
+      assert.ok(server.log().includes(`--addr ${server.url}`));
+      const line = "2015-10-18T18:05:00.5Z Lease lost\n";
+      const { stderr } = await run(
+        ["ingest", "--label", "a=b"],
+        `2015-10-18T18:01:00Z up\n${line}`,
+      );
+      const range = /--from \S+ --to \S+/.exec(stderr)![0].split(" ");
+      assert.equal((await run(["query", "-i", "lease", "-o", "raw", ...range])).stdout, line);
+      assert.match((await run(["delete", "list"])).stderr, /compactor\.retention_enabled/);
+      const { stderr: hint } = await lokits(["query", "up", "--store", "lokits-data"], { cwd });
+      assert.match(hint, /lokits wal-replay \S+wal/);
+    } finally {
+      await server.stop("SIGKILL");
+    }
+  });
+});
