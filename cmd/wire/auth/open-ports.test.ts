@@ -53,3 +53,13 @@ test("a link-local address is advertised last", () => {
   }));
   assert.deepEqual(advertisable(addresses), ["10.0.0.2", "fd00::2", "169.254.0.2", "fe80::1"]);
 });
+
+test("a replicating seed that would refuse its peers is told how to admit them", async () => {
+  const warnings = async (flags: string) =>
+    (await openPortWarnings(await load(`${AUTH} -distributor.replication-factor=${flags}`))).join();
+  for (const seed of ["-ring.store=memberlist", "-memberlist.join=127.0.0.1"]) {
+    assert.match(await warnings(`3 ${seed}`), /refuses peers.*cluster_auth.mode: open/);
+    assert.equal(await warnings(`1 ${seed}`), "");
+    assert.equal(await warnings(`3 ${seed} ${SECRET}`), "");
+  }
+});

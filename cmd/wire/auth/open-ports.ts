@@ -39,8 +39,20 @@ export async function unauthenticatedPorts(config: Config): Promise<OpenPort[]> 
 export async function openPortWarnings(config: Config): Promise<string[]> {
   if (!signsIn(config) && !hasClusterSecret(config)) return [];
   const warning = memberPortsWarning(config);
-  if (warning === undefined || (await isSingle(config))) return [];
+  if (warning === undefined) return [];
+  if (await isSingle(config)) return closedSeedWarnings(config);
   return [closedWhileSingle(config) ? `once this process has peers, ${warning}` : warning];
+}
+
+/** Replication suggests that this is the seed of a cluster, whose other members would be locked out. */
+function closedSeedWarnings(config: Config): string[] {
+  const factor = config.number("ingester.lifecycler.ring.replication_factor");
+  if (factor <= 1) return [];
+  return [
+    `replication_factor is ${factor}, but with an auth block and no other member in memberlist.join_members this is a single process: it refuses peers and serves alone. ` +
+      "For a cluster, list another member in memberlist.join_members, set cluster_auth.secret on every member, or set cluster_auth.mode: open. " +
+      "For a single process, set replication_factor: 1",
+  ];
 }
 
 export function memberPortsWarning(config: Config): string | undefined {
