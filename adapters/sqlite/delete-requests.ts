@@ -12,7 +12,7 @@ import type {
 import { assert, BadRequest } from "../../core/model/errors.ts";
 import { literalTenant, type Tenant } from "../../core/model/tenant.ts";
 import type { Clock } from "../../core/ports/clock.ts";
-import type { DeleteRequests } from "../../core/ports/delete-requests.ts";
+import type { DeleteRequestList } from "../../core/ports/delete-requests.ts";
 import type { SqliteFile, Tables } from "./file.ts";
 import { foreignParts } from "./foreign.ts";
 import { asking, openDatabase } from "./open.ts";
@@ -22,7 +22,7 @@ export interface SqliteHomeOptions {
   readonly clock: Clock;
 }
 
-export class SqliteDeleteRequests implements DeleteRequests {
+export class SqliteDeleteRequests implements DeleteRequestList {
   readonly #file: SqliteFile;
   readonly #db: Tables;
   readonly #clock: Clock;

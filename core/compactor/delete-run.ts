@@ -100,7 +100,11 @@ export class DeleteRun {
   static async begin(parts: DeleteParts, settings: DeleteSettings): Promise<DeleteRun | undefined> {
     const { store, dryRun } = parts;
     const all = await parts.requests.list();
-    const pending = all.filter(({ status }) => status === "received");
+    const received = all.filter(({ status }) => status === "received");
+    const rewritten = new Set(
+      received.length > 0 ? (await parts.requests.rewritten()).map(idOf) : [],
+    );
+    const pending = received.filter((request) => !rewritten.has(idOf(request)));
     const begun = await readBatch(parts);
     const left = inOrder(pending.filter((request) => begun?.requests.has(idOf(request))));
     if (left.length > 0 && !begun?.isDone) return new DeleteRun(parts, left);
@@ -163,7 +167,7 @@ export class DeleteRun {
     await store.put(stampedKey(PROGRESS, clock.nowMs(), random), printProgress(found));
   }
 
-  /** Every table was visited: the requests are done, each with its receipt, but for those that wait. */
+  /** Every table was visited: records the receipts of the requests that met no damage. The sweep completes them. */
   async finish(): Promise<FinishedRequest[]> {
     const { store, requests, clock, dryRun } = this.#parts;
     if (dryRun) return [];
@@ -181,7 +185,7 @@ export class DeleteRun {
         chunksRemoved: removed,
         chunksRewritten: rewritten,
       };
-      await requests.process(request.tenant, request.id, request.part, receipt);
+      await requests.markRewritten(request, receipt);
       finished.push({ request, receipt });
     }
     if (this.#waiting.size === 0) await forget(store);

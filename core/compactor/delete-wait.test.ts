@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DAY_MS } from "../model/schema.ts";
 import type { Journal } from "../ports/journal.ts";
-import { runPass } from "./pass.ts";
+import { runPass, runSweep } from "./pass.ts";
 import { DAY_0, HOUR_MS, World } from "./testing/world.ts";
 
 const NOW = DAY_0 + 3 * DAY_MS;
@@ -83,5 +83,37 @@ test("a chunk that is gone is no obstacle", async () => {
   assert.deepEqual(
     finished.map(({ receipt }) => receipt.linesRemoved),
     [2],
+  );
+});
+
+test("a request stays received until the replaced chunks have left the store", async () => {
+  const { world, key } = await given();
+  const options = world.options(
+    { enabled: false },
+    { sweeping: { delayMs: 2 * HOUR_MS, workers: 1 } },
+  );
+  for (const runs of [1, 0]) {
+    assert.equal((await runPass(options)).retention!.finished.length, runs);
+    assert.deepEqual(await statuses(world), { "00000001": "received" });
+    assert.ok(await world.objects.get(key), "a reader with the old index still finds it");
+    await world.clock.advance(HOUR_MS);
+  }
+  await runSweep(options);
+  assert.equal(await world.objects.get(key), undefined);
+  const [request] = await world.requests.list();
+  assert.deepEqual([request!.status, request!.receipt!.linesRemoved], ["processed", 4]);
+});
+
+test("a request also waits for chunks that retention dropped before its run", async () => {
+  const { world } = await given();
+  world.limit("t", { retentionPeriodMs: DAY_MS });
+  const options = world.options({}, { sweeping: { delayMs: HOUR_MS, workers: 1 } });
+  assert.equal((await runPass(options)).retention!.finished[0]!.receipt.linesRemoved, 0);
+  assert.deepEqual(await statuses(world), { "00000001": "received" });
+  await world.clock.advance(HOUR_MS);
+  await runSweep(options);
+  assert.deepEqual(
+    [await statuses(world), await world.chunkKeys()],
+    [{ "00000001": "processed" }, []],
   );
 });

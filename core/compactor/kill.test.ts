@@ -91,14 +91,14 @@ test("a kill at any call of the first run or the sweep after it loses nothing an
   const before = new Set(await whole.lines());
   await pass(whole);
   const rest = await whole.lines();
+  await whole.clock.advance(DELAY_MS + HOUR_MS);
+  await pass(whole);
   const wanted = await receipts(whole);
   assert.ok(rest.length < before.size);
   assert.deepEqual(wanted, [
     ["00000001", "processed", 2, 2, 0, 2],
     ["00000002", "processed", 10, 10, 1, 0],
   ]);
-  await whole.clock.advance(DELAY_MS + HOUR_MS);
-  await pass(whole);
   const objectsLeft = (await whole.chunkKeys()).length;
   assert.equal(objectsLeft, (await whole.named()).length);
 
@@ -123,11 +123,11 @@ test("a kill at any call of the first run or the sweep after it loses nothing an
     await later.clock.advance(60_000);
     await pass(later);
     assert.deepEqual(await later.lines(), rest, `killed at ${nth}: after the next run`);
-    assert.deepEqual(await receipts(later), wanted, `killed at ${nth}: receipts`);
     // One delay and one run later nothing is left that no index names.
     await later.clock.advance(DELAY_MS + 60_000);
     await pass(later);
     assert.deepEqual(await later.lines(), rest, `killed at ${nth}: after the sweep`);
+    assert.deepEqual(await receipts(later), wanted, `killed at ${nth}: receipts`);
     assert.equal((await later.chunkKeys()).length, objectsLeft, `killed at ${nth}: objects left`);
   }
 });

@@ -1,10 +1,11 @@
 /**
  * One pass over everything that a configuration stores: compaction, then retention and deletes, then the
- * sweep of what was marked long ago. Delete requests are done when every table of every store was
- * visited, and not before.
+ * sweep of what was marked long ago. Delete requests are processed when every table of every store
+ * was visited and the replaced chunks are swept.
  */
 
 import { UnknownVersion } from "../bytes/own-json.ts";
+import { grouped } from "../deletes/grouped.ts";
 import { Corrupt } from "../model/errors.ts";
 import type { Schema } from "../model/schema.ts";
 import type { Tenant } from "../model/tenant.ts";
@@ -22,8 +23,8 @@ import { proveUnknown } from "./prove.ts";
 import { applyRetention, type RetentionReport } from "./retention.ts";
 import { type CompactAllReport, compactAll, sumReports, tablesOf } from "./run.ts";
 import { purgeSegments, SegmentMaintenance, type SegmentReport } from "./segments.ts";
-import { type SweepOptions, type SweepReport, sweep } from "./sweep.ts";
-import { tellOfFinished, tellOfRetention } from "./tell.ts";
+import { isSweepDue, type SweepOptions, type SweepReport, sweep } from "./sweep.ts";
+import { reportProcessed, tellOfRetention } from "./tell.ts";
 
 export interface PassReport {
   readonly compaction: CompactAllReport;
@@ -122,7 +123,14 @@ export async function runRetention(options: PassOptions): Promise<PassRetention 
   const finished = deletes === undefined || failures.length > 0 ? [] : await deletes.finish();
   const report = { ...sum, ...tally, failures, finished };
   tellOfRetention(report, { ...options, tookMs: options.clock.ticksMs() - startMs });
-  tellOfFinished(finished, options);
+  for (const { request } of finished) {
+    const fields = { user: request.tenant, id: request.id, part: request.part };
+    options.journal.log(
+      "info",
+      "delete request applied, waiting for retention_delete_delay",
+      fields,
+    );
+  }
   return report;
 }
 
@@ -165,12 +173,35 @@ export async function runSweep(options: PassOptions): Promise<SweepReport> {
     swept.add(objects);
     reports.push(await sweep(sweepOf({ objects, chunks }, options)));
   }
+  await completeDeletes(options, [...swept]);
   return reports.reduce((a, b) => ({
     markFiles: a.markFiles + b.markFiles,
     left: a.left + b.left,
     chunksDeleted: a.chunksDeleted + b.chunksDeleted,
     chunksNamed: a.chunksNamed + b.chunksNamed,
   }));
+}
+
+/**
+ * A request is processed when no mark from before the end of its run is left. Its own marks would not be
+ * enough: chunks that joining, packing or retention dropped shortly before may hold its lines too.
+ */
+async function completeDeletes(
+  options: PassOptions,
+  stores: readonly ObjectStore[],
+): Promise<void> {
+  const requests = options.deletes?.requests;
+  if (requests === undefined) return;
+  const byRun = grouped(await requests.rewritten(), ({ receipt }) => receipt.processedMs);
+  for (const [endMs, run] of byRun) {
+    const hasMarks = await Promise.all(stores.map((store) => isSweepDue(store, endMs)));
+    if (hasMarks.includes(true)) continue;
+    for (const request of run) {
+      const receipt = { ...request.receipt, processedMs: options.clock.nowMs() };
+      await requests.process(request.tenant, request.id, request.part, receipt);
+      reportProcessed({ request, receipt }, options);
+    }
+  }
 }
 
 export async function runSkipFileCleanup(options: PassOptions): Promise<void> {

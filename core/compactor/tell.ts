@@ -60,14 +60,12 @@ export function tellOfRetention(
   });
 }
 
-export function tellOfFinished(
-  finished: readonly FinishedRequest[],
+export function reportProcessed(
+  { request, receipt }: FinishedRequest,
   { meter, journal }: TellParts,
 ): void {
-  for (const { request, receipt } of finished) {
-    const { tenant: user, id, part, query } = request;
-    meter.count("loki_compactor_delete_requests_processed_total", 1, { user });
-    meter.count("loki_compactor_deleted_lines", receipt.linesRemoved, { user });
-    journal.log("info", "delete request processed", { user, id, part, query, ...receipt });
-  }
+  const { tenant: user, id, part, query } = request;
+  meter.count("loki_compactor_delete_requests_processed_total", 1, { user });
+  meter.count("loki_compactor_deleted_lines", receipt.linesRemoved, { user });
+  journal.log("info", "delete request processed", { user, id, part, query, ...receipt });
 }

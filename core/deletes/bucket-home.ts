@@ -7,7 +7,7 @@ import type { DeleteReceipt, DeleteRequest, UnreadRequest } from "../model/delet
 import { assert, BadRequest, Corrupt } from "../model/errors.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type { Clock } from "../ports/clock.ts";
-import type { DeleteRequests } from "../ports/delete-requests.ts";
+import type { DeleteRequests, RewrittenRequest } from "../ports/delete-requests.ts";
 import type { Journal } from "../ports/journal.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
 import {
@@ -40,6 +40,8 @@ export interface KeptWish {
   /** What is wrong with that object. */
   readonly damage: string | undefined;
   readonly isCancelled: boolean;
+  /** Receipts of the parts whose chunks are replaced. */
+  readonly rewritten: ReadonlyMap<number, StoredReceipt | undefined>;
   /** Unix nanoseconds of its last change. */
   readonly changedAt: bigint;
 }
@@ -50,6 +52,7 @@ interface FoundRequest {
   wish?: StoredWish | undefined;
   damage?: string | undefined;
   cancelledAt?: bigint | undefined;
+  readonly rewritten: Map<number, StoredReceipt | undefined>;
   readonly done: Map<number, StoredReceipt | undefined>;
 }
 
@@ -99,6 +102,24 @@ export class BucketDeleteRequests implements DeleteRequests {
     await this.#parts.objects.put(key, bytes, { ifAbsent: true });
   }
 
+  async markRewritten({ tenant, id, part }: DeleteRequest, receipt: DeleteReceipt): Promise<void> {
+    const { objects, clock } = this.#parts;
+    const key = keyOf({ tenant, id, name: { kind: "rewritten", part } });
+    // A damaged record makes the compactor run the request again, and is then replaced.
+    await objects.put(key, encodeReceipt(receipt, clock.now()), {
+      ifAbsent: !this.#damage.has(key),
+    });
+  }
+
+  async rewritten(tenant?: Tenant): Promise<RewrittenRequest[]> {
+    return (await this.wishes(tenant)).flatMap(({ parts = [], rewritten }) =>
+      parts.flatMap((request) => {
+        const receipt = rewritten.get(request.part)?.receipt;
+        return receipt && request.status === "received" ? [{ ...request, receipt }] : [];
+      }),
+    );
+  }
+
   async cancel(tenant: Tenant, id: string): Promise<boolean> {
     const [wish] = await this.wishes(tenant, id);
     if (!wish?.parts?.some(({ status }) => status === "received")) return false;
@@ -125,7 +146,7 @@ export class BucketDeleteRequests implements DeleteRequests {
       const name = `${place.tenant}/${place.id}`;
       let one = found.get(name);
       if (one === undefined) {
-        one = { tenant: place.tenant, id: place.id, done: new Map() };
+        one = { tenant: place.tenant, id: place.id, rewritten: new Map(), done: new Map() };
         found.set(name, one);
       }
       listed.push({ one, key, place });
@@ -139,6 +160,9 @@ export class BucketDeleteRequests implements DeleteRequests {
       case "request":
         found.wish = await this.#object(key, (bytes) => decodeWish(place, bytes));
         found.damage = this.#damage.get(key);
+        return;
+      case "rewritten":
+        found.rewritten.set(place.name.part, await this.#object(key, decodeReceipt));
         return;
       case "done":
         found.done.set(place.name.part, await this.#object(key, decodeReceipt));
@@ -203,7 +227,15 @@ export function unreadOf(wishes: readonly KeptWish[]): UnreadRequest[] {
   );
 }
 
-function keptOf({ tenant, id, wish, damage, cancelledAt, done }: FoundRequest): KeptWish {
+function keptOf({
+  tenant,
+  id,
+  wish,
+  damage,
+  cancelledAt,
+  rewritten,
+  done,
+}: FoundRequest): KeptWish {
   const isCancelled = cancelledAt !== undefined;
   const moments = [wish?.at, cancelledAt, ...Array.from(done.values(), (one) => one?.at)];
   const changedAt = moments.reduce<bigint>((max, at = 0n) => (at > max ? at : max), 0n);
@@ -212,5 +244,5 @@ function keptOf({ tenant, id, wish, damage, cancelledAt, done }: FoundRequest): 
     const receipt = done.get(part.part)?.receipt;
     return [{ ...part, status: "processed", ...(receipt && { receipt }) }];
   });
-  return { tenant, id, parts, damage, isCancelled, changedAt };
+  return { tenant, id, parts, damage, isCancelled, rewritten, changedAt };
 }

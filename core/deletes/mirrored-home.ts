@@ -7,13 +7,17 @@ import type { DeleteReceipt, DeleteRequest, UnreadRequest } from "../model/delet
 import type { Tenant } from "../model/tenant.ts";
 import { msOf } from "../model/time.ts";
 import type { Clock } from "../ports/clock.ts";
-import type { DeleteRequests } from "../ports/delete-requests.ts";
+import type {
+  DeleteRequestList,
+  DeleteRequests,
+  RewrittenRequest,
+} from "../ports/delete-requests.ts";
 import type { Journal } from "../ports/journal.ts";
 import { type BucketDeleteRequests, type KeptWish, unreadOf } from "./bucket-home.ts";
 import { grouped } from "./grouped.ts";
 
 export interface MirroredParts {
-  readonly local: DeleteRequests;
+  readonly local: DeleteRequestList;
   readonly bucket: BucketDeleteRequests;
   readonly clock: Clock;
   readonly journal: Journal;
@@ -52,12 +56,20 @@ export class MirroredDeleteRequests implements DeleteRequests {
   }
 
   async process(tenant: Tenant, id: string, part: number, receipt: DeleteReceipt): Promise<void> {
-    const change = (home: DeleteRequests) => home.process(tenant, id, part, receipt);
+    const change = (home: DeleteRequestList) => home.process(tenant, id, part, receipt);
     await this.#change(change, change);
   }
 
+  markRewritten(request: DeleteRequest, receipt: DeleteReceipt): Promise<void> {
+    return this.#parts.bucket.markRewritten(request, receipt);
+  }
+
+  rewritten(tenant?: Tenant): Promise<RewrittenRequest[]> {
+    return this.#parts.bucket.rewritten(tenant);
+  }
+
   async cancel(tenant: Tenant, id: string): Promise<boolean> {
-    const change = (home: DeleteRequests) => home.cancel(tenant, id);
+    const change = (home: DeleteRequestList) => home.cancel(tenant, id);
     return await this.#change(change, change);
   }
 
@@ -74,7 +86,7 @@ export class MirroredDeleteRequests implements DeleteRequests {
 
   async #change<T>(
     there: (bucket: DeleteRequests) => Promise<T>,
-    here: (local: DeleteRequests) => Promise<unknown>,
+    here: (local: DeleteRequestList) => Promise<unknown>,
   ): Promise<T> {
     await this.#sync();
     return await this.#inTurn(async () => {

@@ -3,6 +3,7 @@
  * writes at the same time, or dies in between, leaves nothing half done:
  *
  *   <prefix><tenant>/<id>/request.json    the wish with the bounds of its parts
+ *   <prefix><tenant>/<id>/rewritten-<part>.json  a part's receipt, while its replaced chunks wait for the sweep
  *   <prefix><tenant>/<id>/done-<part>.json  a part was processed, and its receipt
  *   <prefix><tenant>/<id>/cancelled.json  the parts that are not processed are forgotten
  *
@@ -19,7 +20,7 @@ export const DELETES_PREFIX = "lokits/deletes/";
 export type ObjectName =
   | { readonly kind: "request" }
   | { readonly kind: "cancelled" }
-  | { readonly kind: "done"; readonly part: number };
+  | { readonly kind: "rewritten" | "done"; readonly part: number };
 
 export interface RequestPlace {
   readonly tenant: Tenant;
@@ -28,19 +29,19 @@ export interface RequestPlace {
 }
 
 export function keyOf({ tenant, id, name }: RequestPlace): string {
-  const file = name.kind === "done" ? `done-${name.part}` : name.kind;
+  const file = "part" in name ? `${name.kind}-${name.part}` : name.kind;
   return `${DELETES_PREFIX}${tenant}/${id}/${file}.json`;
 }
 
 /** Undefined for a key that is none of ours. */
 export function placeOf(key: string): RequestPlace | undefined {
   const parts = key.slice(DELETES_PREFIX.length).split("/");
-  const file = /^(request|cancelled|done-(\d{1,9}))\.json$/.exec(parts[2] ?? "");
+  const file = /^(request|cancelled|(rewritten|done)-(\d{1,9}))\.json$/.exec(parts[2] ?? "");
   if (parts.length !== 3 || file === null) return undefined;
   const name: ObjectName =
     file[2] === undefined
       ? { kind: file[1] as "request" | "cancelled" }
-      : { kind: "done", part: Number(file[2]) };
+      : { kind: file[2] as "rewritten" | "done", part: Number(file[3]) };
   const tenant = storedTenant(parts[0]!);
   return tenant && { tenant, id: parts[1]!, name };
 }

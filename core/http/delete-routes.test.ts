@@ -171,6 +171,14 @@ test("DELETE of what is processed is refused, in part unless it is forced", asyn
   ]);
 });
 
+test("DELETE is refused once the chunks are rewritten, while the status is still received", async () => {
+  const { send, idOf, requests } = given();
+  await send("POST", WISH);
+  for (const part of await requests.list()) await requests.markRewritten(part, RECEIPT);
+  assert.equal((await send("DELETE", { request_id: await idOf() }))[0], 400);
+  assert.equal(JSON.parse((await send("GET"))[2])[0].status, "received");
+});
+
 test("the generation is a JSON string, empty before the first request", async () => {
   const { app, send } = given();
   const generation = () =>

@@ -136,7 +136,9 @@ export function deleteRoutes(context: DeleteContext): Route[] {
     if (parts.length === 0) {
       throw new BadRequest("could not find delete request with given id", { status: 404 });
     }
-    const done = parts.filter(({ status }) => status === "processed").length;
+    // The lines of a rewritten part cannot come back, although it is still `received`.
+    const rewritten = (await requests.rewritten(tenant)).filter((part) => part.id === id);
+    const done = parts.filter(({ status }) => status === "processed").length + rewritten.length;
     if (done < parts.length && done > 0 && params.get("force") !== "true") {
       throw new BadRequest(
         "Unable to cancel partially completed delete request. To force, use the ?force query parameter",

@@ -16,7 +16,7 @@ export interface DeleteRequest {
   readonly endMs: number;
   /** Unix milliseconds. */
   readonly createdMs: number;
-  /** `received` until the compactor has removed the lines from every table. */
+  /** `received` until the compactor has deleted every chunk that held the lines. */
   readonly status: "received" | "processed";
   /** What was removed; of a processed part. */
   readonly receipt?: DeleteReceipt;

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { DeleteReceipt, DeleteRequest } from "../model/delete-request.ts";
 import type { Tenant } from "../model/tenant.ts";
-import type { DeleteRequests } from "./delete-requests.ts";
+import type { DeleteRequestList } from "./delete-requests.ts";
 
 const [A, B] = ["tenant-a", "tenant-b"] as [Tenant, Tenant];
 
@@ -17,8 +17,8 @@ const RECEIPT: DeleteReceipt = {
 
 /** An empty home, and the same place opened anew, as after a restart. */
 export interface GivenHome {
-  readonly home: DeleteRequests;
-  again(): Promise<DeleteRequests>;
+  readonly home: DeleteRequestList;
+  again(): Promise<DeleteRequestList>;
 }
 
 /** Registers the tests. `make` gives a new place each time. */
@@ -39,7 +39,7 @@ export function deleteRequestsContract(name: string, make: () => Promise<GivenHo
   }
 
   /** `id part status`, in the order of the list. */
-  async function shown(home: DeleteRequests, tenant?: Tenant): Promise<string> {
+  async function shown(home: DeleteRequestList, tenant?: Tenant): Promise<string> {
     const list = await home.list(tenant);
     return list.map(({ id, part, status }) => `${id} ${part} ${status}`).join(", ");
   }

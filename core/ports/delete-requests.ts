@@ -5,7 +5,18 @@
 import type { DeleteReceipt, DeleteRequest, UnreadRequest } from "../model/delete-request.ts";
 import type { Tenant } from "../model/tenant.ts";
 
-export interface DeleteRequests {
+/** A `received` part whose lines no index names any more, while the replaced chunks wait for the sweep. */
+export type RewrittenRequest = DeleteRequest & { readonly receipt: DeleteReceipt };
+
+export interface DeleteRequests extends DeleteRequestList {
+  /** Records that a part's chunks are replaced, at `receipt.processedMs`. The first record is kept. */
+  markRewritten(request: DeleteRequest, receipt: DeleteReceipt): Promise<void>;
+
+  rewritten(tenant?: Tenant): Promise<RewrittenRequest[]>;
+}
+
+/** The part that a node also keeps on its disk. */
+export interface DeleteRequestList {
   /** Keeps the parts of a new wish; they last when this resolves. Rejects with BadRequest when the id is known. */
   add(parts: readonly DeleteRequest[]): Promise<void>;
 

@@ -53,13 +53,13 @@ async function repeatMissed(
   const { config } = settings.loaded;
   const dueMs = runtime.clock.nowMs() - config.ms("compactor.delete_request_cancel_period");
   const isMissed = ({ tenant, status, receipt, createdMs }: DeleteRequest) => {
-    if (status === "processed") return (receipt?.processedMs ?? 0) > writtenMs;
+    if (status === "processed" || receipt) return (receipt?.processedMs ?? 0) > writtenMs;
     // The compactor of another process may be in the middle of it.
     const isRemoved = settings.limits.of(tenant).deletionMode === "filter-and-delete";
     return sharesRings(config) && isRemoved && createdMs < dueMs;
   };
   const requests = await bucketRequests(settings, journal);
-  const missed = (await requests.list()).filter(isMissed);
+  const missed = [...(await requests.rewritten()), ...(await requests.list())].filter(isMissed);
   for (const request of repeatedRequests(missed, replayed, writtenMs)) {
     await requests.add([request]).catch((error) => {
       // Added by an earlier attempt.
