@@ -22,7 +22,7 @@ import {
 } from "./layout.ts";
 import { type RowTail, splitRows } from "./rows.ts";
 import type { RowBytes } from "./sift-rows.ts";
-import { decodeSymbols } from "./symbols.ts";
+import { decodeSymbols, symbolLookup } from "./symbols.ts";
 
 /** What is known of a block before opening it. */
 export interface BlockMeta {
@@ -90,6 +90,16 @@ export function readSymbols(
   return text instanceof Promise
     ? text.then((bytes) => decodeSymbols(bytes, count))
     : decodeSymbols(text, count);
+}
+
+/** The same, each decoded only when it is looked up. */
+export async function openSymbols(chunk: Uint8Array, table: ChunkTable, codecs: Codecs) {
+  if (table.symbols === undefined) return undefined;
+  const { count, packed } = packedSymbols(chunk, table.symbols);
+  return symbolLookup(
+    await codecs.decompress(table.encoding, packed, { sizeMax: SYMBOL_BYTES_MAX }),
+    count,
+  );
 }
 
 /** The same, still compressed. */

@@ -169,9 +169,16 @@ class Pairs {
     this.#firsts ??= new Uint32Array(this.#rowsMax + 1);
     const size = 2 * (this.#count + count);
     if (size > this.#pairs.length) {
-      this.#pairs = grown(this.#pairs, Math.max(size, 2 * this.#pairs.length, 4 * this.#rowsMax));
+      // Rows have about as many pairs as this one, and a pair takes two bytes at least.
+      const expected = Math.min(2 * (count + 1) * this.#rowsMax, cursor.left);
+      this.#pairs = grown(this.#pairs, Math.max(size, 2 * this.#pairs.length, expected));
     }
-    for (let at = 2 * this.#count; at < size; at++) this.#pairs[at] = readIndex(cursor);
+    const { bytes, end } = cursor;
+    const pairs = this.#pairs;
+    for (let at = 2 * this.#count; at < size; at++) {
+      const isShort = cursor.at < end && bytes[cursor.at]! < 0x80;
+      pairs[at] = isShort ? bytes[cursor.at++]! : readIndex(cursor);
+    }
     this.#count += count;
   }
 }

@@ -3,6 +3,7 @@
  * columns, and no stage has to look at it.
  */
 import { copyBytes, viewOf } from "../bytes/copy.ts";
+import { Corrupt } from "../model/errors.ts";
 import type { RowTail } from "./rows.ts";
 import { EMPTY_TAIL, HEAD_SIZE, isUsual, lineSize, lineStart } from "./usual-row.ts";
 
@@ -24,13 +25,32 @@ export interface Sieve {
 export function siftRows(text: Uint8Array, { find, rowsMax, tail }: Sieve): RowBytes | undefined {
   const view = viewOf(text);
   const bounds: number[] = [];
-  let size = 0;
   for (let hit = find(0), end = 0; hit >= 0; hit = find(end)) {
     end = passRows(view, end, hit, tail);
     if (end > text.length || bounds.length >= 2 * rowsMax) return undefined;
     bounds.push(rowStart, end);
-    size += end - rowStart;
   }
+  return copyRanges(view, bounds);
+}
+
+/** The rows at these stored positions, ascending. The others are skipped without being parsed. */
+export function takeRows(text: Uint8Array, positions: readonly number[], tail: RowTail): RowBytes {
+  const view = viewOf(text);
+  const bounds: number[] = [];
+  let row = 0;
+  let end = 0;
+  for (const position of positions) {
+    for (; row <= position && end < text.length; row++) end = passRows(view, end, end, tail);
+    if (row <= position || end > text.length) throw new Corrupt(`block has no row ${position}`);
+    bounds.push(rowStart, end);
+  }
+  return copyRanges(view, bounds);
+}
+
+function copyRanges(view: DataView, bounds: readonly number[]): RowBytes {
+  let size = 0;
+  for (let index = 0; index < bounds.length; index += 2)
+    size += bounds[index + 1]! - bounds[index]!;
   const kept = new Uint8Array(size);
   const target = viewOf(kept);
   for (let index = 0, at = 0; index < bounds.length; index += 2) {
@@ -50,7 +70,8 @@ const CUT = 0x7fffffff;
 /** From the start of a row to the end of that in which `hit` lies. */
 function passRows(view: DataView, from: number, hit: number, tail: RowTail): number {
   const size = view.byteLength;
-  const [hasTail, isSized] = [tail !== "none", tail === "sized-pairs"];
+  const hasTail = tail !== "none";
+  const isSized = tail === "sized-pairs";
   let at = from;
   let start = from;
   while (at <= hit) {
@@ -75,7 +96,13 @@ function passLine(view: DataView, at: number, size: number): number {
 
 function passPairs(view: DataView, from: number): number {
   let at = passNumber(view, from);
-  for (let left = 2 * number; left > 0 && at !== CUT; left--) at = passNumber(view, at);
+  const size = view.byteLength;
+  if (2 * number > size - at) return CUT;
+  // Each varint ends with its only byte below 0x80.
+  for (let left = (2 * number) | 0; left > 0; at++) {
+    if (at === size) return CUT;
+    left -= 1 - (view.getUint8(at) >> 7);
+  }
   return at;
 }
 

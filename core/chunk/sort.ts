@@ -68,7 +68,7 @@ export function copyRows(block: Block, rows = ascending(block.rows)): Block {
 }
 
 /** Of picked rows: the same without the symbols of the others. */
-export function withOwnSymbols(picked: Block): Block {
+export function withOwnSymbols(picked: Block, lookup?: (index: number) => string): Block {
   if (picked.metadata === undefined) return picked;
   const { symbols, firsts, pairs } = picked.metadata;
   const numbers = new Map<number, number>();
@@ -77,7 +77,7 @@ export function withOwnSymbols(picked: Block): Block {
     let number = numbers.get(symbol);
     if (number === undefined) {
       // An index past the table reads as "".
-      number = own.push(symbols[symbol] ?? "") - 1;
+      number = own.push(lookup?.(symbol) ?? symbols[symbol] ?? "") - 1;
       numbers.set(symbol, number);
     }
     return number;

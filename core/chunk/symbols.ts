@@ -16,6 +16,22 @@ export function decodeSymbols(bytes: Uint8Array, count: number): readonly string
   return symbols;
 }
 
+/** The same one by one, for a reader of few rows. An index past the table reads as "". */
+export function symbolLookup(bytes: Uint8Array, count: number): (index: number) => string {
+  if (count > bytes.length) throw new Corrupt(`${count} symbols claimed in ${bytes.length} bytes`);
+  const cursor = new ByteCursor(bytes);
+  const offsets = new Uint32Array(count);
+  for (let index = 0; index < count; index++) {
+    offsets[index] = cursor.at;
+    cursor.skip(cursor.uvarint());
+  }
+  return (index) => {
+    if (index >= count) return "";
+    cursor.at = offsets[index]!;
+    return fromUtf8(cursor.take(cursor.uvarint()));
+  };
+}
+
 /** Bytes of symbols that are decoded in one call. A symbol that somebody keeps may keep as many. */
 const PIECE_BYTES = 2048;
 

@@ -16,6 +16,7 @@ import type {
   StreamSpans,
   StreamVolume,
 } from "../ports/log-source.ts";
+import { deriveSpan } from "../ports/log-source.ts";
 import type { DeleteFilter, StreamDeletes } from "./filter.ts";
 
 /** The filter of a tenant; undefined when nothing of its is to go. */
@@ -104,14 +105,12 @@ export class StreamView {
     if (effect === "none") return span;
     const open = async (selection?: RowSelection) =>
       (await span.open(selection)).flatMap((handle) => this.#handle(handle) ?? []);
-    // Which lines go is in their text.
-    const { remote: _, data: whole, ...rest } = { ...span, hasDeletes: true };
-    if (whole === undefined) return { ...rest, open };
     const data = async (selection?: RowSelection) => {
-      const found = await whole(selection);
+      const found = await span.data!(selection);
       return found === undefined ? undefined : { ...found, deletes: this.#requests };
     };
-    return { ...rest, open, data };
+    // Only the text tells which lines go, so no ingester may aggregate the span by itself.
+    return deriveSpan(span, { open, data: span.data && data, hasDeletes: true, remote: undefined });
   }
 
   #handle(handle: BlockHandle): BlockHandle | undefined {

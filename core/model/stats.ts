@@ -3,7 +3,7 @@
  * `stats` block is made of it.
  */
 export interface ScanStats {
-  /** Streams that had chunks in the time range. */
+  /** Streams of the scans, for `explain`. */
   streams: number;
   /** Chunk references that the index gave. */
   chunksRef: number;

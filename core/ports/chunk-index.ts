@@ -27,14 +27,14 @@ export interface ChunkIndex {
 }
 
 /**
- * A chunk as consecutive rows of a row group: block after block, each in its decoded order.
- * Timestamps ascend throughout. A chunk that is empty, or has a block that starts before the
- * previous one ends, is not indexed.
+ * A chunk as consecutive rows of a row group: block after block, each in its stored order.
+ * A chunk that is empty, or whose timestamps do not ascend in that order, is not indexed.
  */
 export interface IndexedChunk {
   readonly group: RowGroup;
   readonly firstRow: number;
   readonly rows: number;
+  readonly blocks: number;
   /** Decoded rows of each block in the chunk's block table. */
   readonly blockRows: ArrayLike<number>;
   /** Exact first and last timestamp, Unix nanoseconds. */

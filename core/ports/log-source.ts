@@ -73,30 +73,51 @@ export interface Span {
   /** Roughly what `open` will hold in memory, bytes: for bounding what is fetched ahead. */
   readonly bytes: number;
   /** Roughly how many bytes of lines there are to read. `bytes` when left out. */
-  readonly lineBytes?: number;
+  readonly lineBytes?: number | undefined;
   /** What it does hold, once it is open; where that is known. */
-  readonly held?: () => number;
+  readonly held?: (() => number) | undefined;
   /** The stored chunk that it is, and the index that may cover it. */
-  readonly stored?: ChunkKey & { readonly index?: ChunkIndex | undefined };
+  readonly stored?: (ChunkKey & { readonly index?: ChunkIndex | undefined }) | undefined;
   /** Pending deletes hide some of its rows, which the index still has. */
-  readonly hasDeletes?: boolean;
+  readonly hasDeletes?: boolean | undefined;
   /** Of a chunk in memory: the stored one that has the same lines. */
   readonly storedAs?: ChunkRef | undefined;
   /** Spans of one slice are fetched together and held until the last is opened. Slices are best read by their numbers. */
-  readonly slice?: number;
+  readonly slice?: number | undefined;
   /** Lines still come in: blocks that have a moment in common may have an entry in common too. */
-  readonly isFilling?: boolean;
+  readonly isFilling?: boolean | undefined;
   /** Fetches what is needed to tell the blocks apart. Damage is reported to the query's warnings and gives no blocks. */
   open(selection?: RowSelection): Promise<readonly BlockHandle[]>;
   /**
    * Fetches the same as plain data, for whoever reads it on another thread: core/store/open-span.ts opens it.
    * Undefined when there is nothing left of it but a warning. Sources whose lines cost nothing to read have none.
    */
-  readonly data?: (selection?: RowSelection) => Promise<SpanData | undefined>;
+  readonly data?: ((selection?: RowSelection) => Promise<SpanData | undefined>) | undefined;
   /** What tells whether other spans have the same entries. Undefined when that is not at hand. */
-  readonly digests?: () => Promise<Digests | undefined>;
+  readonly digests?: (() => Promise<Digests | undefined>) | undefined;
   /** Who has the lines, and reads them for a metric query without sending them; by which number it knows their stream. */
-  readonly remote?: { readonly reader: RemoteReader; readonly stream: number };
+  readonly remote?: { readonly reader: RemoteReader; readonly stream: number } | undefined;
+}
+
+/** A copy with some members replaced. A span may be a class instance, which a spread would strip. */
+export function deriveSpan(span: Span, changes: Partial<Span>): Span {
+  const copy: Required<Span> = {
+    minTime: span.minTime,
+    maxTime: span.maxTime,
+    bytes: span.bytes,
+    lineBytes: span.lineBytes,
+    stored: span.stored,
+    storedAs: span.storedAs,
+    hasDeletes: span.hasDeletes,
+    slice: span.slice,
+    isFilling: span.isFilling,
+    remote: span.remote,
+    held: span.held?.bind(span),
+    open: span.open.bind(span),
+    data: span.data?.bind(span),
+    digests: span.digests?.bind(span),
+  };
+  return Object.assign(copy, changes);
 }
 
 /** Another process, with its lines as they were when it named their spans. Where it fails, that is ReaderLost. */
@@ -115,7 +136,7 @@ export interface StreamWindow {
 }
 
 /** For each block of a stored chunk, the rows to read, ascending. */
-export type RowSelection = readonly (Uint32Array | "all")[];
+export type RowSelection = readonly (readonly number[] | "all")[];
 
 /** What a span holds: values that `structuredClone` takes. */
 export type SpanData = (

@@ -2,7 +2,7 @@
 import { rowsWithin } from "../chunk/merge.ts";
 import { Pacer } from "../concurrency/pacer.ts";
 import { printStage } from "../logql/syntax/print.ts";
-import type { StreamBlock } from "../model/block.ts";
+import type { StreamBlock, StreamId } from "../model/block.ts";
 import { LimitExceeded } from "../model/errors.ts";
 import type { ScanStats } from "../model/stats.ts";
 import { addStats, newScanStats } from "../model/stats.ts";
@@ -49,8 +49,10 @@ export class MeasuringScanner implements Scanner {
 
   async *scan(request: ScanRequest, context: ScanContext): AsyncIterable<StreamBlock> {
     const { stats, finish } = this.#begin(context);
+    const streams = new Set<StreamId>();
     try {
       for await (const next of this.#scanner.scan(request, { ...context, stats })) {
+        stats.streams = streams.add(next.stream).size;
         const { times, rows } = next.block;
         const { from, through } = request;
         this.covered =

@@ -168,6 +168,8 @@ async function decodeChunk(chunk: Uint8Array, codecs: Codecs): Promise<DecodedCh
   let rows = 0;
   for (const meta of table.blocks) {
     const block = await readBlock(chunk, table, meta, symbols, codecs);
+    // Queries find a row by its stored position, which decoding has changed here.
+    if (block.scattered) return undefined;
     blocks.push(block);
     bytes += block.text.length;
     rows += block.rows;

@@ -91,6 +91,10 @@ class LocatedChunk implements IndexedChunk {
     this.#at = at;
   }
 
+  get blocks(): number {
+    return this.#footer.chunks.blocks[this.#at]!;
+  }
+
   get blockRows(): ArrayLike<number> {
     const { chunks, blockRows } = this.#footer;
     const first = chunks.firstBlock[this.#at]!;

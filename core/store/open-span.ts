@@ -1,21 +1,24 @@
 /** Opens what a span holds, wherever that came from: its blocks, each decoded when it is read. */
 
+import { release } from "../bytes/release.ts";
+import type { BlockMeta } from "../chunk/decode.ts";
 import {
   type BlockCodecs,
-  type ChunkTable,
   decodeBlock,
+  openSymbols,
   packedSymbols,
   readBlock,
   readSymbols,
   readTable,
 } from "../chunk/decode.ts";
 import { symbolsOf, withSymbols } from "../chunk/shared-symbols.ts";
-import { pickRows } from "../chunk/sort.ts";
+import { takeRows } from "../chunk/sift-rows.ts";
+import { withOwnSymbols } from "../chunk/sort.ts";
 import type { Block } from "../model/block.ts";
 import { Corrupt } from "../model/errors.ts";
 import { addWarning, type ScanStats } from "../model/stats.ts";
 import type { Codecs } from "../ports/codecs.ts";
-import type { BlockHandle, HeldBlock, SpanData } from "../ports/log-source.ts";
+import type { BlockHandle, HeldBlock, RowSelection, SpanData } from "../ports/log-source.ts";
 
 export interface OpenOptions {
   readonly codecs: Codecs;
@@ -45,55 +48,51 @@ function chunkHandles(
   if (stats !== undefined) stats.chunksDownloaded++;
   // Damage is told now, and once. They are decoded for the first block that is: a query with a limit opens more chunks than it reads.
   if (table.symbols !== undefined && table.blocks.length > 0) packedSymbols(chunk, table.symbols);
-  let read: ReturnType<typeof readSymbols> | undefined;
-  const symbols = () => (read ??= readSymbols(chunk, table, codecs));
-  const opened = { name, chunk, table, symbols, codecs: blockCodecs, stats };
-  return table.blocks.flatMap((meta, index) => {
-    const rows = selection?.[index] ?? "all";
-    if (rows === "all") return chunkHandle(meta, opened);
-    if (rows.length === 0) return [];
-    // The prefilter would renumber the rows.
-    const { sift: _, ...unfiltered }: BlockCodecs = blockCodecs;
-    const handle = chunkHandle(meta, { ...opened, codecs: unfiltered });
-    return { ...handle, read: async () => pickRows(await handle.read(), rows) };
-  });
-}
-
-interface Opened extends OpenOptions {
-  readonly name: string;
-  readonly chunk: Uint8Array;
-  readonly table: ChunkTable;
-  symbols(): ReturnType<typeof readSymbols>;
-}
-
-function chunkHandle(
-  meta: ChunkTable["blocks"][number],
-  { name, chunk, table, symbols, codecs, stats }: Opened,
-): BlockHandle {
+  let symbols: ReturnType<typeof readSymbols> | undefined;
+  let lookup: ReturnType<typeof openSymbols> | undefined;
+  const decode = async (meta: BlockMeta, rows: RowSelection[number]): Promise<Block> => {
+    const own = rows === "all" ? blockCodecs : selecting(codecs, rows, chunk);
+    if (rows !== "all" && rows.length <= SPARSE_SHARE * meta.rows) {
+      lookup ??= openSymbols(chunk, table, codecs);
+      const symbol = await lookup;
+      return withOwnSymbols(await readBlock(chunk, table, meta, [], own), symbol);
+    }
+    symbols ??= readSymbols(chunk, table, codecs);
+    return await readBlock(chunk, table, meta, await symbols, own);
+  };
   const blame = (error: unknown): never => {
     throw error instanceof Corrupt ? new Corrupt(`chunk ${name}: ${error.message}`) : error;
   };
-  const decode = () => {
-    const blockOf = (known: readonly string[]) => readBlock(chunk, table, meta, known, codecs);
-    const known = symbols();
-    return known instanceof Promise ? known.then(blockOf) : blockOf(known);
+  return table.blocks.flatMap((meta, index) => {
+    const selected = selection?.[index] ?? "all";
+    if (selected !== "all" && selected.length === 0) return [];
+    const { minTime, maxTime, rows, size, uncompressedSize: bytes } = meta;
+    const read = () => {
+      if (stats !== undefined) {
+        stats.blocksRead++;
+        stats.compressedBytes += size;
+        stats.decompressedLines += rows;
+        stats.decompressedBytes += bytes;
+      }
+      return decode(meta, selected).catch(blame);
+    };
+    return { minTime, maxTime, rows, bytes, read };
+  });
+}
+
+/** Up to this share of a block's rows, their symbols are decoded one by one. */
+const SPARSE_SHARE = 1 / 8;
+
+/** Codecs that keep only these rows of a block, and free the rest at once. */
+function selecting(codecs: Codecs, rows: readonly number[], chunk: Uint8Array): BlockCodecs {
+  return {
+    ...codecs,
+    sift({ text }, tail) {
+      const taken = takeRows(text, rows, tail);
+      if (text.buffer !== chunk.buffer) release(text);
+      return taken;
+    },
   };
-  const read = () => {
-    if (stats !== undefined) {
-      stats.blocksRead++;
-      stats.compressedBytes += meta.size;
-      stats.decompressedLines += meta.rows;
-      stats.decompressedBytes += meta.uncompressedSize;
-    }
-    try {
-      const block = decode();
-      return block instanceof Promise ? block.catch(blame) : block;
-    } catch (error) {
-      return blame(error);
-    }
-  };
-  const { minTime, maxTime, rows } = meta;
-  return { minTime, maxTime, rows, bytes: meta.uncompressedSize, read };
 }
 
 function heldHandle(

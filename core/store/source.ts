@@ -12,6 +12,7 @@ import type { ChunkIndex } from "../ports/chunk-index.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Codecs } from "../ports/codecs.ts";
 import type {
+  BlockHandle,
   LogSource,
   RowSelection,
   Select,
@@ -46,7 +47,7 @@ export interface StoreParts {
 export class StoreSource implements LogSource {
   readonly #parts: StoreParts;
   readonly #small: SmallChunks;
-  #typicalKb = TYPICAL_KB;
+  readonly #typical = { kb: TYPICAL_KB };
 
   constructor(parts: StoreParts) {
     this.#parts = parts;
@@ -68,10 +69,10 @@ export class StoreSource implements LogSource {
     }
     const pacer = new Pacer(this.#parts.clock, select.signal);
     const streams: StreamSpans[] = [];
+    const reader = this.#reader(select);
     for (const { stream, chunks } of found) {
-      streams.push({ stream, spans: chunks.map((ref) => this.#span(select, stream, ref)) });
-      const turn = pacer.step();
-      if (turn !== undefined) await turn;
+      streams.push({ stream, spans: chunks.map((ref) => new ChunkSpan(reader, stream, ref)) });
+      if (streams.length % 256 === 0) await pacer.step();
     }
     return streams;
   }
@@ -105,61 +106,88 @@ export class StoreSource implements LogSource {
   /** Chunks of a stream, whether the index names them or not. */
   spans(select: Select, stream: StreamId, refs: readonly ChunkRef[]): Span[] {
     if (select.stats !== undefined) select.stats.chunksRef += refs.length;
-    return refs.map((ref) => this.#span(select, stream, ref));
+    const reader = this.#reader(select);
+    return refs.map((ref) => new ChunkSpan(reader, stream, ref));
   }
 
-  #span(select: Select, { fingerprint }: StreamId, ref: ChunkRef): Span {
-    let held = 0;
-    const kb = ref.entries === 0 ? Math.ceil(this.#typicalKb) : ref.kb;
-    const stored = { tenant: select.tenant, fingerprint, ref, index: this.#parts.segments };
-    const data = async (selection?: RowSelection) => {
-      const found = await this.#fetch(select, stored);
-      if (found === undefined) return undefined;
-      held = found.chunk.length;
-      this.#typicalKb += (Math.max(TYPICAL_KB, held / PACKED_PER_KB) - this.#typicalKb) / 8;
-      return { ...found, selection };
-    };
-    return {
-      stored,
-      minTime: nsOf(ref.fromMs),
-      // The index rounds up to the millisecond, so this bound is never too early.
-      maxTime: nsOf(ref.throughMs),
-      bytes: kb * PACKED_PER_KB,
-      lineBytes: 1024 * kb,
-      held: () => held,
-      open: async (selection) => {
-        const found = await data(selection);
-        const options = { codecs: this.#parts.codecs, stats: select.stats };
-        return found === undefined ? [] : await openSpan(found, options);
-      },
-      data,
-    };
+  #reader(select: Select): ChunkReader {
+    return { ...this.#parts, select, typical: this.#typical };
+  }
+}
+
+interface ChunkReader extends StoreParts {
+  readonly select: Select;
+  /** A running estimate, for chunks whose index has no size. */
+  readonly typical: { kb: number };
+}
+
+/** A query creates one for each of thousands of chunks and prunes most, so nothing is computed ahead. */
+class ChunkSpan implements Span, ChunkPlace {
+  readonly tenant: string;
+  readonly fingerprint: bigint;
+  readonly ref: ChunkRef;
+  readonly index: ChunkIndex | undefined;
+  readonly bytes: number;
+  readonly lineBytes: number;
+  readonly #reader: ChunkReader;
+  #held = 0;
+
+  constructor(reader: ChunkReader, stream: StreamId, ref: ChunkRef) {
+    const kb = ref.entries === 0 ? Math.ceil(reader.typical.kb) : ref.kb;
+    this.tenant = reader.select.tenant;
+    this.fingerprint = stream.fingerprint;
+    this.ref = ref;
+    this.index = reader.segments;
+    this.bytes = kb * PACKED_PER_KB;
+    this.lineBytes = 1024 * kb;
+    this.#reader = reader;
+  }
+
+  get stored(): this {
+    return this;
+  }
+
+  get minTime(): bigint {
+    return nsOf(this.ref.fromMs);
+  }
+
+  /** The index rounds up to the millisecond, so this bound is never too early. */
+  get maxTime(): bigint {
+    return nsOf(this.ref.throughMs);
+  }
+
+  held(): number {
+    return this.#held;
+  }
+
+  async open(selection?: RowSelection): Promise<BlockHandle[]> {
+    const { codecs, select } = this.#reader;
+    const data = await this.data(selection);
+    return data === undefined ? [] : await openSpan(data, { codecs, stats: select.stats });
   }
 
   /** The chunk's bytes. One bad object costs its own lines, not the query: the answer names it. */
-  async #fetch({ stats, signal }: Select, place: ChunkPlace): Promise<StoredSpan | undefined> {
-    const { chunks, clock } = this.#parts;
+  async data(selection?: RowSelection): Promise<SpanData | undefined> {
+    const { chunks, clock, typical, select } = this.#reader;
+    const { stats, signal } = select;
     const started = clock.ticksMs();
     try {
-      const object = await chunks.get(place, signal, stats);
+      const object = await chunks.get(this, signal, stats);
       if (stats !== undefined) stats.chunksDownloadMs += clock.ticksMs() - started;
       if (object === undefined) throw new Corrupt("no such object");
-      return { kind: "chunk", name: chunks.keyOf(place), chunk: object.chunk };
+      this.#held = object.chunk.length;
+      typical.kb += (Math.max(TYPICAL_KB, this.#held / PACKED_PER_KB) - typical.kb) / 8;
+      return { kind: "chunk", name: chunks.keyOf(this), chunk: object.chunk, selection };
     } catch (error) {
       if (!(error instanceof Corrupt || error instanceof Away)) throw error;
       if (stats !== undefined) {
         const isAway = error instanceof Away;
-        addWarning(
-          stats,
-          isAway ? error.message : `chunk ${chunks.keyOf(place)}: ${error.message}`,
-        );
+        addWarning(stats, isAway ? error.message : `chunk ${chunks.keyOf(this)}: ${error.message}`);
       }
       return undefined;
     }
   }
 }
-
-type StoredSpan = Extract<SpanData, { kind: "chunk" }>;
 
 function queryOf(select: Select): IndexQuery {
   const { tenant, matchers, from, through, stats, wholeKb = false, uploadedOnly = false } = select;

@@ -12,7 +12,7 @@ import { metricHints } from "./hints.ts";
 import type { LabelSet } from "./label-set.ts";
 import type { Projection } from "./label-shape.ts";
 import { Machine, type MachineOptions, type RowRange, StreamState } from "./machine.ts";
-import { MetadataNeed } from "./metadata.ts";
+import { MetadataNeed, MetadataReader } from "./metadata.ts";
 import { Names } from "./names.ts";
 import { splitTail } from "./pipeline.ts";
 import { PipelineError } from "./pipeline-error.ts";
@@ -35,6 +35,8 @@ export interface ExtractorOptions extends MachineOptions {
   readonly keepsFailures?: boolean;
   /** The labels that samples keep, in place of the aggregation's grouping. Parsers are not affected. */
   readonly output?: Grouping | undefined;
+  /** No other structured metadata affects a row, unless it ends with an error. */
+  readonly metadataNames?: ReadonlySet<string> | undefined;
 }
 
 const PUSHED: ReadonlySet<RangeOp> = new Set<RangeOp>([
@@ -73,6 +75,7 @@ export class Extractor {
   readonly #metadata: MetadataNeed;
   readonly #counts: Counts;
   readonly #keepsFailures: boolean;
+  readonly #projected: MetadataReader | undefined;
   readonly #streams = new WeakMap<StreamId, StreamExtractor>();
 
   constructor(aggregation: RangeAggregation, options: ExtractorOptions) {
@@ -86,6 +89,7 @@ export class Extractor {
     this.#machine = new Machine(names, stages, hints, options);
     const onlyFilters = stages.every(({ kind }) => TRAITS[kind].isFilter);
     this.#metadata = new MetadataNeed(onlyFilters ? hints.wanted : undefined);
+    this.#projected = options.metadataNames && new MetadataReader(options.metadataNames);
     this.#counts = options.counts ?? (() => true);
     this.#keepsFailures = options.keepsFailures ?? false;
   }
@@ -97,6 +101,7 @@ export class Extractor {
       extractor = new StreamExtractor(this.#machine, state, {
         value: this.#value,
         metadata: this.#metadata,
+        projected: this.#projected,
         counts: this.#counts,
         keepsFailures: this.#keepsFailures,
       });
@@ -109,6 +114,7 @@ export class Extractor {
 interface ExtractorParts {
   readonly value: Value;
   readonly metadata: MetadataNeed;
+  readonly projected: MetadataReader | undefined;
   readonly counts: Counts;
   readonly keepsFailures: boolean;
 }
@@ -116,6 +122,7 @@ interface ExtractorParts {
 export class StreamExtractor {
   readonly #machine: Machine;
   readonly #state: StreamState;
+  readonly #projected: MetadataReader | undefined;
   readonly #value: Value;
   readonly #metadata: MetadataNeed;
   readonly #counts: Counts;
@@ -124,10 +131,11 @@ export class StreamExtractor {
   constructor(
     machine: Machine,
     state: StreamState,
-    { value, metadata, counts, keepsFailures }: ExtractorParts,
+    { value, metadata, projected, counts, keepsFailures }: ExtractorParts,
   ) {
     this.#machine = machine;
     this.#state = state;
+    this.#projected = projected;
     this.#value = value;
     this.#metadata = metadata;
     this.#counts = counts;
@@ -170,9 +178,18 @@ export class StreamExtractor {
     const labels: LabelSet[] = [];
     for (let step = 0; step < selection.count; step++) {
       const index = selection.row(step);
-      if (!this.#machine.process(block, index, this.#state.base)) continue;
+      if (!this.#machine.process(block, index, this.#state.base, this.#projected)) continue;
       const number = sampleValue(row, value);
       if (number === undefined) continue;
+      if (
+        row.labels.error !== "" &&
+        this.#projected !== undefined &&
+        block.metadata !== undefined
+      ) {
+        // A row with an error keeps all its labels.
+        this.#machine.process(block, index, this.#state.base);
+        sampleValue(row, value);
+      }
       if (hasFailed(row) && !this.#keepsFailures) {
         if (!this.#counts(block, index)) continue;
         throw new PipelineError(row.labels.error, this.#state.sets.of(row.labels).key);

@@ -11,6 +11,7 @@ import { LabelBuilder } from "./label-builder.ts";
 import { LabelSets } from "./label-set.ts";
 import type { Projection } from "./label-shape.ts";
 import type { LineFilter } from "./line-filter.ts";
+import type { MetadataReader } from "./metadata.ts";
 import { Names } from "./names.ts";
 import { neededPairsOf, PairPrefilter } from "./needed-pairs.ts";
 import { type Prefilter, prefiltersOf } from "./prefilter.ts";
@@ -105,8 +106,8 @@ export class Machine {
   }
 
   /** Runs the other stages on one row. False when one of them drops it. */
-  process(block: Block, index: number, base: StreamBase): boolean {
-    this.row.reset(block, index, base);
+  process(block: Block, index: number, base: StreamBase, metadata?: MetadataReader): boolean {
+    this.row.reset(block, index, base, metadata);
     return this.runStages();
   }
 

@@ -18,6 +18,13 @@ export class MetadataReader {
   /** By symbol, the hash of its text; 0 when not known. */
   #hashes = new Int32Array(0);
 
+  /** If set, only these names and the error labels are read. */
+  readonly #only: ReadonlySet<string> | undefined;
+
+  constructor(only?: ReadonlySet<string>) {
+    this.#only = only;
+  }
+
   /** Adds the metadata of row `index` to the labels. */
   read(column: MetadataColumn, index: number, labels: LabelBuilder): void {
     if (column.symbols !== this.#symbols || labels.names.generation !== this.#generation) {
@@ -27,6 +34,7 @@ export class MetadataReader {
     const last = firsts[index + 1]!;
     let isAnyRenamed = false;
     for (let pair = firsts[index]!; pair < last; pair++) {
+      if (this.#idOf(pairs[2 * pair]!, labels) === NO_LABEL) continue;
       this.#add(pairs[2 * pair]!, pairs[2 * pair + 1]!, labels);
       isAnyRenamed ||= this.#isRenamed(pairs[2 * pair]!, labels);
     }
@@ -60,7 +68,7 @@ export class MetadataReader {
       if (name === "") id = NO_LABEL;
       else if (name === ERROR) id = IS_ERROR;
       else if (name === DETAILS) id = IS_DETAILS;
-      else id = labels.names.id(name);
+      else id = this.#only?.has(name) === false ? NO_LABEL : labels.names.id(name);
       this.#ids[symbol] = id;
     }
     return id;

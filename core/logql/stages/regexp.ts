@@ -11,6 +11,7 @@ export class RegexpStage implements RowStage {
   /** By group, the number of its label's name; -1 for groups that nobody asks for. */
   readonly #ids: readonly number[];
   readonly #isIdle: boolean;
+  #didMatch = false;
 
   constructor(pattern: string, hints: Hints, names: Names) {
     this.#regex = compileRegex(pattern);
@@ -23,8 +24,10 @@ export class RegexpStage implements RowStage {
   run(row: Row): boolean {
     if (this.#isIdle) return true;
     row.load();
-    if (!this.#regex.testBytes(row.text, row.start, row.end)) return true;
+    // The test saves decoding a line that does not match. After a match, the next line probably does.
+    if (!this.#didMatch && !this.#regex.testBytes(row.text, row.start, row.end)) return true;
     const groups = this.#regex.exec(row.line);
+    this.#didMatch = groups !== undefined;
     if (groups === undefined) return true;
     for (let group = 1; group < this.#ids.length; group++) {
       const id = this.#ids[group]!;

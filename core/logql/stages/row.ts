@@ -38,7 +38,7 @@ export class Row {
     this.labels = labels;
   }
 
-  reset(block: Block, index: number, base: StreamBase): void {
+  reset(block: Block, index: number, base: StreamBase, reader = this.#metadata): void {
     this.text = block.text;
     this.start = block.starts[index]!;
     this.end = block.ends[index]!;
@@ -50,7 +50,7 @@ export class Row {
     this.#index = index;
     this.labels.reset(base, block.text);
     const { metadata } = block;
-    if (metadata !== undefined) this.#metadata.read(metadata, index, this.labels);
+    if (metadata !== undefined) reader.read(metadata, index, this.labels);
   }
 
   /** Unix nanoseconds. */

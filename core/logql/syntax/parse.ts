@@ -95,6 +95,10 @@ function parseTree(text: string, options: ParseOptions): Expr {
   return trees.get(`${options.approxTopk} ${text}`, () => parseAnew(text, options));
 }
 
+/** The grammar sees only the kinds of tokens, so queries that differ in names and literals share a match. */
+const shapes = new Memo<ohm.MatchResult>(64);
+const SHAPE_TOKENS_MAX = 128;
+
 function parseAnew(text: string, options: ParseOptions): Expr {
   const bytes = utf8Size(text);
   if (bytes >= MAX_BYTES) {
@@ -106,7 +110,11 @@ function parseAnew(text: string, options: ParseOptions): Expr {
   const simple = simpleQuery(lexed.tokens);
   if (simple !== undefined) return simple;
   const { grammar, read } = (parser ??= makeParser());
-  const match = grammar.match(charsOf(lexed));
+  const kinds = charsOf(lexed);
+  const match =
+    kinds.length > SHAPE_TOKENS_MAX
+      ? grammar.match(kinds)
+      : shapes.get(kinds, () => grammar.match(kinds));
   if (match.failed()) throw syntaxError(text, lexed, options);
   const stray = lexed.tokens.find(({ kind, text }) => kind === IDENTIFIER && !WORD.test(text));
   if (stray !== undefined) throw new ParseError(strayReason(stray), stray);

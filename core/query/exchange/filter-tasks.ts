@@ -2,6 +2,7 @@
 import type { Block } from "../../model/block.ts";
 import { addStats } from "../../model/stats.ts";
 import type { Span } from "../../ports/log-source.ts";
+import { deriveSpan } from "../../ports/log-source.ts";
 import { handleOf } from "../../store/open-span.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import type { StreamSpan } from "../scan/ordered-scan.ts";
@@ -60,7 +61,7 @@ export class FilterTasks {
         // Spans live as long as the scan, so they must not keep their rows.
         return (await own.blocks)[position]!.splice(0).map(handleOf);
       };
-      return { ...span, open };
+      return deriveSpan(span, { open });
     });
   }
 

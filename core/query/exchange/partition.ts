@@ -1,6 +1,20 @@
 /** Cuts the spans of a metric query into parts of some megabytes that can be read apart: by stream, then by time. */
+
+import type { Pacer } from "../../concurrency/pacer.ts";
 import type { StreamId } from "../../model/block.ts";
-import { byLow, cutTo, inWholeMs, type OrderedSpan, type ScanWindow } from "../scan/scan-order.ts";
+import type { SourceSpan } from "../scan/scan-order.ts";
+import {
+  areDisjoint,
+  byLow,
+  cutTo,
+  inWholeMs,
+  type OrderedSpan,
+  orderSpan,
+  type ScanWindow,
+  StreamTable,
+} from "../scan/scan-order.ts";
+
+const SPANS_PER_STEP = 2048;
 
 /** Objects that a part waits for. */
 const PART_SPANS = 32;
@@ -13,18 +27,24 @@ export interface SpansInOrder {
   readonly spans: readonly OrderedSpan[];
 }
 
-/** Without what lies outside of the time that is asked for: a frontend asks for half an hour of chunks that cover hours. */
-export function cutToWindow(
-  streams: readonly SpansInOrder[],
-  { from, through }: ScanWindow,
-): SpansInOrder[] {
-  const bounds = inWholeMs({ low: from, high: through - 1n });
-  const isInside = ({ low, high }: OrderedSpan) => low >= bounds.low && high <= bounds.high;
-  return streams.map((one) =>
-    one.spans.every(isInside)
-      ? one
-      : { stream: one.stream, spans: one.spans.flatMap((span) => cutTo(span, bounds)).sort(byLow) },
-  );
+/** Groups spans by stream and cuts them to the window: a frontend asks for minutes of chunks that cover hours. */
+export async function groupByStream(
+  spans: readonly SourceSpan[],
+  window: ScanWindow,
+  pacer: Pacer,
+): Promise<SpansInOrder[]> {
+  const bounds = inWholeMs({ low: window.from, high: window.through - 1n });
+  const table = new StreamTable();
+  const add = (input: SourceSpan) => {
+    const span = orderSpan(input, window);
+    if (span !== undefined) table.get(input.stream).spans.push(cutTo(span, bounds)[0]!);
+  };
+  for (let at = 0; at < spans.length; at += SPANS_PER_STEP) {
+    spans.slice(at, at + SPANS_PER_STEP).forEach(add);
+    await pacer.step();
+  }
+  for (const stream of table.streams) if (!areDisjoint(stream.spans)) stream.spans.sort(byLow);
+  return table.streams;
 }
 
 /** Lines that belong together: what two spans may both hold is only told apart by whoever has both. */

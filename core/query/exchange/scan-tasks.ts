@@ -11,7 +11,7 @@ import { LinePipeline } from "../operators/pipeline.ts";
 import { Budget } from "../runtime/budget.ts";
 import { BlockDecoder } from "../scan/block-decoder.ts";
 import { readInOrder } from "../scan/ordered-scan.ts";
-import { joinStreams } from "../scan/scan-order.ts";
+import { listSpans } from "../scan/scan-order.ts";
 import { type TaskTools, taskSpans } from "./task-spans.ts";
 import type { FilterResult, FilterTask, MetricTask } from "./tasks.ts";
 
@@ -33,7 +33,7 @@ export async function runMetricTask(
   const decoder = new BlockDecoder(tools, plan.literals);
   const spans = taskSpans(streams, { ...window, stats }, tools, decoder);
   async function* blocks(): AsyncGenerator<StreamBlock> {
-    for await (const next of readInOrder(await joinStreams([spans], window), window, context)) {
+    for await (const next of readInOrder(listSpans([spans]), window, context)) {
       yield next;
       decoder.release(next.block);
     }

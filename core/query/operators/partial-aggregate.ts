@@ -25,10 +25,12 @@ export async function aggregateBlocks(
 ): Promise<MetricResult> {
   const pacer = new Pacer(context.clock, context.signal);
   const all = openLeaves(plan, budget);
-  const consumers = plan.consumers.map(({ aggregation, output, from, through, leaves: own }) => {
-    const leaves = own.map((leaf) => all[leaf]!);
+  const consumers = plan.consumers.map((consumer) => {
+    const { aggregation, output, metadataNames, from, through } = consumer;
+    const leaves = consumer.leaves.map((leaf) => all[leaf]!);
     const pipeline = new SamplePipeline(aggregation, context, {
       output,
+      metadataNames,
       counts: (block, row) => leaves.some((leaf) => leaf.counts(block, row)),
     });
     return { pipeline, leaves, from, through };

@@ -63,7 +63,7 @@ export class SamplePipeline {
   constructor(
     aggregation: RangeAggregation,
     { search, clock, signal }: PipelineContext,
-    options: Pick<ExtractorOptions, "counts" | "keepsFailures" | "output">,
+    options: Pick<ExtractorOptions, "counts" | "keepsFailures" | "output" | "metadataNames">,
   ) {
     this.#extractor = compileExtractor(aggregation, { ...options, search, now: () => clock.now() });
     this.#slices = new TimeSlicer({ clock, pacer: new Pacer(clock, signal) });

@@ -45,6 +45,8 @@ export interface MetricConsumer extends Pruning {
   readonly aggregation: RangeAggregation;
   /** The labels that samples keep; undefined for all. */
   readonly output: Grouping | undefined;
+  /** The structured metadata that the text scan needs; undefined for all. */
+  readonly metadataNames: ReadonlySet<string> | undefined;
   readonly from: bigint;
   readonly through: bigint;
   /** Indexes into the plan's leaves. */
@@ -124,6 +126,7 @@ function planConsumer(read: Read, leaves: readonly Leaf[]): MetricConsumer {
     kind: "metric",
     aggregation: { ...read.aggregation, range: { ...range, log: { ...range.log, stages } } },
     output,
+    metadataNames: required === "all" || stages.some(hasOpenTemplate) ? undefined : required,
     from: read.from,
     through: read.through,
     leaves: read.leaves,

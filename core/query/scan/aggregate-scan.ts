@@ -6,6 +6,7 @@
 import { Pacer } from "../../concurrency/pacer.ts";
 import type { Places } from "../../concurrency/places.ts";
 import type { IndexedChunk } from "../../ports/chunk-index.ts";
+import type { Span } from "../../ports/log-source.ts";
 import { taskFetcher } from "../exchange/fetch-task.ts";
 import {
   inReadingOrder,
@@ -20,9 +21,10 @@ import { type MetricResult, mergeResult } from "../operators/partial-aggregate.t
 import type { LeafRun } from "../operators/range/leaf.ts";
 import type { MetricScan } from "../plan/physical.ts";
 import type { ScanContext } from "../runtime/context.ts";
+import type { Extent } from "./index-scan.ts";
 import { IndexScan, isIndexFailure, locateChunks, type ScanTarget } from "./index-scan.ts";
 import { dropCopies, likelyReplicas } from "./replicas.ts";
-import { byLow, type OrderedSpan } from "./scan-order.ts";
+import { areDisjoint, byLow, type OrderedSpan } from "./scan-order.ts";
 
 export interface AggregateOptions {
   readonly workers: TaskWorkers;
@@ -77,16 +79,16 @@ export async function aggregateSpans(
 }
 
 async function locate(all: readonly SpansInOrder[], context: ScanContext): Promise<SpansInOrder[]> {
-  const flat = all.flatMap(({ spans }) => spans.map(({ span }) => span));
+  const flat: Span[] = [];
+  for (const { spans } of all) for (const { span } of spans) flat.push(span);
   const chunks = await locateChunks(flat, context);
   let at = 0;
-  return all.map(({ stream, spans }) => ({
-    stream,
-    spans: spans
+  return all.map(({ stream, spans: loose }) => {
+    const spans = loose
       .map((span) => withChunk(span, chunks[at++]))
-      .filter(({ low, high }) => low <= high)
-      .sort(byLow),
-  }));
+      .filter(({ low, high }) => low <= high);
+    return { stream, spans: areDisjoint(spans) ? spans : spans.sort(byLow) };
+  });
 }
 
 /** Loki's index has bounds in milliseconds, by which the chunks of a busy stream all overlap. */
@@ -116,7 +118,9 @@ async function dropReplicas(
     const batch: number[] = [];
     const candidates: OrderedSpan[] = [];
     for (; next < streams.length && candidates.length < DIGEST_BATCH; next++) {
-      const own = likelyReplicas(streams[next]!.spans.filter((it) => it.chunk ?? it.span.digests));
+      const { spans } = streams[next]!;
+      if (areDisjoint(spans)) continue;
+      const own = likelyReplicas(spans.filter((it) => it.chunk ?? it.span.digests));
       if (own.length > 0) batch.push(next);
       for (const span of own) candidates.push(span);
     }
@@ -131,14 +135,16 @@ async function dropReplicas(
 
 /** One target per span, each with the others that overlap it. */
 function scanTargets({ stream, spans }: SpansInOrder): ScanTarget[] {
-  let open: ScanTarget[] = [];
+  let open: Extent[] = [];
   let crowdedUntil: bigint | undefined;
   return spans.map(({ span, chunk, low: minTime, high: maxTime }) => {
-    open = open.filter((other) => other.maxTime >= minTime);
+    if (open.length === 1 && open[0]!.maxTime < minTime) open.pop();
+    else open = open.filter((other) => other.maxTime >= minTime);
     const overlaps = crowdedUntil !== undefined && minTime <= crowdedUntil ? "many" : [...open];
-    const target: ScanTarget = { stream, chunk, minTime, maxTime, overlaps, span };
-    for (const other of open) if (other.overlaps !== "many") other.overlaps.push(target);
-    if (open.push(target) <= OVERLAPS_MAX) return target;
+    const extent: Extent = { chunk, minTime, maxTime, overlaps };
+    const target = { stream, chunk, span, extent };
+    for (const other of open) if (other.overlaps !== "many") other.overlaps.push(extent);
+    if (open.push(extent) <= OVERLAPS_MAX) return target;
     for (const other of open.splice(0)) {
       other.overlaps = "many";
       if (crowdedUntil === undefined || other.maxTime > crowdedUntil) crowdedUntil = other.maxTime;

@@ -3,14 +3,18 @@
  * it is dropped, it is aggregated from columns, or it stays selected for the text scan. If one
  * consumer needs a row's text, all consumers get that row from the text.
  */
+
+import { lowerBound } from "../../bytes/lower-bound.ts";
 import { Pacer } from "../../concurrency/pacer.ts";
 import { countsBytes } from "../../logql/syntax/ast.ts";
 import type { StreamId } from "../../model/block.ts";
 import { Away, Corrupt, Unavailable } from "../../model/errors.ts";
+import type { Label } from "../../model/labels.ts";
 import { addTextReason } from "../../model/stats.ts";
 import { msCeilOf, NS_PER_MS } from "../../model/time.ts";
 import type {
   ChunkIndex,
+  ChunkKey,
   IndexedChunk,
   RowGroup,
   RowMatch,
@@ -18,7 +22,8 @@ import type {
   Timestamps,
 } from "../../ports/chunk-index.ts";
 import type { RowSelection, Span } from "../../ports/log-source.ts";
-import { ColumnAggregator, lowerBound } from "../operators/columns/aggregate.ts";
+import { deriveSpan } from "../../ports/log-source.ts";
+import { ColumnAggregator } from "../operators/columns/aggregate.ts";
 import {
   type BatchResult,
   type ColumnBatch,
@@ -30,16 +35,22 @@ import { and, type Predicate, TRUE } from "../plan/predicate.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import { countRows, hasRow, intersection, listRows, matchRows, union } from "./row-sets.ts";
 
-/** The rows of a span within a time range, both ends inclusive. */
 export interface ScanTarget {
   readonly stream: StreamId;
+  chunk: IndexedChunk | undefined;
+  /** Replaced by what the text scan still has to read; undefined for nothing. */
+  span: Span | undefined;
+  /** Required for aggregation. */
+  readonly extent: Extent | undefined;
+}
+
+/** The rows of a target that count, both ends inclusive. */
+export interface Extent {
   readonly chunk: IndexedChunk | undefined;
   readonly minTime: bigint;
   readonly maxTime: bigint;
-  /** Other targets that may hold the same entries. It matters to aggregation only. */
-  overlaps: ScanTarget[] | "many";
-  /** Replaced by what the text scan still has to read; undefined for nothing. */
-  span: Span | undefined;
+  /** Others that may hold the same entries. */
+  overlaps: Extent[] | "many";
 }
 
 type IndexedTarget = ScanTarget & { readonly chunk: IndexedChunk };
@@ -65,6 +76,9 @@ const SEARCHED_GROUPS = 256;
 const EVALUATED_ROWS = 1 << 19;
 const EVALUATED_GROUPS = 48;
 
+/** Of the work of scanning a block, the part that a selection does not save. */
+const DECOMPRESSION_SHARE = 1 / 4;
+
 /** Why a row that the columns describe needs its text anyway, by the value of its mark. */
 const MARK_REASONS = [
   "",
@@ -85,16 +99,19 @@ export async function locateChunks(
   spans: readonly Span[],
   context: ScanContext,
 ): Promise<(IndexedChunk | undefined)[]> {
-  const positions = new Map<ChunkIndex, number[]>();
+  const lookups = new Map<ChunkIndex, { keys: ChunkKey[]; positions: number[] }>();
   spans.forEach(({ stored }, at) => {
-    if (stored?.index && positions.get(stored.index)?.push(at) === undefined)
-      positions.set(stored.index, [at]);
+    if (stored?.index === undefined) return;
+    let lookup = lookups.get(stored.index);
+    if (lookup === undefined) lookups.set(stored.index, (lookup = { keys: [], positions: [] }));
+    lookup.keys.push(stored);
+    lookup.positions.push(at);
   });
-  const chunks = new Array<IndexedChunk | undefined>(spans.length).fill(undefined);
-  for (const [index, own] of positions) {
-    const keys = own.map((at) => spans[at]!.stored!);
+  const chunks = new Array<IndexedChunk | undefined>(spans.length);
+  for (const [index, { keys, positions }] of lookups) {
     const found = await index.locate(keys, context);
-    for (let at = 0; at < own.length; at++) chunks[own[at]!] = found[at];
+    if (keys.length === spans.length) return found;
+    for (let at = 0; at < keys.length; at++) chunks[positions[at]!] = found[at];
   }
   return chunks;
 }
@@ -152,8 +169,8 @@ export class IndexScan {
     const all = this.#consumers.map(({ labelPredicates }) => labelPredicates);
     const names = new Set(all.flat().flatMap((it) => it.names));
     const variants = new Map<string, { predicates: Predicate[]; units: Map<RowGroup, Unit> }>();
-    const variantFor = ({ labels }: StreamId) => {
-      const own = labels.filter((label) => names.has(label[0])).map((label) => label[0]);
+    const isFiltered = (label: Label) => names.has(label[0]);
+    const variantFor = (own: readonly string[]) => {
       const key = own.join();
       if (!variants.has(key)) {
         const valid = all.map((some) =>
@@ -164,8 +181,9 @@ export class IndexScan {
       }
       return variants.get(key)!;
     };
+    const usual = variantFor([]);
     let stream: StreamId | undefined;
-    let variant!: ReturnType<typeof variantFor>;
+    let variant = usual;
     for (const target of targets) {
       const group = target.chunk?.group;
       if (group === undefined || this.bypassReason !== undefined) {
@@ -175,7 +193,13 @@ export class IndexScan {
         addTextReason(this.#context.stats, this.bypassReason ?? missing);
         continue;
       }
-      if (target.stream !== stream) variant = variantFor((stream = target.stream));
+      if (names.size > 0 && target.stream !== stream) {
+        stream = target.stream;
+        const { labels } = stream;
+        variant = labels.some(isFiltered)
+          ? variantFor(labels.filter(isFiltered).map(([name]) => name))
+          : usual;
+      }
       let unit = variant.units.get(group);
       if (unit === undefined) {
         unit = { group, labelPredicates: variant.predicates, targets: [] };
@@ -209,7 +233,7 @@ export class IndexScan {
     const targets = all.filter((target) => {
       const { firstRow, rows } = target.chunk;
       const own = countRows(possible, firstRow, firstRow + rows);
-      if (own === 0) this.#narrow(target, []);
+      if (own === 0) this.#skip(target);
       count += own;
       return own > 0;
     });
@@ -227,8 +251,10 @@ export class IndexScan {
     ]);
     await this.#pacer.step();
     const batch = selectRows(candidates, timestamps);
-    const { rows, bounds } = batch;
-    const marks = timestamps && (await this.#markRows(targets, batch, timestamps));
+    const { rows } = batch;
+    const isPlain = this.#ambiguousMs.length === 0 && targets.every(isUncontested);
+    const marks =
+      timestamps && !isPlain ? await this.#markRows(targets, batch, timestamps) : undefined;
     const results = await Promise.all(this.#pipelines.map((pipeline) => pipeline.run(batch)));
     return () => {
       const text = new TextRows(batch);
@@ -246,13 +272,12 @@ export class IndexScan {
           lengths: this.#needsLengths[at] ? lengths : undefined,
         });
       }
-      for (const [at, target] of targets.entries()) {
+      context.stats.indexedLines += rows.length;
+      targets.forEach((target, at) => {
         const reason = text.reasons[at];
-        if (reason !== undefined) addTextReason(context.stats, reason);
-        const left = reason === undefined ? [] : text.rowsOf(at);
-        context.stats.indexedLines += bounds[at + 1]! - bounds[at]! - left.length;
-        this.#narrow(target, left);
-      }
+        if (reason === undefined) this.#skip(target);
+        else this.#narrow(target, text.rowsOf(at), reason);
+      });
     };
   }
 
@@ -265,7 +290,8 @@ export class IndexScan {
     const { baseMs, offsets } = timestamps;
     const edges = this.#ambiguousMs;
     let marks: Uint8Array | undefined;
-    for (const [index, { chunk, span, minTime, maxTime, overlaps }] of targets.entries()) {
+    for (const [index, { chunk, span, extent }] of targets.entries()) {
+      const { minTime, maxTime, overlaps } = extent!;
       const mark = (
         value: number,
         fromMs: number,
@@ -304,15 +330,17 @@ export class IndexScan {
     return marks;
   }
 
+  #skip(target: IndexedTarget): void {
+    this.#context.stats.blocksSkipped += target.chunk.blocks;
+    target.span = undefined;
+  }
+
   /** Leaves these rows of the group, ascending, to the text scan. */
-  #narrow(target: IndexedTarget, rows: readonly number[]): void {
+  #narrow(target: IndexedTarget, rows: readonly number[], reason: string): void {
     const { stats } = this.#context;
     const { firstRow, blockRows } = target.chunk;
-    if (rows.length === 0) {
-      stats.blocksSkipped += blockRows.length;
-      target.span = undefined;
-      return;
-    }
+    addTextReason(stats, reason);
+    stats.indexedLines -= rows.length;
     let start = firstRow;
     let at = 0;
     let decodedRows = 0;
@@ -323,9 +351,10 @@ export class IndexScan {
       at += own.length;
       if (own.length === 0) stats.blocksSkipped++;
       else decodedRows += count;
-      return own.length === count ? "all" : Uint32Array.from(own, (row) => row - first);
+      return own.length === count ? "all" : own.map((row) => row - first);
     });
-    target.span = withSelection(target.span!, selection, decodedRows / target.chunk.rows);
+    const work = DECOMPRESSION_SHARE * decodedRows + (1 - DECOMPRESSION_SHARE) * rows.length;
+    target.span = withSelection(target.span!, selection, work / target.chunk.rows);
   }
 }
 
@@ -371,15 +400,24 @@ class TextRows {
   }
 }
 
+function isPartial({ minTime, maxTime }: Extent, chunk: IndexedChunk): boolean {
+  return minTime > chunk.minTime || maxTime < chunk.maxTime;
+}
+
+function isUncontested({ span, extent, chunk }: IndexedTarget): boolean {
+  if (extent === undefined || extent.overlaps === "many") return false;
+  return extent.overlaps.length === 0 && !span!.hasDeletes && !isPartial(extent, chunk);
+}
+
 /** Without timestamps, rows outside a target's time range stay selected. */
 function selectRows(candidates: Candidates, timestamps: Timestamps | undefined): ColumnBatch {
   const { group, targets, possible, count } = candidates;
   const rows = new Uint32Array(count);
   const bounds = [0];
-  for (const { chunk, minTime, maxTime } of targets) {
+  for (const { chunk, extent } of targets) {
     const { first, end } =
-      timestamps !== undefined && (minTime > chunk.minTime || maxTime < chunk.maxTime)
-        ? rowsBetween(chunk, timestamps, msCeilOf(minTime), msCeilOf(maxTime))
+      timestamps && extent && isPartial(extent, chunk)
+        ? rowsBetween(chunk, timestamps, msCeilOf(extent.minTime), msCeilOf(extent.maxTime))
         : { first: chunk.firstRow, end: chunk.firstRow + chunk.rows };
     bounds.push(listRows(possible, first, end, rows, bounds.at(-1)!));
   }
@@ -395,10 +433,9 @@ function rowsBetween(chunk: IndexedChunk, times: Timestamps, fromMs: number, las
 }
 
 function withSelection(span: Span, selection: RowSelection, share: number): Span {
-  return {
-    ...span,
+  return deriveSpan(span, {
     lineBytes: share * (span.lineBytes ?? span.bytes),
     open: () => span.open(selection),
     data: () => span.data!(selection),
-  };
+  });
 }

@@ -9,6 +9,7 @@ import type { Span } from "../../ports/log-source.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { handleOf } from "../../store/open-span.ts";
 import { planLogScan } from "../plan/physical.ts";
+import { FETCH_BOUNDS } from "./prefetch.ts";
 import { SourceScanner } from "./scanner.ts";
 
 const CHUNKS = 100;
@@ -46,7 +47,7 @@ for (const direction of ["forward", "backward"] as const) {
   test(`a query that keeps every line fetches ahead by what it has read, ${direction}`, async () => {
     const counts = await fetched('{app="x"}', direction);
     assert.ok(counts[0]! <= 4, `${counts[0]} chunks for the first block`);
-    assert.equal(counts[50], 50 + 32);
+    assert.equal(counts[50], 50 + Math.floor(FETCH_BOUNDS.bytes / 1_500_000));
     assert.equal(counts.length, CHUNKS);
   });
 

@@ -12,8 +12,10 @@ import { readOrWarn } from "../../store/open-span.ts";
 import { Heap } from "../operators/heap.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import { FETCH_BOUNDS, type FetchBounds, Prefetcher } from "./prefetch.ts";
+import type { SourceSpan } from "./scan-order.ts";
 import {
   addPending,
+  boundsOf,
   byAge,
   byLow,
   bytesAtStart,
@@ -22,8 +24,10 @@ import {
   mustJoin,
   type OrderedHandle,
   type OrderedSpan,
+  orderSpan,
   type ScanWindow,
   type StreamProgress,
+  StreamTable,
   takeUpTo,
 } from "./scan-order.ts";
 
@@ -32,8 +36,8 @@ export interface StreamSpan {
   readonly span: Span;
 }
 
-/** For each span, the part of it that is worth reading. */
-export type Narrow = (spans: readonly StreamSpan[]) => Promise<readonly (Span | undefined)[]>;
+/** Replaces the span of each with the part of it that is worth reading. */
+export type Narrow = (spans: readonly SourceSpan[]) => Promise<void>;
 
 export interface OrderedScanOptions {
   readonly fetch?: FetchBounds;
@@ -44,60 +48,61 @@ export interface OrderedScanOptions {
   readonly wrap?: ((spans: readonly StreamSpan[]) => readonly Span[]) | undefined;
 }
 
-interface Queued extends OrderedSpan, StreamSpan {
-  readonly progress: StreamProgress;
-  span: Span;
-}
-
 /** Bytes of lines in the first wave. Each wave costs round trips, so the next is larger. */
-const FIRST_WAVE_BYTES = 512 << 20;
-const WAVE_GROWTH = 4;
+const FIRST_WAVE_BYTES = 4 * 2 ** 30;
+const WAVE_GROWTH = 2;
 
 export async function* readInOrder(
-  streams: readonly StreamProgress[],
+  queue: SourceSpan[],
   window: ScanWindow,
   context: ScanContext,
   { fetch = FETCH_BOUNDS, endsSoon, narrow, wrap }: OrderedScanOptions = {},
 ): AsyncGenerator<StreamBlock> {
   const pacer = new Pacer(context.clock, context.signal);
-  const queue: Queued[] = [];
-  for (const progress of streams) {
-    for (const { span, age, low, high } of progress.spans.splice(0))
-      queue.push({ span, age, low, high, stream: progress.stream, progress });
-  }
-  const bounds = endsSoon ? { ...fetch, sureBytes: bytesAtStart(queue, window) } : fetch;
+  const table = new StreamTable();
   const prefetched: Span[] = [];
-  const prefetch = new Prefetcher(prefetched, bounds, context.memory);
+  let prefetch: Prefetcher | undefined;
   for (let bytes = narrow ? FIRST_WAVE_BYTES : Infinity; queue.length > 0; bytes *= WAVE_GROWTH) {
-    let wave = takeWave(queue, bytes);
-    const narrowed = await narrow?.(wave);
-    if (narrowed !== undefined) wave = replaceSpans(wave, narrowed);
-    wave.sort(byLow);
-    for (const queued of wrap ? replaceSpans(wave, wrap(wave)) : wave) {
-      queued.progress.spans.push(queued);
-      prefetched.push(queued.span);
-    }
+    const inputs = takeWave(queue, bytes, window);
+    await narrow?.(inputs);
     await pacer.step();
-    yield* readUpTo(queue[0]?.low, streams, { window, prefetch, stats: context.stats, pacer });
+    const wave = inScanOrder(inputs, window);
+    await pacer.step();
+    const wrapped = wrap?.(wave);
+    wave.forEach((next, at) => {
+      const own = wrapped ? { ...next, span: wrapped[at]! } : next;
+      table.get(own.stream).spans.push(own);
+      prefetched.push(own.span);
+    });
+    const bounds = endsSoon ? { ...fetch, sureBytes: bytesAtStart(wave, window) } : fetch;
+    prefetch ??= new Prefetcher(prefetched, bounds, context.memory);
+    const horizon = queue[0] && boundsOf(queue[0].span!, window).low;
+    yield* readUpTo(horizon, table.streams, { window, prefetch, stats: context.stats, pacer });
   }
 }
 
 /** Removes the first spans in scan order. What is left of the queue is sorted. */
-function takeWave(queue: Queued[], bytes: number): Queued[] {
+function takeWave(queue: SourceSpan[], bytes: number, window: ScanWindow): SourceSpan[] {
   const count = () => {
     let sum = 0;
-    return queue.findIndex(({ span }) => (sum += span.lineBytes ?? span.bytes) > bytes) + 1;
+    return queue.findIndex(({ span }) => (sum += span!.lineBytes ?? span!.bytes) > bytes) + 1;
   };
-  if (count() === 0) return queue.splice(0);
-  queue.sort(byLow);
+  if (bytes === Infinity || count() === 0) return queue.splice(0);
+  const keyed = queue.splice(0).map((input) => ({ input, bounds: boundsOf(input.span!, window) }));
+  for (const { input } of keyed.sort((a, b) => byLow(a.bounds, b.bounds))) queue.push(input);
   return queue.splice(0, count() || queue.length);
 }
 
-function replaceSpans(wave: readonly Queued[], spans: readonly (Span | undefined)[]): Queued[] {
-  return wave.filter((queued, at) => {
-    queued.span = spans[at] ?? queued.span;
-    return spans[at] !== undefined;
-  });
+function inScanOrder(
+  inputs: readonly SourceSpan[],
+  window: ScanWindow,
+): (OrderedSpan & StreamSpan)[] {
+  const spans = [];
+  for (const input of inputs) {
+    const ordered = orderSpan(input, window);
+    if (ordered !== undefined) spans.push(Object.assign(ordered, { stream: input.stream }));
+  }
+  return spans.sort(byLow);
 }
 
 interface Reader {

@@ -14,10 +14,11 @@ export interface FetchBounds {
   readonly sureBytes?: number;
 }
 
-/** What such a scan may fetch once it needs a first chunk: little to waste, and many chunks where they are small. */
-const START_BYTES = 4 << 20;
+/** Spans prefetched at first, by a scan that may end soon and by any other. Each one taken adds two. */
+const FIRST_SPANS_SHORT = 4;
+const FIRST_SPANS = 32;
 
-export const FETCH_BOUNDS: FetchBounds = { bytes: 48 << 20, spans: 32 };
+export const FETCH_BOUNDS: FetchBounds = { bytes: 48 << 20, spans: 128 };
 
 interface Opening {
   readonly blocks: Promise<readonly BlockHandle[]>;
@@ -36,6 +37,8 @@ export class Prefetcher {
   /** Both since the start. */
   #openedBytes = 0;
   #takenBytes = 0;
+  /** Fetched spans taken beyond the sure bytes. */
+  #takenSpans = 0;
 
   /** Spans in roughly the order in which they will be taken. The caller may append more. */
   constructor(spans: readonly Span[], bounds = FETCH_BOUNDS, memory?: MemoryShare) {
@@ -47,6 +50,8 @@ export class Prefetcher {
   /** The blocks of a span. Each span may be taken once. Throws MemoryShort when others leave no room for it. */
   async take(span: Span): Promise<readonly BlockHandle[]> {
     this.#taken.add(span);
+    const { sureBytes = 0 } = this.#bounds;
+    if (span.bytes > 0 && this.#takenBytes > sureBytes) this.#takenSpans++;
     this.#takenBytes += span.bytes;
     const opening = this.#opening.get(span) ?? this.#needed(span);
     this.#ahead();
@@ -65,16 +70,17 @@ export class Prefetcher {
   }
 
   #ahead(): void {
-    const { sureBytes = Number.POSITIVE_INFINITY } = this.#bounds;
-    // Lines in the memory of this process count for no bytes: for as long as they are enough, nothing is fetched.
-    const likelyBytes = this.#takenBytes > 0 ? START_BYTES + 2 * this.#takenBytes : 0;
-    const openedMax = Math.max(sureBytes, likelyBytes);
+    const { sureBytes } = this.#bounds;
+    // Lines in the memory of this process count for no bytes: while they are enough, nothing is fetched.
+    const short = this.#takenBytes > 0 ? FIRST_SPANS_SHORT : 0;
+    const window = (sureBytes === undefined ? FIRST_SPANS : short) + 2 * this.#takenSpans;
     for (; this.#next < this.#spans.length; this.#next++) {
       const span = this.#spans[this.#next]!;
       if (this.#taken.has(span) || this.#opening.has(span)) continue;
       const hasRoom = this.#bytes + span.bytes <= this.#bounds.bytes;
       if (!hasRoom || this.#opening.size >= this.#bounds.spans) return;
-      if (this.#openedBytes + span.bytes > openedMax) return;
+      const isSure = sureBytes !== undefined && this.#openedBytes + span.bytes <= sureBytes;
+      if (!isSure && this.#opening.size >= window) return;
       if (span.bytes > 0 && this.#memory?.holdSpare(span.bytes) === false) return;
       this.#open(span);
     }

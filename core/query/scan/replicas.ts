@@ -10,7 +10,7 @@
 import type { Pacer } from "../../concurrency/pacer.ts";
 import { type Digest, type Digests, digestOf, timeOf } from "../../model/digests.ts";
 import { msCeilOf, NS_PER_MS, nsOf } from "../../model/time.ts";
-import { byLow, cutTo, type OrderedSpan } from "./scan-order.ts";
+import { areDisjoint, byLow, cutTo, type OrderedSpan } from "./scan-order.ts";
 
 /** Of more spans than these in some time, its halves are looked at. */
 const COMPARED_MAX = 8;
@@ -62,7 +62,7 @@ export async function dropCopies(
 
 /** The spans, sorted by start, whose digests are worth reading. */
 export function likelyReplicas(spans: readonly OrderedSpan[]): readonly OrderedSpan[] {
-  if (spans.every((span, at) => at === 0 || spans[at - 1]!.high < span.low)) return [];
+  if (areDisjoint(spans)) return [];
   let reached = spans[0]!.low;
   // Shares more than half of its time, beyond a millisecond at each end.
   const isShared = spans.map(({ low, high }, at) => {

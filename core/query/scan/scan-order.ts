@@ -6,7 +6,6 @@
 
 import { firstRowAt, lanesOf } from "../../bytes/lanes.ts";
 import { sliceRows, trimmed } from "../../chunk/copies.ts";
-import type { Pacer } from "../../concurrency/pacer.ts";
 import { sameLabels } from "../../labels/labels.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
@@ -14,6 +13,7 @@ import { msCeilOf, msOf, nsOf } from "../../model/time.ts";
 import type { IndexedChunk } from "../../ports/chunk-index.ts";
 import type { BlockHandle, Span, StreamSpans } from "../../ports/log-source.ts";
 import { handleOf } from "../../store/open-span.ts";
+import type { ScanTarget } from "./index-scan.ts";
 
 export interface ScanBounds {
   readonly low: bigint;
@@ -58,52 +58,73 @@ export interface ScanWindow {
   readonly direction: "forward" | "backward";
 }
 
-/** Streams between two looks at the clock. */
-const STREAMS_A_STEP = 1000;
-
-/**
- * Every stream that has spans in the window. A stream may come several times, also from one source; labels decide. What has
- * moved on is older: the last answer is that of the last place that data moves to.
- */
-export async function joinStreams(
-  answers: readonly StreamSpans[][],
-  window: ScanWindow,
-  pacer?: Pacer,
-): Promise<StreamProgress[]> {
-  const joined: { stream: StreamId; spans: OrderedSpan[] }[] = [];
-  const byHash = new Map<bigint, typeof joined>();
-  let age = 0;
-  for (const { stream, spans } of answers.toReversed().flat()) {
-    const wanted: OrderedSpan[] = [];
-    for (const span of spans) {
-      if (!isInside(span, window)) continue;
-      const { low, high } = boundsOf(span, window);
-      wanted.push({ span, age: age++, low, high });
-    }
-    if (wanted.length === 0) continue;
-    const own = { stream, spans: wanted };
-    const known = byHash.get(stream.fingerprint);
-    const same = known?.find((other) => sameLabels(other.stream.labels, stream.labels));
-    if (same !== undefined) {
-      same.spans = withoutTwins(same.spans, wanted).concat(wanted);
-      continue;
-    }
-    if (known !== undefined) known.push(own);
-    else byHash.set(stream.fingerprint, [own]);
-    if (joined.push(own) % STREAMS_A_STEP === 0) await pacer?.step();
-  }
-  return joined.map(({ stream, spans }) => {
-    return { stream, spans: spans.sort(byLow), next: 0, pending: [] };
-  });
+/** A span as a source returned it. */
+export interface SourceSpan extends ScanTarget {
+  readonly age: number;
 }
 
-/** A chunk stays in memory for a while after it is stored: it is read there, and once. */
-function withoutTwins(stored: OrderedSpan[], nearer: readonly OrderedSpan[]): OrderedSpan[] {
-  const nameOf = ({ fromMs, throughMs, checksum }: ChunkRef) =>
-    `${fromMs} ${throughMs} ${checksum}`;
-  const names = new Set(nearer.flatMap(({ span }) => (span.storedAs ? nameOf(span.storedAs) : [])));
-  if (names.size === 0) return stored;
-  return stored.filter(({ span }) => !span.stored || !names.has(nameOf(span.stored.ref)));
+/**
+ * The spans of all sources, oldest data first: the last source is the last place that data moves
+ * to. A chunk stays in memory for a while after it is stored; it is read there, and once.
+ */
+export function listSpans(sources: readonly (readonly StreamSpans[])[]): SourceSpan[] {
+  const all: SourceSpan[] = [];
+  const inMemory = new Set<string>();
+  for (const found of sources.toReversed()) {
+    for (const { stream, spans } of found) {
+      for (const span of spans) {
+        all.push({ stream, span, age: all.length, chunk: undefined, extent: undefined });
+        if (span.storedAs !== undefined) inMemory.add(chunkName(stream, span.storedAs));
+      }
+    }
+  }
+  if (inMemory.size === 0) return all;
+  return all.filter(
+    ({ stream, span }) => !span!.stored || !inMemory.has(chunkName(stream, span!.stored.ref)),
+  );
+}
+
+/** The checksum covers the tenant and the labels. */
+function chunkName({ fingerprint }: StreamId, { fromMs, throughMs, checksum }: ChunkRef): string {
+  return `${fingerprint} ${fromMs} ${throughMs} ${checksum}`;
+}
+
+/** Groups spans by stream. A stream may come from several sources, or twice from one; labels decide. */
+export class StreamTable {
+  readonly streams: StreamProgress[] = [];
+  readonly #byIdentity = new Map<StreamId, StreamProgress>();
+  readonly #byFingerprint = new Map<bigint, StreamProgress[]>();
+
+  get(stream: StreamId): StreamProgress {
+    let progress = this.#byIdentity.get(stream);
+    if (progress !== undefined) return progress;
+    const candidates = this.#byFingerprint.get(stream.fingerprint) ?? [];
+    progress = candidates.find((other) => sameLabels(other.stream.labels, stream.labels));
+    if (progress === undefined) {
+      progress = { stream, spans: [], next: 0, pending: [], ready: undefined };
+      candidates.push(progress);
+      this.#byFingerprint.set(stream.fingerprint, candidates);
+      this.streams.push(progress);
+    }
+    this.#byIdentity.set(stream, progress);
+    return progress;
+  }
+}
+
+/** Undefined for a span that was pruned or lies outside the window. */
+export function orderSpan({ span, age }: SourceSpan, window: ScanWindow): OrderedSpan | undefined {
+  if (span === undefined) return undefined;
+  const { minTime, maxTime } = span;
+  if (maxTime < window.from || minTime >= window.through) return undefined;
+  return window.direction === "forward"
+    ? { span, age, low: minTime, high: maxTime }
+    : { span, age, low: -maxTime, high: -minTime };
+}
+
+/** Whether each ends before the next begins. */
+export function areDisjoint(spans: readonly ScanBounds[]): boolean {
+  for (let at = 1; at < spans.length; at++) if (spans[at - 1]!.high >= spans[at]!.low) return false;
+  return true;
 }
 
 /** Where a scan meets the stream next. Undefined when it is through. */
@@ -221,7 +242,7 @@ function compare(a: bigint, b: bigint): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-function boundsOf(
+export function boundsOf(
   { minTime, maxTime }: { minTime: bigint; maxTime: bigint },
   { direction }: ScanWindow,
 ): ScanBounds {

@@ -6,7 +6,7 @@ import type { StreamBlock } from "../../model/block.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { LogSource, Select } from "../../ports/log-source.ts";
 import { FilterTasks } from "../exchange/filter-tasks.ts";
-import { cutToWindow } from "../exchange/partition.ts";
+import { groupByStream } from "../exchange/partition.ts";
 import { inlineExchange } from "../exchange/run-task.ts";
 import { TASK_BYTES, type TaskWorkers } from "../exchange/tasks.ts";
 import type { LeafRun } from "../operators/range/leaf.ts";
@@ -15,10 +15,11 @@ import { encodeMessage } from "../plan/message.ts";
 import type { MetricScan } from "../plan/physical.ts";
 import type { ScanContext, Scanner, ScanRequest } from "../runtime/context.ts";
 import { type AggregateOptions, aggregateSpans } from "./aggregate-scan.ts";
-import { IndexScan, locateChunks, type ScanTarget } from "./index-scan.ts";
+import { IndexScan, locateChunks } from "./index-scan.ts";
 import { type Narrow, readInOrder } from "./ordered-scan.ts";
 import { FETCH_BOUNDS, type FetchBounds } from "./prefetch.ts";
-import { joinStreams, type ScanWindow, type StreamProgress } from "./scan-order.ts";
+import type { SourceSpan } from "./scan-order.ts";
+import { listSpans, type ScanWindow } from "./scan-order.ts";
 
 export type LineSource = Pick<LogSource, "streams">;
 
@@ -50,20 +51,20 @@ export class SourceScanner implements Scanner {
     const { context, cancel } = cancellable(outer);
     try {
       if (!consumer?.hasFilter) {
-        const streams = await this.#select(select, context);
-        return yield* readInOrder(streams, request, context, { fetch, endsSoon: !!consumer });
+        const spans = await this.#select(select, context);
+        return yield* readInOrder(spans, request, context, { fetch, endsSoon: !!consumer });
       }
       const { literals } = consumer;
       const log = partialPipeline(consumer.log);
       const hints = { literals, encodedPipeline: () => encodeMessage(log) };
-      const streams = await this.#select({ ...select, ...hints }, context);
+      const spans = await this.#select({ ...select, ...hints }, context);
       const { from, through } = request;
       const filters =
         workers && new FilterTasks({ log, literals, from, through }, workers, taskBytes, context);
-      yield* readInOrder(streams, request, context, {
+      yield* readInOrder(spans, request, context, {
         fetch,
         narrow: narrowByIndex(new IndexScan([consumer], [], context), context),
-        wrap: filters && ((spans) => filters.assign(spans)),
+        wrap: filters && ((wave) => filters.assign(wave)),
       });
     } finally {
       cancel();
@@ -86,7 +87,9 @@ export class SourceScanner implements Scanner {
       allowsPushdown: context.allowsPushdown ?? false,
     } as const;
     try {
-      const streams = cutToWindow(await this.#select(select, context), select);
+      const pacer = new Pacer(context.clock, context.signal);
+      const streams = await groupByStream(await this.#select(select, context), select, pacer);
+      context.stats.streams += streams.length;
       const options = { ...this.#options, workers, memoryBytesMax };
       await aggregateSpans(streams, plan, leaves, context, options);
     } finally {
@@ -97,14 +100,12 @@ export class SourceScanner implements Scanner {
 
   async #select(
     select: Omit<Select, "tenant"> & ScanWindow,
-    { stats, signal, clock }: ScanContext & { readonly signal: AbortSignal },
-  ): Promise<StreamProgress[]> {
+    { stats, signal }: ScanContext & { readonly signal: AbortSignal },
+  ): Promise<SourceSpan[]> {
     const found = [];
     for (const source of this.#sources)
       found.push(await source.streams({ ...select, tenant: this.#tenant, stats, signal }));
-    const streams = await joinStreams(found, select, new Pacer(clock, signal));
-    stats.streams += streams.length;
-    return streams;
+    return listSpans(found);
   }
 }
 
@@ -116,14 +117,11 @@ function cancellable(outer: ScanContext) {
 }
 
 function narrowByIndex(index: IndexScan, context: ScanContext): Narrow {
-  return async (inputs) => {
-    const spans = inputs.map(({ span }) => span);
-    const chunks = index.bypassReason === undefined ? await locateChunks(spans, context) : [];
-    const targets = inputs.map(({ stream, span }, at): ScanTarget => {
-      const { minTime, maxTime } = span;
-      return { stream, chunk: chunks[at], minTime, maxTime, overlaps: "many", span };
+  return async (targets) => {
+    const spans = index.bypassReason === undefined ? targets.map(({ span }) => span!) : [];
+    (await locateChunks(spans, context)).forEach((chunk, at) => {
+      targets[at]!.chunk = chunk;
     });
     await index.run(targets);
-    return targets.map(({ span }) => span);
   };
 }

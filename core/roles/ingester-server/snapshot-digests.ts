@@ -41,8 +41,9 @@ export async function describeSpans(
   digesting: Digesting,
 ): Promise<DraftOf<typeof SNAPSHOT_SPAN>[]> {
   const all: Lines[] = [];
-  for (const { data, storedAs } of spans) {
-    const held = await data?.();
+  for (const span of spans) {
+    const { storedAs } = span;
+    const held = await span.data?.();
     if (held?.kind !== "held") throw new Unavailable("these lines are not in memory");
     for (const block of held.blocks) {
       const digests = await digestsWithin(block, digesting);

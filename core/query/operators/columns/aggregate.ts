@@ -1,4 +1,6 @@
 /** Adds the samples of a column batch to range aggregations. */
+
+import { lowerBound } from "../../../bytes/lower-bound.ts";
 import type { LabelSet } from "../../../logql/stages/label-set.ts";
 import { msCeilOf, NS_PER_MS } from "../../../model/time.ts";
 import type { Codes, Timestamps } from "../../../ports/chunk-index.ts";
@@ -53,10 +55,12 @@ export class ColumnAggregator {
   add(batch: SampleBatch): number {
     const { baseMs } = batch.timestamps;
     const numbers = new Map<LabelSet, number>();
-    const seriesByTuple = Int32Array.from(batch.outcomes, (outcome) => {
-      if (typeof outcome !== "object") return -1;
-      if (!numbers.has(outcome.series)) numbers.set(outcome.series, numbers.size);
-      return numbers.get(outcome.series)!;
+    const seriesByTuple = new Int32Array(batch.outcomes.length).fill(-1);
+    batch.outcomes.forEach((outcome, tuple) => {
+      if (typeof outcome !== "object") return;
+      let number = numbers.get(outcome.series);
+      if (number === undefined) numbers.set(outcome.series, (number = numbers.size));
+      seriesByTuple[tuple] = number;
     });
     if (this.#samples.series.length < batch.rows.length)
       this.#samples = allocate(Math.ceil(1.25 * batch.rows.length));
@@ -168,14 +172,4 @@ function addEach(samples: SampleColumns, sets: readonly LabelSet[], leaf: LeafRu
     const accumulator = (accumulators[series[at]!] ??= leaf.accumulator(sets[series[at]!]!));
     accumulator.add(panes[at]!, values[at]!, NO_ORIGIN);
   }
-}
-
-/** The first index in [low, high) whose value is at least `value`, or `high`. */
-export function lowerBound(sorted: ArrayLike<number>, value: number, low: number, high: number) {
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (sorted[middle]! < value) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

@@ -3,7 +3,10 @@
  * and the real label stages run once per group. A row that reaches a stage, shape or value that the
  * index cannot serve is left to the text scan.
  */
+
+import { lowerBound } from "../../../bytes/lower-bound.ts";
 import { Pacer } from "../../../concurrency/pacer.ts";
+import { labelsKey } from "../../../labels/labels.ts";
 import type { Substitute } from "../../../logql/stages/compile.ts";
 import { DETAILS, ERROR } from "../../../logql/stages/error-labels.ts";
 import { projectionOf } from "../../../logql/stages/extract.ts";
@@ -56,7 +59,7 @@ const IRREGULAR = "a line has an irregular format";
 /** Past this many columns, parsing the text is cheaper. */
 const COLUMNS_MAX = 48;
 /** Stages that run between two looks at the clock. */
-const STEPS_PER_CHECK = 256;
+const STEPS_PER_CHECK = 1024;
 const NO_TEXT = new Uint8Array(0);
 
 interface ShapeColumn extends Dimension {
@@ -120,20 +123,21 @@ export class ColumnPipeline implements FieldReader {
     const columns = this.fixedOutcome ?? (await this.#load(batch));
     if (typeof columns === "string")
       return { tuples: new Int32Array(rows.length), outcomes: [columns] };
-    const { states, numbers } = this.#numberStreams(batch);
-    const tuples = numbers.slice();
-    let count = states.length;
+    const tuples = new Int32Array(rows.length);
+    let count = this.#numberStreams(batch, tuples);
     const metadata = columns.metadata.map(({ column }) => column);
     for (const dimension of [...columns.shapes, ...metadata, ...columns.fields.values()])
       count = refineTuples(tuples, count, rows, dimension);
     const positions = representatives(tuples, count);
     const outcomes: Outcome[] = [];
     const stride = Math.ceil(STEPS_PER_CHECK / (1 + this.#machine.steps));
-    for (let tuple = 0; tuple < count; tuple++) {
-      const pause = tuple % stride === 0 ? this.#pacer.step() : undefined;
-      if (pause !== undefined) await pause;
-      const at = positions[tuple]!;
-      outcomes.push(this.#evaluate(columns, rows[at]!, states[numbers[at]!]!));
+    const evaluate = (at: number) => {
+      const stream = batch.streams[lowerBound(batch.bounds, at + 1, 0, batch.streams.length) - 1]!;
+      outcomes.push(this.#evaluate(columns, rows[at]!, this.#streamState(stream)));
+    };
+    for (let first = 0; first < count; first += stride) {
+      await this.#pacer.step();
+      positions.subarray(first, first + stride).forEach(evaluate);
     }
     return { tuples, outcomes };
   }
@@ -232,8 +236,8 @@ export class ColumnPipeline implements FieldReader {
     return { shapes, fields };
   }
 
-  #numberStreams({ rows, streams, bounds }: ColumnBatch) {
-    const numbers = new Int32Array(rows.length);
+  /** Numbers each row by the state of its stream. Returns how many states there are. */
+  #numberStreams({ streams, bounds }: ColumnBatch, numbers: Int32Array): number {
     const known = new Map<StreamState, number>();
     streams.forEach((stream, index) => {
       if (bounds[index] === bounds[index + 1]) return;
@@ -241,7 +245,7 @@ export class ColumnPipeline implements FieldReader {
       if (!known.has(state)) known.set(state, known.size);
       numbers.fill(known.get(state)!, bounds[index], bounds[index + 1]);
     });
-    return { states: [...known.keys()], numbers };
+    return known.size;
   }
 
   /** Streams that differ only in labels which the pipeline ignores share one state. */
@@ -249,7 +253,7 @@ export class ColumnPipeline implements FieldReader {
     let state = this.#statesByStream.get(stream);
     if (state !== undefined) return state;
     const labels = stream.labels.filter(([name]) => hasName(this.#demand.usage.required, name));
-    const key = JSON.stringify(labels);
+    const key = labelsKey(labels);
     state =
       this.#statesByLabels.get(key) ??
       new StreamState(this.#machine, { labels, fingerprint: 0n }, this.#projection);

@@ -10,8 +10,14 @@
 import type { Points } from "../vector/series.ts";
 import { type Accumulator, grownHeld, type Hold } from "./accumulator.ts";
 import type { Fold, Origin } from "./fold.ts";
+import { WIDTH_MAX } from "./fold.ts";
 import type { Panes } from "./panes.ts";
 import type { States, StateWriter, Stretch } from "./states.ts";
+
+/** Shared by all columns: `windows` never yields. */
+let scratch = new Float64Array(0);
+const back = new Float64Array(WIDTH_MAX);
+const whole = new Float64Array(WIDTH_MAX);
 
 export class FoldColumn implements Accumulator {
   readonly #fold: Fold;
@@ -51,9 +57,8 @@ export class FoldColumn implements Accumulator {
     const numbers = this.#panes;
     const states = this.#states;
     const count = this.#count;
-    const suffix = new Float64Array(count * width);
-    const back = new Float64Array(width);
-    const whole = new Float64Array(width);
+    if (scratch.length < count * width) scratch = new Float64Array(2 * count * width);
+    const suffix = scratch;
     let front = 0;
     let middle = 0;
     let end = 0;

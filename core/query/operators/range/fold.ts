@@ -15,8 +15,10 @@ export function hashOf({ fingerprint }: StreamId): number {
   return Number(BigInt.asUintN(64, fingerprint) >> 11n);
 }
 
+export const WIDTH_MAX = 3;
+
 export interface Fold {
-  /** Numbers of state. */
+  /** Numbers of state, at most WIDTH_MAX. */
   readonly width: number;
   /** Makes the state at `at` that of one value. */
   start(state: Float64Array, at: number, value: number, origin: Origin): void;

@@ -74,16 +74,16 @@ export class LeafRun {
 
   /** The series, each with the steps at which it has samples; in an order that does not depend on blocks. */
   async *series(pacer: Pacer): AsyncGenerator<readonly Series[]> {
-    const all = await sortInTurns(
-      [...this.#byKey.entries()],
-      ([a], [b]) => (a < b ? -1 : a > b ? 1 : 0),
-      pacer,
-    );
+    const all = await sortInTurns([...this.#byKey.keys()], (a, b) => (a < b ? -1 : 1), pacer);
     const points = new Points();
     const take = (labels: Labels, key: string) => divided(points.take(labels, key), this.#divisor);
-    const seriesOf = ([key, { labels, accumulator }]: [string, Collected]) =>
-      accumulator.windows(this.panes, points, pacer)?.then(() => take(labels, key)) ??
-      take(labels, key);
+    const seriesOf = (key: string) => {
+      const { labels, accumulator } = this.#byKey.get(key)!;
+      return (
+        accumulator.windows(this.panes, points, pacer)?.then(() => take(labels, key)) ??
+        take(labels, key)
+      );
+    };
     yield* inBatches(all, seriesOf, pacer);
   }
 

@@ -9,12 +9,14 @@ const NO_ORIGIN = { time: 0, hash: 0 };
 
 export class StepStates {
   readonly #fold: Fold;
+  readonly #pageSteps: number;
   readonly #hold: (bytes: number) => void;
   /** Per step whether there is a state, then the state. */
   readonly #pages: (Float64Array | undefined)[] = [];
 
-  constructor(fold: Fold, hold: (bytes: number) => void) {
+  constructor(fold: Fold, stepCount: number, hold: (bytes: number) => void) {
     this.#fold = fold;
+    this.#pageSteps = Math.min(PAGE_STEPS, stepCount);
     this.#hold = hold;
   }
 
@@ -33,7 +35,7 @@ export class StepStates {
     const size = this.#fold.width + 1;
     this.#pages.forEach((page, number) => {
       if (page === undefined) return;
-      for (let index = 0; index < PAGE_STEPS; index++) {
+      for (let index = 0; index < this.#pageSteps; index++) {
         if (page[index * size] === 0) continue;
         points.add(number * PAGE_STEPS + index, this.#fold.result(page, index * size + 1));
       }
@@ -41,7 +43,7 @@ export class StepStates {
   }
 
   #newPage(): Float64Array {
-    const numbers = PAGE_STEPS * (this.#fold.width + 1);
+    const numbers = this.#pageSteps * (this.#fold.width + 1);
     this.#hold(8 * numbers);
     return new Float64Array(numbers);
   }

@@ -34,10 +34,11 @@ export async function* topSeries(
   const byLabels = (a: Series, b: Series) => compareLabels(a.labels, b.labels);
   const all = await sortInTurns(await allSeries(inner, budget), byLabels, pacer);
   const worse = best === "largest" ? smaller : larger;
+  const isUngrouped = !grouping.without && grouping.names.length === 0;
   const groups = new Map<string, Map<number, Item[]>>();
   for await (const batch of batchesOf(all, pacer)) {
     for (const series of batch) {
-      const key = printLabels(groupLabels(series.labels, grouping));
+      const key = isUngrouped ? "" : printLabels(groupLabels(series.labels, grouping));
       let heaps = groups.get(key);
       if (heaps === undefined) groups.set(key, (heaps = new Map()));
       enter(heaps, series, { size, worse, budget });

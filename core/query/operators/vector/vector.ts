@@ -73,7 +73,10 @@ function countFold(): Fold {
 
 interface Group {
   readonly labels: Labels;
-  readonly states: StepStates;
+  readonly key: string | undefined;
+  /** The group's only series so far, where that is also its result. */
+  only: Series | undefined;
+  states: StepStates | undefined;
 }
 
 /** One series a group. */
@@ -81,33 +84,50 @@ export async function* aggregate(
   op: FoldingOp,
   grouping: Grouping,
   inner: SeriesBatches,
-  { budget, pacer }: { budget: Budget; pacer: Pacer },
+  { budget, pacer, stepCount }: { budget: Budget; pacer: Pacer; stepCount: number },
 ): SeriesBatches & AsyncGenerator<readonly Series[]> {
   const groups = new Map<string, Group>();
   const hold = (bytes: number) => budget.hold(bytes);
   const distinct =
     op === "count_distinct" || op === "approx_count_distinct" ? new Seen(hold) : undefined;
-  for await (const batch of inner) {
-    for (const series of batch) {
-      const labels = groupLabels(series.labels, grouping);
-      const key = printLabels(labels);
-      let group = groups.get(key);
-      if (group === undefined) {
-        hold(400 + 4 * key.length);
-        // Series that differ in an empty label stay apart here, and have the same labels from now on.
-        const own = grouping.without ? withoutEmpty(labels) : labels;
-        group = { labels: own, states: new StepStates(FOLDS[op], hold) };
-        groups.set(key, group);
-      }
-      addSeries(group.states, series, distinct);
+  // A grouping that was pushed down leaves one series per group.
+  const keepsSingle = op === "sum" || op === "min" || op === "max";
+  const add = (series: Series) => {
+    const labels = groupLabels(series.labels, grouping);
+    const key = labels.length === series.labels.length ? series.key : printLabels(labels);
+    let group = groups.get(key);
+    if (group === undefined) {
+      // Series that differ in an empty label stay apart here, and have the same labels from now on.
+      const own = grouping.without ? withoutEmpty(labels) : labels;
+      const only = keepsSingle && hasDistinctSteps(series) ? series : undefined;
+      hold(400 + 4 * key.length + 12 * (only?.steps.length ?? 0));
+      group = {
+        labels: own,
+        key: own.length === labels.length ? key : undefined,
+        only,
+        states: undefined,
+      };
+      groups.set(key, group);
+      if (only !== undefined) return;
     }
-  }
+    group.states ??= new StepStates(FOLDS[op], stepCount, hold);
+    if (group.only !== undefined) addSeries(group.states, group.only, distinct);
+    group.only = undefined;
+    addSeries(group.states, series, distinct);
+  };
+  for await (const batch of inner) batch.forEach(add);
   const points = new Points();
-  const seriesOf = ({ labels, states }: Group) => {
-    states.results(points);
-    return points.take(labels);
+  const seriesOf = ({ labels, key = printLabels(labels), only, states }: Group) => {
+    if (only !== undefined) return { labels, key, steps: only.steps, values: only.values };
+    states!.results(points);
+    return points.take(labels, key);
   };
   yield* inBatches(groups.values(), seriesOf, pacer);
+}
+
+function hasDistinctSteps({ steps }: Series): boolean {
+  for (let at = 1; at < steps.length; at++) if (steps[at - 1]! >= steps[at]!) return false;
+  return true;
 }
 
 function addSeries(states: StepStates, series: Series, distinct: Seen | undefined): void {

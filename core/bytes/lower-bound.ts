@@ -1,0 +1,9 @@
+/** The first index in [low, high) whose value is at least `value`, or `high`. */
+export function lowerBound(sorted: ArrayLike<number>, value: number, low: number, high: number) {
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (sorted[middle]! < value) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
