@@ -1,5 +1,5 @@
 /**
- * Prints the first imports that point up. The order is that of core/README.md: a folder imports from
+ * Prints the first imports that point up. The order is that of docs/architecture.md: a folder imports from
  * folders on lines above its own; cmd may use everything, adapters only core's lower layers. Then prints files that
  * import each other in a circle, be it for a type only: none of them can be understood, or moved, without the others.
  */

@@ -1,7 +1,7 @@
 /**
  * The tree of a LogQL query: plain readonly objects with a `kind`. Behaviour is in functions over
  * them: parse.ts makes them, check.ts refuses what Loki refuses, print.ts gives Loki's texts,
- * core/logql/plan turns them into work.
+ * core/query/plan turns them into work.
  */
 
 import type { Matcher } from "../../model/matcher.ts";
