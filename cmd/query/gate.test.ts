@@ -28,6 +28,7 @@ const CASES: readonly (readonly [args: string[], code: number, output: RegExp | 
   [["-E", "ERROR.*\\<boom", "plain.log", GATE], 1, /a boom/],
   [["-E", "ERROR.*(boom|bang)", "plain.log", GATE], 1, /a boom/],
   [["-ic", "BOOM", "plain.log", "pod.log"], 0, /pod.log:0\n.*plain.log:1\n$/],
+  [["-E", "|x", "plain.log", GATE], 1, /a boom/],
   [["-E", "(", "plain.log", GATE], 2, /-E: /],
   [["<nil>", "plain.log", GATE], 1, /a boom/],
   [["boom", "plain.log", GATE, "--explain"], 2, /does not work/],

@@ -140,7 +140,7 @@ function grepRegex(text: string): string {
     throw new UsageError(`-E: ${(error as Error).message}`);
   }
   // LogQL turns some simple expressions into substring tests that match other lines. Any anchor prevents that.
-  return /\.[*+]/.test(pattern) ? `(?:${pattern})(?:|$)` : `(?:${pattern})`;
+  return `(?:${pattern})(?:|$)`;
 }
 
 /** Filters that also find the words where colour codes interrupt them. */

@@ -32,7 +32,7 @@ test("patterns are new, more frequent or gone, relative to the size of the basel
 });
 
 test("past the limit known patterns still count, and other levels and sides have room", () => {
-  const comparison = new PatternComparison({ patternsMax: 1 });
+  const comparison = new PatternComparison({ patternsMax: () => 1 });
   add(comparison, "baseline", 1, "served in #ms");
   add(comparison, "baseline", 3, "lease # renewed");
   add(comparison, "baseline", 2, "served in #ms");

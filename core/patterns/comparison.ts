@@ -44,7 +44,7 @@ const MORE_DEVIATIONS = 3;
 export class PatternComparison {
   /** Lines that came after the pattern limit and fit no pattern. If the baseline has any, "new" is not certain. */
   readonly ungrouped: Record<Side, number> = { current: 0, baseline: 0 };
-  readonly #patternsMax: number;
+  readonly #patternsMax: (level: string) => number;
   readonly #levels = new Map<string, { drain: Drain; created: Record<Side, number> }>();
   readonly #tallies = new Map<Cluster, Tally>();
   readonly #truncated = new Set<Cluster>();
@@ -53,7 +53,7 @@ export class PatternComparison {
   readonly #text = new Uint8Array(LINE_BYTES_MAX);
 
   /** The limit holds for each level and side, so noise cannot crowd out errors. */
-  constructor({ patternsMax = 4000 } = {}) {
+  constructor({ patternsMax = () => 4000 }: { patternsMax?: (level: string) => number } = {}) {
     this.#patternsMax = patternsMax;
   }
 
@@ -112,7 +112,8 @@ export class PatternComparison {
     }
     const bounds = { start: 0, end: text.length };
     this.#tokens.read(text, 0, text.length);
-    if (tree.created[side] >= this.#patternsMax) return tree.drain.join(this.#tokens, text, bounds);
+    if (tree.created[side] >= this.#patternsMax(level))
+      return tree.drain.join(this.#tokens, text, bounds);
     const { cluster, isNew } = tree.drain.add(this.#tokens, text, bounds);
     if (isNew) tree.created[side]++;
     return cluster;

@@ -51,7 +51,7 @@ export interface Summary {
   readonly notes: readonly string[];
 }
 
-const SECTIONS_MAX = 2000;
+const SECTIONS_MAX = 500;
 const OVERFLOW = "other sources";
 const LEVELS = ["error", "warn", "other"];
 const FAILED: readonly Role[] = ["cause", "failure", "verdict", "exit"];
@@ -62,7 +62,9 @@ const LEADING_TIME =
   /^\[?(?:\d{4}[-/]\d\d[-/]\d\d[T ]|(?:[A-Z][a-z]{2} +){1,2}\d\d? )\d\d:\d\d:\d\d[\d.,:+Z-]*(?: \d{4}\b)?\]? +/;
 
 export class Summarizer {
-  readonly #patterns = new PatternComparison();
+  readonly #patterns = new PatternComparison({
+    patternsMax: (level) => (level === "other" ? 4000 : 500),
+  });
   readonly #timeline = new Timeline();
   readonly #sections = new Map<string, Section>();
   readonly #sources = new Map<string, { steps: readonly string[]; section?: Section }>();
