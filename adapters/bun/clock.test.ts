@@ -14,14 +14,14 @@ test("short work has its turns before long work that has asked for many at once"
   assert.equal(longTurns, 32);
 });
 
-test("heldMs() counts on through promises, and anew after a turn", async () => {
-  const work = () => {
+test("a time slice runs on through promises, and starts anew after a yield", async () => {
+  const scheduler = systemClock.scheduler!;
+  scheduler.isSliceOver(performance.now());
+  await Promise.resolve().then(() => {
     for (const began = performance.now(); performance.now() - began < 5; );
-  };
-  await systemClock.sleep(1);
-  assert.equal(systemClock.heldMs!(performance.now()), 0);
-  await Promise.resolve().then(work).then(work);
-  assert.ok(systemClock.heldMs!(performance.now()) >= 10);
+  });
+  const afterWorkMs = performance.now();
+  assert.equal(scheduler.isSliceOver(afterWorkMs), true);
   await systemClock.sleep(0);
-  assert.equal(systemClock.heldMs!(performance.now()), 0);
+  assert.equal(scheduler.isSliceOver(afterWorkMs), false);
 });

@@ -4,9 +4,10 @@
  */
 import { availableParallelism, getPriority, platform, setPriority } from "node:os";
 import { parentPort, Worker, workerData } from "node:worker_threads";
-import { type Owner, ShortFirst } from "../../core/concurrency/short-first.ts";
+import { newJob, queryJob, RunQueue } from "../../core/concurrency/scheduler.ts";
 import { Unavailable } from "../../core/model/errors.ts";
 import { errorOf, type PlainError, plainError } from "../../core/model/plain-error.ts";
+import type { Job, WorkClass } from "../../core/ports/clock.ts";
 import type { DoTask, Workers } from "../../core/ports/workers.ts";
 
 type Request<Task> = { readonly id: number; readonly task: Task } | { readonly gone: number };
@@ -15,32 +16,32 @@ type Reply<Result> =
   | { readonly id: number; readonly result: Result }
   | { readonly id: number; readonly error: PlainError };
 
-interface Job<Task, Result> {
+interface Call<Task, Result> {
   readonly id: number;
   readonly task: Task;
-  readonly owner: Owner;
+  readonly job: Job;
   done(result: Result): void;
   failed(error: unknown): void;
 }
 
 interface Thread<Task, Result> {
   readonly worker: Worker;
-  job: Job<Task, Result> | undefined;
-  /** When it got its job. */
+  call: Call<Task, Result> | undefined;
+  /** When it got its call. */
   sinceMs: number;
 }
 
 /** What a thread is told of itself. */
 interface Manner {
   readonly niceness: number;
-  readonly role: string;
+  readonly role: WorkClass;
 }
 
 export interface ThreadsOptions<Task = unknown> {
   /** The file that a thread runs: it calls `serveTasks`. */
   readonly program?: string;
   /** Tells the program which tasks the thread serves. */
-  readonly role?: string;
+  readonly role?: WorkClass;
   readonly width?: number;
   /** Memory that goes over to the thread with a task, instead of a copy: whoever gives the task has no more use for it. */
   readonly movesWith?: (task: Task) => readonly ArrayBuffer[];
@@ -60,10 +61,10 @@ export class Threads<Task, Result> implements Workers<Task, Result> {
   readonly #movesWith: (task: Task) => readonly ArrayBuffer[];
   readonly #sentAs: (task: Task) => Task;
   readonly #program: string;
-  readonly #role: string;
+  readonly #role: WorkClass;
   readonly #niceness: number;
   readonly #threads: Thread<Task, Result>[] = [];
-  readonly #waiting = new ShortFirst<Job<Task, Result>>();
+  readonly #waiting = new RunQueue<Call<Task, Result>>();
   #lastId = 0;
 
   constructor({
@@ -86,15 +87,18 @@ export class Threads<Task, Result> implements Workers<Task, Result> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
       const id = ++this.#lastId;
+      const job = this.#role === "query" ? queryJob(signal) : newJob(this.#role);
       const leave = () => {
-        this.#waiting.remove(signal, job);
-        const thread = this.#threads.find((each) => each.job === job);
+        this.#waiting.remove(job, call);
+        const thread = this.#threads.find((each) => each.call === call);
         thread?.worker.postMessage({ gone: id } satisfies Request<Task>);
         reject(signal!.reason);
       };
       const over = () => signal?.removeEventListener("abort", leave);
-      const job: Job<Task, Result> = {
-        ...{ id, task, owner: signal },
+      const call: Call<Task, Result> = {
+        id,
+        task,
+        job,
         done: (result) => {
           over();
           resolve(result);
@@ -105,7 +109,7 @@ export class Threads<Task, Result> implements Workers<Task, Result> {
         },
       };
       signal?.addEventListener("abort", leave, { once: true });
-      this.#waiting.add(signal, job);
+      this.#waiting.add(job, call);
       this.#give();
     });
   }
@@ -120,15 +124,15 @@ export class Threads<Task, Result> implements Workers<Task, Result> {
 
   #give(): void {
     while (!this.#waiting.isEmpty) {
-      const thread = this.#threads.find(({ job }) => job === undefined) ?? this.#started();
+      const thread = this.#threads.find(({ call }) => call === undefined) ?? this.#started();
       if (thread === undefined) return;
-      const [, job] = this.#waiting.take();
-      thread.job = job;
+      const call = this.#waiting.take()!;
+      thread.call = call;
       thread.sinceMs = performance.now();
       // A process may end while its threads have nothing to do, and not before.
       thread.worker.ref();
-      const request: Request<Task> = { id: job.id, task: this.#sentAs(job.task) };
-      thread.worker.postMessage(request, [...this.#movesWith(job.task)]);
+      const request: Request<Task> = { id: call.id, task: this.#sentAs(call.task) };
+      thread.worker.postMessage(request, [...this.#movesWith(call.task)]);
     }
   }
 
@@ -136,16 +140,16 @@ export class Threads<Task, Result> implements Workers<Task, Result> {
     if (this.#threads.length >= this.width) return undefined;
     const workerData = { niceness: this.#niceness, role: this.#role } satisfies Manner;
     const started = new Worker(this.#program, { workerData });
-    const thread: Thread<Task, Result> = { worker: started, job: undefined, sinceMs: 0 };
+    const thread: Thread<Task, Result> = { worker: started, call: undefined, sinceMs: 0 };
     const { worker } = thread;
     worker.on("message", (reply: Reply<Result>) => {
-      const { job } = thread;
-      thread.job = undefined;
+      const { call } = thread;
+      thread.call = undefined;
       worker.unref();
-      this.#waiting.charge(job?.owner, performance.now() - thread.sinceMs);
-      if (job?.id === reply.id) {
-        if ("error" in reply) job.failed(errorOf(reply.error));
-        else job.done(reply.result);
+      if (call !== undefined) call.job.serviceMs += performance.now() - thread.sinceMs;
+      if (call?.id === reply.id) {
+        if ("error" in reply) call.failed(errorOf(reply.error));
+        else call.done(reply.result);
       }
       this.#give();
     });
@@ -160,8 +164,8 @@ export class Threads<Task, Result> implements Workers<Task, Result> {
     const at = this.#threads.indexOf(thread);
     if (at < 0) return;
     this.#threads.splice(at, 1);
-    thread.job?.failed(new Unavailable(`a thread ended before its work was done: ${why}`));
-    thread.job = undefined;
+    thread.call?.failed(new Unavailable(`a thread ended before its work was done: ${why}`));
+    thread.call = undefined;
     this.#give();
   }
 }

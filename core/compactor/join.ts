@@ -85,7 +85,7 @@ class TenantJoin {
     this.#tenant = tenant;
     this.#options = options;
     this.#marker = new Marker({ ...options, store: options.objects });
-    this.#pacer = new Pacer(options.clock, options.signal);
+    this.#pacer = new Pacer(options.clock, options.signal, "background");
     this.#loggedMs = options.clock.ticksMs();
   }
 

@@ -277,7 +277,7 @@ async function* indexedChunks(
   { common, own }: Record<"common" | "own", readonly IndexReader[]>,
   options: MaintenanceOptions,
 ): AsyncGenerator<SourceChunk> {
-  const pacer = new Pacer(options.clock, options.signal);
+  const pacer = new Pacer(options.clock, options.signal, "background");
   for (const reader of [...own, ...common]) {
     const matchers = own.includes(reader) ? [] : [tenantMatcher(tenant)];
     for (const series of reader.series(matchers, day * DAY_MS, (day + 1) * DAY_MS)) {

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import type { Clock } from "../ports/clock.ts";
 import { SimClock } from "../sim/clock.ts";
 import { Pacer } from "./pacer.ts";
+import { LoopScheduler } from "./scheduler.ts";
 
 /** Work that takes so many milliseconds, and gives after which of them others had a turn. */
 function given() {
@@ -27,8 +28,10 @@ test("long work gives a turn after each stretch", async () => {
 });
 
 test("work that begins behind other work gives a turn at once", () => {
-  const stepAfter = (heldMs: number) =>
-    new Pacer(Object.assign(new SimClock(), { heldMs: () => heldMs })).step();
-  assert.equal(stepAfter(3), undefined);
-  assert.ok(stepAfter(4) instanceof Promise);
+  const scheduler = new LoopScheduler({ ticksMs: () => 0, nextIteration: () => {} });
+  const stepAt = (ms: number) =>
+    new Pacer(Object.assign(new SimClock(), { scheduler, ticksMs: () => ms })).step();
+  assert.equal(stepAt(0), undefined);
+  assert.equal(stepAt(3), undefined);
+  assert.ok(stepAt(4) instanceof Promise);
 });

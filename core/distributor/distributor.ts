@@ -54,9 +54,6 @@ export interface PartialSuccess {
   readonly message: string;
 }
 
-/** Work on one push without a turn for others: several come in at once. */
-const STRETCH_MS = 2;
-
 const LARGE_BYTES = 64 << 10;
 
 const CHUNK_AGE_MS = 2 * 3_600_000;
@@ -131,7 +128,8 @@ export class Distributor {
 
   /** Large pushes that come together are decompressed one in a turn. */
   #turnFor({ bytes }: PushBody): Promise<void> | undefined {
-    return bytes.length < LARGE_BYTES ? undefined : this.#options.clock.sleep(0);
+    if (bytes.length < LARGE_BYTES) return undefined;
+    return new Pacer(this.#options.clock, undefined, "ingest").yield();
   }
 
   /** Stores what may be; gives what was refused of it. */
@@ -142,7 +140,7 @@ export class Distributor {
   ): Promise<Validated> {
     const { clock } = this.#options;
     const steps = this.#handOver(tenant, reading, limits);
-    const handOver = () => paced(steps, new Pacer(clock, undefined, STRETCH_MS));
+    const handOver = () => paced(steps, new Pacer(clock, undefined, "ingest"));
     const isLarge = size >= LARGE_BYTES;
     const { validated, answer } = await (isLarge ? this.#large.through(handOver) : handOver());
     if (validated === NOTHING) return NOTHING;

@@ -1,5 +1,6 @@
 /** A query cut at multiples of `split_queries_by_interval`: its pieces are asked for, or known, and put together. */
 import { Pacer } from "../concurrency/pacer.ts";
+import { deriveSignal } from "../concurrency/scheduler.ts";
 import { longestRange } from "../logql/syntax/visit.ts";
 import type { QueryResult } from "../model/result.ts";
 import { addWarning } from "../model/stats.ts";
@@ -133,7 +134,7 @@ async function answersOf(
   { ask, asking, width, enough }: PiecesAsked,
 ): Promise<QueryAnswer[]> {
   const left = new AbortController();
-  const signal = AbortSignal.any([asking.signal, left.signal]);
+  const signal = deriveSignal(asking.signal, left.signal);
   const running: Promise<QueryAnswer>[] = [];
   const answers: QueryAnswer[] = [];
   let next = 0;

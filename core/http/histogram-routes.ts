@@ -1,4 +1,6 @@
 /** `histogram`: how many lines a log query has, by level and step of time, as they are counted. Loki has no such thing. */
+
+import { deriveSignal } from "../concurrency/scheduler.ts";
 import { jsonText } from "../golang/json-text.ts";
 import { NS_PER_MS } from "../model/time.ts";
 import type { LinesRequest } from "../ports/query-service.ts";
@@ -21,7 +23,7 @@ export function histogramRoutes(context: AskContext): Route[] {
       ...{ limit: Number.POSITIVE_INFINITY, direction: "backward" },
     };
     const gone = new AbortController();
-    const signal = AbortSignal.any([call.signal, gone.signal]);
+    const signal = deriveSignal(call.signal, gone.signal);
     const lines = context.query.lines(tenants, request, signal);
     const names = context.services.limits.of(tenants[0]!);
     const steps = levelSteps(lines.batches, { step: BigInt(stepMs) * NS_PER_MS, names });

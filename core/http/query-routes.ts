@@ -1,4 +1,6 @@
 /** `query`, `query_range` and the old `/api/prom/query`. */
+
+import { deriveSignal } from "../concurrency/scheduler.ts";
 import { quote } from "../golang/quote.ts";
 import { BadRequest } from "../model/errors.ts";
 import type { QueryAnswer, QueryRequest } from "../ports/query-service.ts";
@@ -53,7 +55,7 @@ export function queryRoutes(context: AskContext, log: QueryLog = SILENT_LOG): Ro
   ) =>
     log(about, () =>
       running.run(about, (cancelled) =>
-        asking.behind((signal) => run(AbortSignal.any([signal, cancelled]))),
+        asking.behind((signal) => run(deriveSignal(signal, cancelled))),
       ),
     );
 
@@ -97,7 +99,7 @@ export function queryRoutes(context: AskContext, log: QueryLog = SILENT_LOG): Ro
     const tags = call.request.headers.get("x-query-tags");
     const request = { ...linesRequest(asking.form, asking.now), ...(tags && { tags }) };
     const gone = new AbortController();
-    const signal = AbortSignal.any([call.signal, gone.signal]);
+    const signal = deriveSignal(call.signal, gone.signal);
     const lines = query.lines(asking.tenants, request, signal);
     const options = {
       categorize: categorizes(call.request),

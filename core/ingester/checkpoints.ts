@@ -27,7 +27,7 @@ export async function checkpoint(
 }
 
 async function* seriesOf(ingester: Ingester): AsyncGenerator<CheckpointSeries> {
-  const pacer = new Pacer(ingester.parts.clock);
+  const pacer = new Pacer(ingester.parts.clock, undefined, "ingest");
   for (const instance of ingester.instances()) {
     for (const stream of instance.streams()) {
       // Waits only where compression runs beside us; what comes meanwhile is in the record too.

@@ -96,7 +96,7 @@ export class Flusher {
   async #sweep({ force = false, keepStreams = false, signal }: FlushOptions): Promise<void> {
     const { clock, journal, settings } = this.#ingester.parts;
     const { flushPortion: size, indexUploadBytes: bytes } = settings;
-    const pacer = new Pacer(clock);
+    const pacer = new Pacer(clock, undefined, "ingest");
     this.#ingester.sweeping();
     const empty = keepStreams ? () => {} : (stream: DueStream) => this.#remove(stream);
     const due = await dueStreams(this.#ingester, { force, pacer, empty });
@@ -128,11 +128,11 @@ export class Flusher {
     streams: readonly DueStream[],
     { force, signal, pacer }: { force: boolean; signal: AbortSignal | undefined; pacer: Pacer },
   ): Promise<unknown[]> {
-    const { settings, meter, clock } = this.#ingester.parts;
+    const { settings, meter } = this.#ingester.parts;
     const failures: unknown[] = [];
     const flush = async (each: DueStream) => {
       // Several begin at once, and a full chunk takes some milliseconds to wrap.
-      if (largestChunk(each) >= TURN_BYTES) await clock.sleep(0);
+      if (largestChunk(each) >= TURN_BYTES) await pacer.yield();
       await this.#flushStream(each, force).catch((error) => failures.push(error));
       this.#progress.stored++;
       gaugeFlushQueue(meter, this.#progress.due - this.#progress.stored);

@@ -8,6 +8,7 @@
  * the index file that names it are in the store.
  */
 
+import { Pacer } from "../concurrency/pacer.ts";
 import { Unavailable } from "../model/errors.ts";
 import type { LimitsOf } from "../model/limits.ts";
 import type { PushStream } from "../model/push.ts";
@@ -118,7 +119,7 @@ export class Ingester implements Pusher {
     let failure: { error: unknown } | undefined;
     for (const pieces of portionsOf(streams)) {
       if (taken.length > 0) {
-        await clock.sleep(0);
+        await new Pacer(clock, undefined, "ingest").yield();
         // A flush at the end has seen all that is in memory.
         if (this.#refusing !== undefined) failure ??= { error: new Unavailable(this.#refusing) };
         if (failure !== undefined) break;

@@ -21,15 +21,15 @@ interface Taken {
   readonly groups: readonly Pick<EntriesToLog, "rows" | "selection">[];
 }
 
-/** Work without a turn for others: milliseconds, and rows between two looks at the clock. */
-const [STRETCH_MS, ROWS_AT_ONCE] = [2, 4096];
+/** Rows between two checks of the time slice. */
+const ROWS_AT_ONCE = 4096;
 
 export async function observeAll(
   observe: ObserveRows,
   { tenant, logged, groups }: Taken,
   clock: Clock,
 ): Promise<void> {
-  const pacer = new Pacer(clock, undefined, STRETCH_MS);
+  const pacer = new Pacer(clock, undefined, "ingest");
   for (const [at, { rows, selection }] of groups.entries()) {
     const count = selection?.length ?? rows.rows;
     for (let first = 0; first < count; first += ROWS_AT_ONCE) {

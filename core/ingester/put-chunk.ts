@@ -30,7 +30,7 @@ export async function putChunk(
   const { fingerprint, labels } = stream;
   const { builder } = chunk;
   const startMs = clock.ticksMs();
-  const pacer = new Pacer(clock);
+  const pacer = new Pacer(clock, undefined, "ingest");
   const inner = await builder.close(() => pacer.step());
   await pacer.step();
   const { minTime, maxTime } = builder.bounds();

@@ -8,14 +8,28 @@ export interface Clock {
   ticksMs(): number;
   /**
    * Resolves after `ms` milliseconds, or at once when the signal is aborted (it never rejects). After 0
-   * milliseconds timers that are due and sockets that have something have had their turn; of those who wait
-   * so, the signal that has had the fewest turns may go first.
+   * milliseconds timers that are due and sockets that have something have had their turn.
    */
   sleep(ms: number, signal?: AbortSignal): Promise<void>;
-  /** Milliseconds up to `ticksMs` for which timers and sockets have had no turn, whoever worked meanwhile. They count from the first who asks. */
-  heldMs?(ticksMs: number): number;
-  /** Those who sleep for 0 milliseconds with one of these signals may go before all others for a moment, or until the result is called. */
-  headStart?(signals: readonly AbortSignal[]): () => void;
+  /** Absent in simulations, and where requests must not wait in a shared queue. */
+  readonly scheduler?: Scheduler;
+}
+
+export type WorkClass = "ingest" | "query" | "background";
+
+/** The unit of scheduling: one query, one push or one maintenance task. */
+export interface Job {
+  readonly workClass: WorkClass;
+  /** The time it has been granted, on the event loop and on worker threads together. */
+  serviceMs: number;
+}
+
+/** Divides the time of the event loop. Callers use it through a `Pacer`. */
+export interface Scheduler {
+  /** Whether this iteration of the loop has used its time slice, whichever jobs ran in it. */
+  isSliceOver(ticksMs: number): boolean;
+  /** Resolves when the job is granted a slice. */
+  yield(job: Job): Promise<void>;
 }
 
 /** Chance as a port, so that a seed reproduces a run. */

@@ -94,7 +94,8 @@ async function queriesOf(
   const { querier, journal, signal } = world;
   const ask: ReturnType<typeof remoteQueries> =
     querier !== undefined
-      ? (tenant, request) => querier.prepare([tenant], request).run(signal)
+      ? // A signal of its own makes each evaluation a separate job for the scheduler.
+        (tenant, request) => querier.prepare([tenant], request).run(AbortSignal.any([signal]))
       : remoteQueries({
           ...{
             tenantOf,

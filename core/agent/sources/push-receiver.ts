@@ -116,14 +116,14 @@ function take({ labels: own, rows }: Received, { job, scrape, intake }: Receiver
 
 async function decodePush(body: PushBody, { codecs, clock }: ReceiverOptions): Promise<Received[]> {
   const { steps } = await openBody(body, codecs, BODY_BYTES_MAX);
-  const streams = await paced(steps, new Pacer(clock));
+  const streams = await paced(steps, new Pacer(clock, undefined, "ingest"));
   return streams.map(({ labelText, rows }) => ({ labels: parseLabels(labelText), rows }));
 }
 
 async function decodeOtlp(body: PushBody, { codecs, clock }: ReceiverOptions): Promise<Received[]> {
   const streams = new OtlpStreams(otlpRulesOf(DEFAULT_LIMITS.otlp), clock.now());
   const { steps } = await openOtlpBody(body, streams, codecs, BODY_BYTES_MAX);
-  await paced(steps, new Pacer(clock));
+  await paced(steps, new Pacer(clock, undefined, "ingest"));
   return streams.take().map(({ labels, rows }) => ({
     labels: labels.length > 0 ? labels : [["service_name", "unknown_service"]],
     rows,

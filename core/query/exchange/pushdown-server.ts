@@ -1,5 +1,6 @@
 import type { MemoryShare } from "../../concurrency/memory-pool.ts";
 import { Pacer } from "../../concurrency/pacer.ts";
+import { deriveSignal } from "../../concurrency/scheduler.ts";
 import { newScanStats } from "../../model/stats.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -43,7 +44,7 @@ export async function aggregateWindows(
   const streams = await spansIn(windows, parts);
   const collect = async (memory?: MemoryShare) => {
     const [stats, ended] = [newScanStats(), new AbortController()];
-    const signal = AbortSignal.any([parts.signal, ended.signal]);
+    const signal = deriveSignal(parts.signal, ended.signal);
     const leaves = openLeaves(plan, new Budget(memoryBytesMax, memory));
     const context = { stats, signal, search, clock, memory };
     try {

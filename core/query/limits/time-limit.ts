@@ -1,4 +1,6 @@
 /** The time that one query may take, `query_timeout`, counted by the clock and told in Loki's words. */
+
+import { deriveSignal } from "../../concurrency/scheduler.ts";
 import { LimitExceeded } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
 
@@ -15,7 +17,7 @@ export class TimeLimit {
     this.#leftMs = ms > 0 ? ms : Number.POSITIVE_INFINITY;
     this.#clock = clock;
     this.#outer = signal;
-    this.signal = AbortSignal.any([signal, this.#over.signal]);
+    this.signal = deriveSignal(signal, this.#over.signal);
   }
 
   /** Does a piece of the work; only what passes meanwhile counts. */

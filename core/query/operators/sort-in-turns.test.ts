@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Pacer } from "../../concurrency/pacer.ts";
+import { TIME_SLICE_MS } from "../../concurrency/scheduler.ts";
 import { sortInTurns } from "./sort-in-turns.ts";
 
 test("sortInTurns() sorts as sort() does, and lets others have their turns", async () => {
@@ -8,7 +9,7 @@ test("sortInTurns() sorts as sort() does, and lets others have their turns", asy
   const clock = {
     now: () => 0n,
     nowMs: () => 0,
-    ticksMs: () => ticks++,
+    ticksMs: () => TIME_SLICE_MS * ticks++,
     sleep: async () => void turns++,
   };
   for (const size of [0, 1, 4096, 4097, 30_000]) {
@@ -18,7 +19,7 @@ test("sortInTurns() sorts as sort() does, and lets others have their turns", asy
       return { rank: seed % 1000, at };
     });
     const compare = (a: { rank: number }, b: { rank: number }) => a.rank - b.rank;
-    const sorted = await sortInTurns(items, compare, new Pacer(clock, undefined, 1));
+    const sorted = await sortInTurns(items, compare, new Pacer(clock));
     assert.deepEqual(sorted, items.toSorted(compare));
   }
   assert.ok(turns > 10, `${turns} turns`);

@@ -5,15 +5,13 @@
  */
 
 import type { Pacer } from "../../concurrency/pacer.ts";
+import { TIME_SLICE_MS } from "../../concurrency/scheduler.ts";
 import type { RowRange } from "../../logql/stages/machine.ts";
 import type { RunOptions } from "../../logql/stages/pipeline.ts";
 import { joinSamples, type Samples } from "../../logql/stages/samples.ts";
 import { joinSurvivors, type Survivors } from "../../logql/stages/survivors.ts";
 import type { Block } from "../../model/block.ts";
 import type { Clock } from "../../ports/clock.ts";
-
-/** What a stretch should take. Others wait for one stretch beyond what the pacer takes for itself. */
-const STRETCH_MS = 8;
 
 /** The weight of a stretch: its bytes, and so many for each row. */
 const ROW_WEIGHT = 64;
@@ -118,9 +116,9 @@ export class TimeSlicer {
     const startMs = this.#clock.ticksMs();
     const result = stages.run(block, rows, options);
     const ms = this.#clock.ticksMs() - startMs;
-    if (ms > 2 * STRETCH_MS) {
-      this.#weight = Math.max(WEIGHT_MIN, Math.floor((weight * STRETCH_MS) / ms));
-    } else if (ms < STRETCH_MS / 2 && weight > this.#weight / 2) {
+    if (ms > 2 * TIME_SLICE_MS) {
+      this.#weight = Math.max(WEIGHT_MIN, Math.floor((weight * TIME_SLICE_MS) / ms));
+    } else if (ms < TIME_SLICE_MS / 2 && weight > this.#weight / 2) {
       this.#weight = Math.min(WORK_MAX, 4 * this.#weight);
     }
     return result;

@@ -4,7 +4,7 @@
  * describe, and workers read the remaining text.
  */
 import { Pacer } from "../../concurrency/pacer.ts";
-import type { Places } from "../../concurrency/places.ts";
+import type { Semaphore } from "../../concurrency/semaphore.ts";
 import type { IndexedChunk } from "../../ports/chunk-index.ts";
 import type { Span } from "../../ports/log-source.ts";
 import { taskFetcher } from "../exchange/fetch-task.ts";
@@ -31,7 +31,7 @@ export interface AggregateOptions {
   /** The memory that one task may hold; 0 is no limit. */
   readonly memoryBytesMax: number;
   /** Bounds the running tasks of all queries. */
-  readonly places?: Places | undefined;
+  readonly places?: Semaphore | undefined;
   /** Bytes of lines in a task. */
   readonly taskBytes?: number | undefined;
 }

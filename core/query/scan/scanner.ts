@@ -2,6 +2,7 @@
 import { BufferLoan } from "../../bytes/spare.ts";
 import { portableCodecs } from "../../compress/table.ts";
 import { Pacer } from "../../concurrency/pacer.ts";
+import { deriveSignal } from "../../concurrency/scheduler.ts";
 import type { StreamBlock } from "../../model/block.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { LogSource, Select } from "../../ports/log-source.ts";
@@ -112,7 +113,7 @@ export class SourceScanner implements Scanner {
 /** Prefetches and tasks are cancelled when the scan ends, for whatever reason. */
 function cancellable(outer: ScanContext) {
   const ended = new AbortController();
-  const signal = outer.signal ? AbortSignal.any([outer.signal, ended.signal]) : ended.signal;
+  const signal = outer.signal ? deriveSignal(outer.signal, ended.signal) : ended.signal;
   return { context: { ...outer, signal }, cancel: () => ended.abort() };
 }
 

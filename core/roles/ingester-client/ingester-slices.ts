@@ -7,7 +7,7 @@ import { utf8Size } from "../../bytes/text.ts";
 import { trimmed, uniteCopies } from "../../chunk/copies.ts";
 import { mergeBlocks } from "../../chunk/merge.ts";
 import { sortedByTime } from "../../chunk/sort.ts";
-import type { Places } from "../../concurrency/places.ts";
+import type { Semaphore } from "../../concurrency/semaphore.ts";
 import { quote } from "../../golang/quote.ts";
 import { printLabels } from "../../labels/labels.ts";
 import type { Block, StreamBlock, StreamId } from "../../model/block.ts";
@@ -51,7 +51,7 @@ export interface SliceParts {
   /** Ingesters of this release apply all stages of a log query. */
   readonly release: string | undefined;
   /** Bounds the slices of all queries that are on their way. */
-  readonly places: Places;
+  readonly places: Semaphore;
   /** Puts a question to as many ingesters as have everything among them. */
   ask<T>(question: (peer: RpcPeer, options: CallOptions) => Promise<T>): Promise<T[]>;
   series(): Promise<readonly StreamId[]>;

@@ -2,7 +2,9 @@
  * The ingesters of a ring as one source of lines. They are asked by Loki's own calls, so it does not matter whose they
  * are, but for the much that a metric query may read. As many have to answer as have everything among them.
  */
-import { Places } from "../../concurrency/places.ts";
+
+import { deriveSignal } from "../../concurrency/scheduler.ts";
+import { Semaphore } from "../../concurrency/semaphore.ts";
 import { uniteTexts } from "../../index/texts.ts";
 import { labelsOf } from "../../labels/labels.ts";
 import { distinctStreams, numbersByLabels } from "../../labels/stream-numbers.ts";
@@ -46,11 +48,11 @@ export type AskPeer<T> = (peer: RpcPeer, options: CallOptions) => Promise<T>;
 export class IngestersSource implements LogSource {
   readonly #parts: IngestersParts;
   readonly #known = new KnownStreams();
-  readonly #places: Places;
+  readonly #places: Semaphore;
 
   constructor(parts: IngestersParts) {
     this.#parts = parts;
-    this.#places = new Places(SLICES_AT_ONCE, parts.clock);
+    this.#places = new Semaphore(SLICES_AT_ONCE);
   }
 
   async streams(select: Select): Promise<StreamSpans[]> {
@@ -75,7 +77,7 @@ export class IngestersSource implements LogSource {
     if (release === undefined || !allowsPushdown || signal === undefined) return undefined;
     const opening = { release, selector: selectorOf(select), from, through, shards };
     const failed = new AbortController();
-    const wanted = AbortSignal.any([signal, failed.signal]);
+    const wanted = deriveSignal(signal, failed.signal);
     const open: AskPeer<Described[]> = (peer, options) =>
       new SnapshotReader(new SnapshotCall(peer, { ...options, signal: wanted }, clock))
         .streams(opening, { known: this.#known, signal: options.signal! })

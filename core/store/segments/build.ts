@@ -34,7 +34,7 @@ export type StartBuild = (expectedKb: number) => SegmentBuild;
 
 /** Builds on this thread. With a clock it yields to other work. */
 export function startInlineBuild(codecs: Codecs, clock?: Clock): SegmentBuild {
-  const pacer = clock && new Pacer(clock);
+  const pacer = clock && new Pacer(clock, undefined, "background");
   const builder = new SegmentBuilder(codecs, () => pacer?.step());
   return {
     async add(inputs) {
