@@ -1,6 +1,4 @@
-/** The load of the benchmark: snappy-protobuf push bodies in one file, and the raw lines beside it for the yardsticks. */
-import { once } from "node:events";
-import { createWriteStream, existsSync, readFileSync, renameSync } from "node:fs";
+/** Pushes the fixed corpus, for the scripts that need a few large streams. */
 import { ProtoWriter } from "../../core/bytes/proto.ts";
 import { snappyEncodeBlock } from "../../core/compress/snappy.ts";
 import { labelsOf, printLabels } from "../../core/labels/labels.ts";
@@ -13,22 +11,8 @@ const BODY_BYTES = 1 << 20;
 /** How often a push is sent again that the server has no room for now. */
 const TRIES = 50;
 
-/** Writes `<path>` and `<path>.raw` unless they are there. */
-export async function makeLoad(path: string, options: CorpusOptions = LOAD): Promise<void> {
-  if (existsSync(path) && existsSync(`${path}.raw`)) return;
-  const pack = createWriteStream(`${path}.part`);
-  const raw = createWriteStream(`${path}.raw`);
-  for (const batch of batches(corpus(options))) {
-    const body = snappyEncodeBlock(pushBody(batch));
-    const size = Buffer.alloc(4);
-    size.writeUInt32LE(body.length);
-    raw.write(batch.map(({ line }) => `${line.replaceAll("\n", " ")}\n`).join(""));
-    if (!pack.write(Buffer.concat([size, body]))) await once(pack, "drain");
-  }
-  pack.end();
-  raw.end();
-  await Promise.all([once(pack, "finish"), once(raw, "finish")]);
-  renameSync(`${path}.part`, path);
+export async function postCorpus(url: string): Promise<void> {
+for (const batch of batches(corpus(LOAD))) await post(url, snappyEncodeBlock(pushBody(batch)).slice());
 }
 
 function* batches(entries: Iterable<CorpusEntry>): Generator<readonly CorpusEntry[]> {
@@ -58,26 +42,7 @@ function pushBody(entries: readonly CorpusEntry[]): Uint8Array {
   return body.take();
 }
 
-/** Posts everything as fast as the server takes it, four pushes at a time. Gives the seconds that it took. */
-export async function postLoad(path: string, url: string): Promise<number> {
-  const bodies = bodiesOf(readFileSync(path));
-  const started = performance.now();
-  const sender = async () => {
-    for (let body = bodies.next(); !body.done; body = bodies.next()) await post(url, body.value);
-  };
-  await Promise.all(Array.from({ length: 4 }, sender));
-  return (performance.now() - started) / 1000;
-}
-
-function* bodiesOf(pack: Buffer<ArrayBuffer>): Generator<Uint8Array<ArrayBuffer>> {
-  for (let at = 0; at < pack.length; ) {
-    const size = pack.readUInt32LE(at);
-    yield pack.subarray(at + 4, at + 4 + size);
-    at += 4 + size;
-  }
-}
-
-async function post(url: string, body: Uint8Array<ArrayBuffer>): Promise<void> {
+export async function post(url: string, body: Uint8Array<ArrayBuffer>): Promise<void> {
   const headers = { "Content-Type": "application/x-protobuf" };
   for (let tries = 1; ; tries++) {
     const answer = await fetch(url, { method: "POST", headers, body });

@@ -1,105 +1,127 @@
-/** Loads that are large in one way each, as pushes in JSON. `size` times a shape has `size` times its bytes. */
+/**
+ * Does ten times the work take ten times as long? Each shape of shape-loads.ts goes to a new server at its size and at ten times
+ * that: pushed, asked, read back from the WAL after a kill, stored, and asked again.
+ *
+ *   bun scripts/bench/shapes.ts [--all] [SHAPE…]
+ *
+ * Prints the steps that grow faster, hold up `/ready` or get no answer; `--all` prints every step. Exit code 1 for the first and the
+ * last. The push must be taken; of a question any status is an answer, since limits refuse some.
+ */
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { parseArgs } from "node:util";
+import { ASKINGS } from "./shape-questions.ts";
+import { bodyOf, SHAPES, type Shape } from "./shape-loads.ts";
+import { peakBytes } from "./processes.ts";
+import { NO_RATE_LIMITS, type SoakedServer, startSoaked } from "./soaked-server.ts";
 
-type Texts = Readonly<Record<string, string>>;
-
-export interface ShapedLine {
-  /** Nanoseconds after the first. */
-  readonly at?: number;
-  /** Beside `app`. */
-  readonly labels?: Texts;
-  readonly line?: string;
-  readonly metadata?: Texts;
+interface Step {
+  readonly ms: number;
+  /** The longest that `/ready` took meanwhile. */
+  readonly waitMs: number;
+  /** 0 for no answer in time. */
+  readonly status: number;
 }
 
-export interface Shape {
-  /** So many for each of `size`; or so many at any size, where each line grows. */
-  readonly lines: number | { readonly fixed: number };
-  /** A stream comes in the push once for each of its lines. */
-  readonly isScattered?: boolean;
-  line(index: number, size: number): ShapedLine;
-}
+const TIMES = 10;
+/** Above this it is no noise; what takes less than `SHORT_MS` may be. */
+const [GROWTH_MAX, SHORT_MS] = [25, 400];
+const WAIT_MS_MAX = 400;
+const STEP_MS_MAX = 20_000;
+const FLAGS = [
+  "-server.http-listen-port=0",
+  ...NO_RATE_LIMITS,
+  "-ingester.max-global-streams-per-user=0",
+];
 
-const LINES = 5000;
-const APART_NS = 1_000_000;
-
-/** Looks like chance, and is another for each number. */
-const id = (index: number) => (Math.imul(index + 1, 0x9e3779b1) >>> 0).toString(16);
-/** The same without digits. */
-const word = (index: number) => id(index).replace(/\d/g, (digit) => "ghijklmnop"[Number(digit)]!);
-const many = <T>(count: number, of: (index: number) => T) =>
-  Array.from({ length: count }, (_, index) => of(index));
-const keyed = (count: number, from = 0): Texts =>
-  Object.fromEntries(many(count, (key) => [`k${from + key}`, id(key)]));
-const logfmt = (fields: Texts) =>
-  Object.entries(fields)
-    .map((pair) => pair.join("="))
-    .join(" ");
-const trace = (index: number) => ({ trace_id: id(index) });
-const stream = (index: number) => ({ pod: id(index) });
-
-export const SHAPES: Readonly<Record<string, Shape>> = {
-  plain: { lines: LINES, line: () => ({}) },
-  traces: { lines: LINES, line: (index) => ({ metadata: trace(index) }) },
-  streams: { lines: LINES / 10, line: (index) => ({ labels: stream(index) }) },
-  "streams-with-traces": {
-    lines: LINES,
-    line: (index, size) => ({ labels: stream(index % (250 * size)), metadata: trace(index) }),
-  },
-  "label-names": { lines: LINES / 10, line: (index) => ({ labels: keyed(1, index) }) },
-  "metadata-names": { lines: LINES, line: (index) => ({ metadata: keyed(1, index) }) },
-  "wide-metadata": { lines: { fixed: 500 }, line: (_, size) => ({ metadata: keyed(12 * size) }) },
-  "json-keys": { lines: LINES, line: (index) => ({ line: JSON.stringify(keyed(2, 2 * index)) }) },
-  "logfmt-keys": { lines: LINES, line: (index) => ({ line: logfmt(keyed(2, 2 * index)) }) },
-  "wide-json": {
-    lines: { fixed: 20 },
-    line: (_, size) => ({ line: JSON.stringify(keyed(1000 * size)) }),
-  },
-  "wide-logfmt": {
-    lines: { fixed: 20 },
-    line: (_, size) => ({ line: logfmt(keyed(1000 * size)) }),
-  },
-  "deep-json": {
-    lines: { fixed: 20 },
-    line: (_, size) => ({ line: `${'{"a":'.repeat(500 * size)}1${"}".repeat(500 * size)}` }),
-  },
-  "long-lines": {
-    lines: { fixed: 20 },
-    line: (index, size) => ({ line: many(2500 * size, (at) => word(index + at)).join(" ") }),
-  },
-  "unlike-lines": {
-    lines: LINES,
-    line: (index) => ({ line: many(6, (at) => word(6 * index + at)).join(" ") }),
-  },
-  "empty-lines": { lines: 4 * LINES, line: () => ({ line: "" }) },
-  "one-moment": { lines: LINES, line: () => ({ at: 0 }) },
-  "one-moment-traces": {
-    lines: LINES,
-    line: (index) => ({ at: 0, line: "same", metadata: trace(index) }),
-  },
-  "one-moment-streams": { lines: LINES / 10, line: (index) => ({ at: 0, labels: stream(index) }) },
-  repeats: { lines: LINES, line: (index) => ({ at: index % 2, line: "same" }) },
-  backward: { lines: LINES, line: (index, size) => ({ at: (LINES * size - index) * APART_NS }) },
-  shuffled: {
-    lines: LINES,
-    line: (index, size) => ({
-      at: ((index * 7919) % (LINES * size)) * APART_NS,
-      metadata: trace(index),
-    }),
-  },
-  scattered: { lines: LINES, isScattered: true, line: (index) => ({ metadata: trace(index) }) },
-};
-
-/** The body of one push, with its first line at `fromMs`. */
-export function bodyOf(shape: Shape, size: number, fromMs: number): string {
-  const count = typeof shape.lines === "number" ? size * shape.lines : shape.lines.fixed;
-  const streams = new Map<string, { stream: Texts; values: unknown[] }>();
-  for (let index = 0; index < count; index++) {
-    const usual = `level=info msg="order shipped" took=${index % 977}ms user=${id(index)}`;
-    const { at = index * APART_NS, labels, line = usual, metadata } = shape.line(index, size);
-    const key = shape.isScattered ? `${index}` : JSON.stringify(labels ?? {});
-    if (!streams.has(key)) streams.set(key, { stream: { app: "a", ...labels }, values: [] });
-    const time = `${BigInt(fromMs) * 1_000_000n + BigInt(at)}`;
-    streams.get(key)!.values.push(metadata === undefined ? [time, line] : [time, line, metadata]);
+const { values, positionals } = parseArgs({
+  options: { all: { type: "boolean" } },
+  allowPositionals: true,
+});
+process.env["SOAK_NO_HEAP"] = "1";
+for (const name of positionals.length > 0 ? positionals : Object.keys(SHAPES)) {
+  const shape = SHAPES[name];
+  if (shape === undefined) throw new Error(`no shape ${name}: ${Object.keys(SHAPES).join(", ")}`);
+  const [small, large] = [await measure(shape, 1), await measure(shape, TIMES)];
+  console.log(`${name}: ${small.peakMb} MB, ${large.peakMb} MB`);
+  for (const [step, { ms, waitMs, status }] of large.steps) {
+    const before = small.steps.get(step)?.ms ?? Number.NaN;
+    // Without its lines every later step would be quick.
+    const hasFailed = step === "push" ? status !== 204 : status === 0;
+    const isWrong = (ms > SHORT_MS && ms > GROWTH_MAX * before) || hasFailed;
+    if (isWrong) process.exitCode = 1;
+    if (!isWrong && waitMs <= WAIT_MS_MAX && !values.all) continue;
+    const times = `${before.toFixed(0)} ms, ${ms.toFixed(0)} ms; /ready ${waitMs.toFixed(0)} ms`;
+    console.log(`  ${isWrong ? "!" : " "} ${step}: ${times}; status ${status}`);
   }
-  return JSON.stringify({ streams: [...streams.values()] });
+}
+
+async function measure(shape: Shape, size: number) {
+  const folder = mkdtempSync(join(tmpdir(), "lokits-shapes-"));
+  const fromMs = Date.now() - 300_000;
+  const steps = new Map<string, Step>();
+  let server = await startSoaked(folder, FLAGS);
+  let peak = 0;
+  const stop = async (signal: NodeJS.Signals) => {
+    if (server.child.killed) return;
+    peak = Math.max(peak, peakBytes(server.child.pid!));
+    server.child.kill(signal);
+    await once(server.child, "exit");
+  };
+  const restart = async (signal: NodeJS.Signals, step: string) => {
+    const began = performance.now();
+    await stop(signal);
+    server = await startSoaked(folder, FLAGS);
+    while ((await statusOf(`${server.url}/ready`)) === 503) await Bun.sleep(20);
+    steps.set(step, { ms: performance.now() - began, waitMs: 0, status: 200 });
+  };
+  const askAll = async (where: string) => {
+    const window = { start: `${fromMs / 1000 - 1}`, end: `${fromMs / 1000 + 240}` };
+    for (const [name, { path, params, headers = {} }] of Object.entries(ASKINGS)) {
+      if (server.child.killed) return;
+      const asked = `/loki/api/v1/${path}?${new URLSearchParams({ ...window, ...params })}`;
+      steps.set(`${name}, ${where}`, await timed(server, asked, { headers }));
+    }
+  };
+  const headers = { "Content-Type": "application/json" };
+  const body = bodyOf(shape, size, fromMs);
+  steps.set("push", await timed(server, "/loki/api/v1/push", { method: "POST", headers, body }));
+  await askAll("in memory");
+  await restart("SIGKILL", "replay");
+  steps.set("flush", await timed(server, "/flush", { method: "POST" }));
+  await restart("SIGTERM", "stop and start");
+  await askAll("stored");
+  await stop("SIGKILL");
+  rmSync(folder, { recursive: true, force: true });
+  return { steps, peakMb: Math.round(peak / 1e6) };
+}
+
+/** A server that does not answer in time is killed: nothing is asked until its next start. */
+async function timed({ url, child }: SoakedServer, path: string, init: RequestInit): Promise<Step> {
+  const began = performance.now();
+  let step: Omit<Step, "waitMs"> | undefined;
+  void statusOf(url + path, init).then((status) => {
+    step = { ms: performance.now() - began, status };
+  });
+  let waitMs = 0;
+  while (step === undefined) {
+    const asked = performance.now();
+    await statusOf(`${url}/ready`);
+    waitMs = Math.max(waitMs, performance.now() - asked);
+    await Bun.sleep(10);
+  }
+  if (step.status === 0) child.kill("SIGKILL");
+  return { ...step, waitMs };
+}
+
+async function statusOf(url: string, init: RequestInit = {}): Promise<number> {
+  try {
+    const answer = await fetch(url, { ...init, signal: AbortSignal.timeout(STEP_MS_MAX) });
+    await answer.arrayBuffer();
+    return answer.status;
+  } catch {
+    return 0;
+  }
 }

@@ -1,28 +1,27 @@
 /**
- * Groups of five rules over the load that `bun run bench` has stored: what they cost idle, and for each round of a minute.
+ * Groups of five rules over the stored corpus: what they cost idle, and for each round of a minute.
  *
- *   bun scripts/bench-ruler.ts [--groups 1000] [--rounds 2] [--distinct]
+ *   bun scripts/bench/ruler.ts [--groups 1000] [--rounds 2] [--distinct]
  *
  * Groups are spread over the 48 pods, each with thresholds of its own. With --distinct every rule also has a filter of its
  * own, so that no two need the same number.
  */
-import { cpSync, readFileSync } from "node:fs";
+import { renameSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { settingsIn, withHook, writeJson } from "../cmd/rules/testing/peers.ts";
-import { inFolder, type RunningServer, startServer } from "../cmd/testing/process.ts";
-import { corpus, START_MS } from "./bench/corpus.ts";
-import { BENCH_FOLDER, DATA } from "./bench/folder.ts";
-import { LOAD } from "./bench/load.ts";
-import { cpuMs, peakBytes } from "./bench/subjects.ts";
+import { settingsIn, withHook, writeJson } from "../../cmd/rules/testing/peers.ts";
+import { inFolder, type RunningServer, startServer } from "../../cmd/testing/process.ts";
+import { corpus, START_MS } from "./corpus.ts";
+import { Lokits, stopServer } from "./fleet/subjects.ts";
+import { LOAD, postCorpus } from "./load.ts";
+import { cpuMs, peakBytes } from "./processes.ts";
 
 const { values } = parseArgs({
   options: {
     groups: { type: "string", default: "1000" },
     rounds: { type: "string", default: "2" },
     distinct: { type: "boolean", default: false },
-    chunks: { type: "string", default: join(BENCH_FOLDER, DATA, "chunks") },
   },
 });
 const [GROUPS, ROUNDS] = [Number(values.groups), Number(values.rounds)];
@@ -30,7 +29,10 @@ const PODS = [...new Set([...corpus({ ...LOAD, lines: 5000 })].map(({ labels }) 
 
 await inFolder((cwd) =>
   withHook(async ({ url, requests }) => {
-    cpSync(values.chunks, join(cwd, "chunks"), { recursive: true });
+    const writer = await (await Lokits.open()).start({ folder: join(cwd, "writer") });
+await postCorpus(writer.pushUrl);
+await stopServer(writer);
+renameSync(join(cwd, "writer/bucket"), join(cwd, "chunks"));
     const file = writeJson(join(cwd, "lokits.yaml"), {
       ...settingsIn(cwd),
       // The rules look at the middle of the load.

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fromUtf8 } from "../core/bytes/text.ts";
-import { snappyDecodeBlock, snappyEncodeBlock } from "../core/compress/snappy.ts";
-import { decodeProto } from "../core/distributor/decode-proto.ts";
-import { corpus } from "./bench/corpus.ts";
-import { LOAD } from "./bench/load.ts";
+import { fromUtf8 } from "../../core/bytes/text.ts";
+import { snappyDecodeBlock, snappyEncodeBlock } from "../../core/compress/snappy.ts";
+import { decodeProto } from "../../core/distributor/decode-proto.ts";
+import { corpus } from "./corpus.ts";
+import { LOAD } from "./load.ts";
 import { bodyAt, makeBodies } from "./soak-bodies.ts";
 
 const LINES = 2000;

@@ -1,17 +1,17 @@
 /**
  * From the start of a process to the first 200 at /ready, with no configuration and no data: wall and processor ms.
  *
- *   bun scripts/bench-start.ts [--rounds 10]
+ *   bun scripts/bench/start.ts [--rounds 10]
  */
 import { spawn } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { freePort } from "./services/free-port.ts";
+import { freePort } from "../services/free-port.ts";
 
 const { values } = parseArgs({ options: { rounds: { type: "string", default: "10" } } });
-const root = join(import.meta.dirname, "..");
+const root = join(import.meta.dirname, "../..");
 
 const WAYS: readonly (readonly [string, readonly string[]])[] = [
   ["npm start", ["npm", "--prefix", root, "start", "--"]],

@@ -2,7 +2,7 @@
  * Lines with much structured metadata (bench/traced-records.ts), to a server without a configuration: pushed, read back from the WAL
  * after a kill, stored, and asked. A wrong number of lines ends it.
  *
- *   bun scripts/bench-metadata.ts [--records 400000]
+ *   bun scripts/bench/metadata.ts [--records 400000]
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -10,10 +10,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { idle, median } from "./bench/measure.ts";
-import { stolenMeter, stolenText } from "./bench/stolen.ts";
-import { cpuMs, peakBytes } from "./bench/subjects.ts";
-import { tracedBody, traceIdOf } from "./bench/traced-records.ts";
+import { median } from "./statistics.ts";
+import { stolenMeter, stolenText } from "./stolen.ts";
+import { cpuMs, idle, peakBytes } from "./processes.ts";
+import { tracedBody, traceIdOf } from "./traced-records.ts";
 import { NO_RATE_LIMITS, startSoaked } from "./soaked-server.ts";
 
 const { values } = parseArgs({ options: { records: { type: "string", default: "400000" } } });

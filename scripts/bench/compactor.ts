@@ -1,5 +1,5 @@
 /**
- * Measures the compactor: `npx bun scripts/bench-compactor.ts [compact|retention] [--files 1000] [--keep DIR] [--watch]`.
+ * Measures the compactor: `npx bun scripts/bench/compactor.ts [compact|retention] [--files 1000] [--keep DIR] [--watch]`.
  * `compact` merges ingester index files of 10,000 series each, the same series in all of them, as one
  * ingester uploads them; `retention` goes through a million chunk references of which half have expired,
  * and sweeps. Each is done by a process of its own, whose largest memory is told.
@@ -10,25 +10,25 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { gzipSync } from "node:zlib";
-import { systemClock } from "../adapters/bun/clock.ts";
-import { bunCodecs } from "../adapters/bun/codecs.ts";
-import { systemRandom } from "../adapters/bun/random.ts";
-import { DiskObjectStore } from "../adapters/disk/object-store.ts";
-import { crc32c } from "../core/bytes/crc32c.ts";
-import { ByteCursor } from "../core/bytes/cursor.ts";
-import { runCompaction, runRetention, runSweep } from "../core/compactor/pass.ts";
-import type { PassOptions } from "../core/compactor/pass-options.ts";
-import { withTenant } from "../core/index/table.ts";
-import { readToc } from "../core/index/toc.ts";
-import { IndexWriter } from "../core/index/writer.ts";
-import { fingerprint } from "../core/labels/fingerprint.ts";
-import { labelsOf } from "../core/labels/labels.ts";
-import { DEFAULT_LIMITS } from "../core/model/default-limits.ts";
-import { DAY_MS, type Schema } from "../core/model/schema.ts";
-import { SILENT } from "../core/ports/journal.ts";
-import { UNMETERED } from "../core/ports/meter.ts";
-import { Random } from "../core/sim/random.ts";
-import { ChunkStore } from "../core/store/chunks/chunks.ts";
+import { systemClock } from "../../adapters/bun/clock.ts";
+import { bunCodecs } from "../../adapters/bun/codecs.ts";
+import { systemRandom } from "../../adapters/bun/random.ts";
+import { DiskObjectStore } from "../../adapters/disk/object-store.ts";
+import { crc32c } from "../../core/bytes/crc32c.ts";
+import { ByteCursor } from "../../core/bytes/cursor.ts";
+import { runCompaction, runRetention, runSweep } from "../../core/compactor/pass.ts";
+import type { PassOptions } from "../../core/compactor/pass-options.ts";
+import { withTenant } from "../../core/index/table.ts";
+import { readToc } from "../../core/index/toc.ts";
+import { IndexWriter } from "../../core/index/writer.ts";
+import { fingerprint } from "../../core/labels/fingerprint.ts";
+import { labelsOf } from "../../core/labels/labels.ts";
+import { DEFAULT_LIMITS } from "../../core/model/default-limits.ts";
+import { DAY_MS, type Schema } from "../../core/model/schema.ts";
+import { SILENT } from "../../core/ports/journal.ts";
+import { UNMETERED } from "../../core/ports/meter.ts";
+import { Random } from "../../core/sim/random.ts";
+import { ChunkStore } from "../../core/store/chunks/chunks.ts";
 
 const SERIES = 10_000;
 const TENANT = "bench";

@@ -1,10 +1,10 @@
 /**
  * What the agent costs, in processor time of all its threads and in memory. Its server counts lines and keeps none. Linux only.
  *
- *     bun scripts/bench-agent.ts follow --files 1000 --rate 50000 --seconds 30 --stages 'cri: {}'
- *     bun scripts/bench-agent.ts backfill --mb 1000
- *     bun scripts/bench-agent.ts find --files 50000
- *     bun scripts/bench-agent.ts line --mb 100
+ *     bun scripts/bench/agent.ts follow --files 1000 --rate 50000 --seconds 30 --stages 'cri: {}'
+ *     bun scripts/bench/agent.ts backfill --mb 1000
+ *     bun scripts/bench/agent.ts find --files 50000
+ *     bun scripts/bench/agent.ts line --mb 100
  */
 import { once } from "node:events";
 import {
@@ -16,11 +16,11 @@ import {
   writeSync,
 } from "node:fs";
 import { parseArgs } from "node:util";
-import { begin, inFolder } from "../cmd/testing/process.ts";
-import { snappyDecodeBlock } from "../core/compress/snappy.ts";
-import { decodeProto } from "../core/distributor/decode-proto.ts";
-import { lineBytes } from "../core/model/block.ts";
-import { Random } from "../core/sim/random.ts";
+import { begin, inFolder } from "../../cmd/testing/process.ts";
+import { snappyDecodeBlock } from "../../core/compress/snappy.ts";
+import { decodeProto } from "../../core/distributor/decode-proto.ts";
+import { lineBytes } from "../../core/model/block.ts";
+import { Random } from "../../core/sim/random.ts";
 
 const number = (value: number) => ({ type: "string", default: String(value) }) as const;
 const {

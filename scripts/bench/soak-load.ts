@@ -2,7 +2,7 @@
  * Half of what the server takes at most, for a long time, beside a mix of queries over the last minutes: is its
  * memory flat, and does it answer soon?
  *
- *   bun scripts/soak-load.ts --seconds 1800
+ *   bun scripts/bench/soak-load.ts --seconds 1800
  *
  * A server that does nothing is asked as often as `/ready`: what that takes is the machine's doing.
  *
@@ -17,7 +17,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { Worker } from "node:worker_threads";
-import { stolenMeter, stolenText } from "./bench/stolen.ts";
+import { stolenMeter, stolenText } from "./stolen.ts";
 import type { Asked } from "./soak-asker.ts";
 import { bodyAt, makeBodies } from "./soak-bodies.ts";
 import { judgeGrowth, mean, quantile, spread, startIdle, startSoaked } from "./soaked-server.ts";

@@ -16,8 +16,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { gzipSync } from "node:zlib";
-import { bun, program } from "../cmd/program.mjs";
-import { Random } from "../core/sim/random.ts";
+import { bun, program } from "../../cmd/program.mjs";
+import { Random } from "../../core/sim/random.ts";
 
 const { values } = parseArgs({
   options: {

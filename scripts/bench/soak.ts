@@ -3,7 +3,7 @@
  * read, and samples the resident memory of the process, its heap, and how late its timers come
  * (soak-watch.ts, loaded into the server).
  *
- *   bun scripts/soak.ts --pushers 200 --tails 50 --seconds 600
+ *   bun scripts/bench/soak.ts --pushers 200 --tails 50 --seconds 600
  *
  * Everything is flushed every 20 seconds, so that what the server holds by design (the newest lines, and
  * stored chunks until their index is uploaded, by itself after 15 minutes or 16 MB) has reached its size

@@ -2,13 +2,13 @@
  * The pushes of soak-load.ts. They are compressed once, and only their times are written anew: the sender shares its cores with
  * the server that it measures.
  */
-import { ByteCursor } from "../core/bytes/cursor.ts";
-import { ProtoWriter } from "../core/bytes/proto.ts";
-import { ByteWriter } from "../core/bytes/writer.ts";
-import { snappyEncodeBlock } from "../core/compress/snappy.ts";
-import { labelsOf, printLabels } from "../core/labels/labels.ts";
-import { corpus } from "./bench/corpus.ts";
-import { LOAD } from "./bench/load.ts";
+import { ByteCursor } from "../../core/bytes/cursor.ts";
+import { ProtoWriter } from "../../core/bytes/proto.ts";
+import { ByteWriter } from "../../core/bytes/writer.ts";
+import { snappyEncodeBlock } from "../../core/compress/snappy.ts";
+import { labelsOf, printLabels } from "../../core/labels/labels.ts";
+import { corpus } from "./corpus.ts";
+import { LOAD } from "./load.ts";
 
 const VARINT_SIZE = 5;
 /** Seconds and nanoseconds, fields 1 and 2, to be written over. */

@@ -2,12 +2,12 @@
  * The worker's memory in workerd, under pushes, rounds and queries: heap and buffers of its isolate, as V8's inspector tells
  * them whenever the worker waits. Garbage counts. Outside Cloudflare workerd has no limit that would make it collect sooner.
  *
- *   bun scripts/bench-edge.ts [--mb 200] [--push-mb 1]
+ *   bun scripts/bench/edge.ts [--mb 200] [--push-mb 1]
  */
 import { parseArgs } from "node:util";
-import { bindingsFor, type JsonStream, withWorker } from "../cmd/edge/testing/deployed.ts";
-import { freePort } from "./services/free-port.ts";
-import { MockS3 } from "./services/mock-s3.ts";
+import { bindingsFor, type JsonStream, withWorker } from "../../cmd/edge/testing/deployed.ts";
+import { freePort } from "../services/free-port.ts";
+import { MockS3 } from "../services/mock-s3.ts";
 
 const { values } = parseArgs({
   options: { mb: { type: "string", default: "200" }, "push-mb": { type: "string", default: "1" } },

@@ -1,38 +1,36 @@
 /**
  * Where the time of one query goes: runs it again and again on this thread alone and writes a profile that speedscope, `go tool pprof`
- * and Grafana open as a flame graph. Asks what `npm run bench` stored unless told otherwise.
+ * and Grafana open as a flame graph. `npm run bench -- --keep` leaves a bucket to query.
  *
- *   bun scripts/profile.ts '{app="gateway"} |= "POST"' [--store BUCKET] [--seconds 5] [--out profile.pb.gz]
+ *   bun scripts/bench/profile.ts '{app="gateway"} |= "POST"' --store BUCKET [--seconds 5] [--out profile.pb.gz]
  */
 import { writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { gzipSync } from "node:zlib";
-import { bunProfiler } from "../adapters/bun/profiler.ts";
-import { COMMAND_LIMITS } from "../cmd/wire/query/command-limits.ts";
-import { runtime } from "../cmd/wire/runtime.ts";
-import { openBuckets } from "../cmd/wire/storage/bucket.ts";
-import { literalTenant } from "../core/model/tenant.ts";
-import { nsOf } from "../core/model/time.ts";
-import { SILENT } from "../core/ports/journal.ts";
-import type { SampledStack } from "../core/ports/profiler.ts";
-import { inlineWorkers } from "../core/ports/workers.ts";
-import { runTask } from "../core/query/exchange/run-task.ts";
-import type { TaskWorkers } from "../core/query/exchange/tasks.ts";
-import { Querier } from "../core/query/service.ts";
-import { encodePprof } from "../core/telemetry/pprof.ts";
-import { BENCH_FOLDER, DATA } from "./bench/folder.ts";
+import { bunProfiler } from "../../adapters/bun/profiler.ts";
+import { COMMAND_LIMITS } from "../../cmd/wire/query/command-limits.ts";
+import { runtime } from "../../cmd/wire/runtime.ts";
+import { openBuckets } from "../../cmd/wire/storage/bucket.ts";
+import { literalTenant } from "../../core/model/tenant.ts";
+import { nsOf } from "../../core/model/time.ts";
+import { SILENT } from "../../core/ports/journal.ts";
+import type { SampledStack } from "../../core/ports/profiler.ts";
+import { inlineWorkers } from "../../core/ports/workers.ts";
+import { runTask } from "../../core/query/exchange/run-task.ts";
+import type { TaskWorkers } from "../../core/query/exchange/tasks.ts";
+import { Querier } from "../../core/query/service.ts";
+import { encodePprof } from "../../core/telemetry/pprof.ts";
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
-    store: { type: "string", default: join(BENCH_FOLDER, DATA, "chunks") },
+    store: { type: "string" },
     seconds: { type: "string", default: "5" },
     out: { type: "string", default: "profile.pb.gz" },
   },
 });
 const [query] = positionals;
-if (query === undefined) throw new Error("a query is wanted");
+if (query === undefined || values.store === undefined) throw new Error("a query and --store are required");
 
 const place = { store: values.store, config: undefined, journal: SILENT, mustExist: true };
 const buckets = await openBuckets(place);

@@ -3,7 +3,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { SERVER_ENGINE } from "../cmd/program.mjs";
+import { SERVER_ENGINE } from "../../cmd/program.mjs";
 import type { Watched } from "./soak-watch.ts";
 
 export const MB = 2 ** 20;
@@ -36,8 +36,8 @@ export async function startSoaked(
   flags: readonly string[],
   addressKib = "unlimited",
 ): Promise<SoakedServer> {
-  const root = resolve(import.meta.dirname, "..");
-  const program = ["--preload", join(root, "scripts/soak-watch.ts"), join(root, "cmd/lokits.ts")];
+  const root = resolve(import.meta.dirname, "../..");
+  const program = ["--preload", join(root, "scripts/bench/soak-watch.ts"), join(root, "cmd/lokits.ts")];
   const limited = ["-c", `ulimit -v ${addressKib}; exec "$@"`, "sh", process.execPath];
   const child = spawn("sh", [...limited, ...program, "serve", ...flags], {
     cwd,

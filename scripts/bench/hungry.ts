@@ -2,7 +2,7 @@
  * Queries that want more memory than there is, all at once: does the process live, within its limit, and answer
  * others meanwhile? Each makes a series of every line.
  *
- *   bun scripts/hungry.ts --queries 6 --address-kib 4330000
+ *   bun scripts/bench/hungry.ts --queries 6 --address-kib 4330000
  *
  * The second is `ulimit -v`: Bun takes addresses for 3.3 GB at its start, and what is beyond is the memory that the
  * process may use. Without it that is the control group's or the machine's.

@@ -2,7 +2,7 @@
  * Pushes as fast as the server takes them, beside queries of the same lines. Buffers of heads are used again while queries run:
  * is every line that comes back one that was pushed at its time, and does every count have all that was acknowledged?
  *
- *   bun scripts/soak-reads.ts --seconds 60
+ *   bun scripts/bench/soak-reads.ts --seconds 60
  *
  * Exit code 1 when an answer was wrong.
  */
@@ -10,8 +10,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { NS_PER_MS } from "../core/model/time.ts";
-import { startLokits } from "./bench/subjects.ts";
+import { NS_PER_MS } from "../../core/model/time.ts";
+import { Lokits, stopServer } from "./fleet/subjects.ts";
 
 const { values: flags } = parseArgs({ options: { seconds: { type: "string", default: "60" } } });
 const PODS = 16;
@@ -28,7 +28,7 @@ interface Found {
 }
 
 const folder = mkdtempSync(join(tmpdir(), "lokits-reads-"));
-const server = await startLokits(folder);
+const server = await (await Lokits.open()).start({ folder });
 const untilMs = performance.now() + 1000 * Number(flags.seconds);
 const seen = { queries: 0, lines: 0, wrong: 0 };
 /** Lines of each pod. */
@@ -50,7 +50,7 @@ try {
   ]);
   for (const stages of Object.keys(COUNTS)) await checkCount(stages, 0);
 } finally {
-  await server.stop();
+  await stopServer(server);
   rmSync(folder, { recursive: true, force: true });
 }
 console.log(

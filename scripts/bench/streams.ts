@@ -1,34 +1,34 @@
 /**
  * How long labels, values, series, stats and volumes take over very many streams, warm: from the memory of
  * an ingester, from a bucket with an index file as an ingester leaves it, from one with that of a compactor,
- * and from several of them that know the same streams. `bun scripts/bench-streams.ts [streams]`. The
+ * and from several of them that know the same streams. `bun scripts/bench/streams.ts [streams]`. The
  * requests go through the HTTP API without a socket.
  */
-import { portableSearch } from "../core/bytes/search.ts";
-import { utf8 } from "../core/bytes/text.ts";
-import { portableCodecs } from "../core/compress/table.ts";
-import { makeApp } from "../core/http/app.ts";
-import { DEFAULT_HTTP_SETTINGS } from "../core/http/services.ts";
-import { withoutTenant } from "../core/index/table.ts";
-import { IndexWriter } from "../core/index/writer.ts";
-import { Ingester } from "../core/ingester/ingester.ts";
-import { IngesterLife } from "../core/ingester/lifecycle.ts";
-import { DEFAULT_INGESTER } from "../core/ingester/settings.ts";
-import { IngesterSource } from "../core/ingester/source.ts";
-import { labelsOf, printLabels } from "../core/labels/labels.ts";
-import { DEFAULT_LIMITS } from "../core/model/default-limits.ts";
-import { DAY_MS, type Schema } from "../core/model/schema.ts";
-import { SINGLE_TENANT } from "../core/model/tenant.ts";
-import { SILENT } from "../core/ports/journal.ts";
-import type { LogSource } from "../core/ports/log-source.ts";
-import { UNMETERED } from "../core/ports/meter.ts";
-import { Querier } from "../core/query/service.ts";
-import { SimClock } from "../core/sim/clock.ts";
-import { MemoryObjectStore } from "../core/sim/store.ts";
-import { Bucket } from "../core/store/bucket.ts";
-import { testServices } from "../fixtures/http/fakes.ts";
+import { portableSearch } from "../../core/bytes/search.ts";
+import { utf8 } from "../../core/bytes/text.ts";
+import { portableCodecs } from "../../core/compress/table.ts";
+import { makeApp } from "../../core/http/app.ts";
+import { DEFAULT_HTTP_SETTINGS } from "../../core/http/services.ts";
+import { withoutTenant } from "../../core/index/table.ts";
+import { IndexWriter } from "../../core/index/writer.ts";
+import { Ingester } from "../../core/ingester/ingester.ts";
+import { IngesterLife } from "../../core/ingester/lifecycle.ts";
+import { DEFAULT_INGESTER } from "../../core/ingester/settings.ts";
+import { IngesterSource } from "../../core/ingester/source.ts";
+import { labelsOf, printLabels } from "../../core/labels/labels.ts";
+import { DEFAULT_LIMITS } from "../../core/model/default-limits.ts";
+import { DAY_MS, type Schema } from "../../core/model/schema.ts";
+import { SINGLE_TENANT } from "../../core/model/tenant.ts";
+import { SILENT } from "../../core/ports/journal.ts";
+import type { LogSource } from "../../core/ports/log-source.ts";
+import { UNMETERED } from "../../core/ports/meter.ts";
+import { Querier } from "../../core/query/service.ts";
+import { SimClock } from "../../core/sim/clock.ts";
+import { MemoryObjectStore } from "../../core/sim/store.ts";
+import { Bucket } from "../../core/store/bucket.ts";
+import { testServices } from "../../fixtures/http/fakes.ts";
 
-/** `bun scripts/bench-streams.ts 100000 memory` measures the first alone. */
+/** `bun scripts/bench/streams.ts 100000 memory` measures the first alone. */
 const ONLY = process.argv[3] ?? "";
 
 const START = 1_700_000_000_000_000_000n;

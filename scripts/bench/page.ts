@@ -2,15 +2,15 @@
  * Holds the page to its budgets, in Chromium against a server on this machine; exit code 1 when one is passed. Times are
  * by the clock, so they want a quiet machine. An hour of a tail at 500 lines a second is `--live 1800000`, sent faster.
  *
- *   bun scripts/bench-page.ts [--live 200000]
+ *   bun scripts/bench/page.ts [--live 200000]
  */
 import { cpus, loadavg } from "node:os";
 import { parseArgs } from "node:util";
-import { openBrowser, openPage } from "../cmd/page/testing/browser.ts";
-import { push, startPageServer, streamOf } from "../cmd/page/testing/shop-server.ts";
-import { User } from "../cmd/page/testing/user.ts";
-import { pageWeights } from "../cmd/page/testing/weights.ts";
-import { median } from "./bench/measure.ts";
+import { openBrowser, openPage } from "../../cmd/page/testing/browser.ts";
+import { push, startPageServer, streamOf } from "../../cmd/page/testing/shop-server.ts";
+import { User } from "../../cmd/page/testing/user.ts";
+import { pageWeights } from "../../cmd/page/testing/weights.ts";
+import { median } from "./statistics.ts";
 import {
   firstPaintMs,
   inputMs,
@@ -18,7 +18,7 @@ import {
   rowsAfterClickMs,
   scrollFrames,
   yardstickMs,
-} from "./bench/page-probes.ts";
+} from "./page-probes.ts";
 
 const { values } = parseArgs({ options: { live: { type: "string", default: "200000" } } });
 const LINES = 100_000;

@@ -1,0 +1,175 @@
+/** Measures one subject: it ingests the load, is restarted, and answers each query once. */
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import { post } from "../load.ts";
+import { cpuMs, idle, peakBytes } from "../processes.ts";
+import { geometricMean, quantile } from "../statistics.ts";
+import type { Query } from "./queries.ts";
+import { type Answer, type Column, digestAnswer, type Rows } from "./report.ts";
+import { SlowS3 } from "./slow-s3.ts";
+import { type Compaction, Lokits, type Server, type Storage, stopServer, type VictoriaLogs } from "./subjects.ts";
+
+const S3_LATENCY_MS = 20;
+/** Lets a restarted server finish its start-up requests, which are not the query's. */
+const START_UP_MS = 1500;
+/** A flush after every two hours of lines gives the chunks that `max_chunk_age` gives in real time. */
+const FLUSHES_PER_DAY = 12;
+const READY_INTERVAL_MS = 10;
+
+export interface Plan {
+  readonly pushes: readonly Uint8Array<ArrayBuffer>[];
+  readonly days: number;
+  readonly queries: readonly Query[];
+  readonly s3: boolean;
+  readonly compaction: Compaction | undefined;
+  readonly cluster: boolean;
+  readonly ready: boolean;
+}
+
+export class Measurement {
+  readonly #name: string;
+  readonly #subject: Lokits | VictoriaLogs;
+  readonly #plan: Plan;
+  readonly #bucket: SlowS3 | undefined;
+  readonly #storage: Storage;
+
+  constructor(name: string, subject: Lokits | VictoriaLogs, plan: Plan, folder: string) {
+    this.#name = name;
+    this.#subject = subject;
+    this.#plan = plan;
+    this.#bucket = plan.s3 && subject instanceof Lokits ? new SlowS3() : undefined;
+    this.#storage = { folder: join(folder, name), s3Url: this.#bucket?.url };
+  }
+
+  /** Yields a column for each way of reading. */
+  async *run(): AsyncGenerator<Column> {
+    const subject = this.#subject;
+    const { compaction, cluster, ready } = this.#plan;
+    const start = () => subject.start(this.#storage);
+    let name = this.#name;
+    yield await this.#read(name, start, { ...(await this.#write()), ...(ready && (await this.#readiness())) });
+    if (subject instanceof Lokits && compaction) {
+      console.error(`${name}: compacting`);
+      name += ", compacted";
+      const compactionMs = await subject.compact(this.#storage, compaction);
+      yield await this.#read(name, start, { "compaction CPU ms": compactionMs, "stored MB": this.#storedMb() });
+    }
+    if (subject instanceof Lokits && cluster)
+      yield await this.#read(`${name}, cluster`, () => subject.startCluster(this.#storage), {});
+    await this.#bucket?.stop();
+  }
+
+  async #write(): Promise<Rows> {
+    console.error(`${this.#name}: ingesting`);
+    const server = await this.#subject.start(this.#storage);
+    const { pid } = server.processes.get("all")!;
+    const startMs = performance.now();
+    await this.#ingest(server);
+    const rows: Rows = { "ingest ms": performance.now() - startMs };
+    await idle(pid);
+    rows["CPU ms until idle"] = cpuMs(pid);
+    rows["peak MB, writing"] = peakBytes(pid) / 2 ** 20;
+    rows["CPU ms with shutdown"] = await stopServer(server);
+    // Queries must find every line in the bucket.
+    rmSync(join(this.#storage.folder, "wal"), { recursive: true, force: true });
+    rows["stored MB"] = this.#storedMb();
+    if (this.#bucket) {
+      const chunks = [...this.#bucket.objects.keys()].filter((key) => key.startsWith("fake/"));
+      rows["PUT requests per chunk"] = this.#bucket.writes / chunks.length;
+    }
+    return rows;
+  }
+
+  async #ingest({ pushUrl, flushUrl }: Server): Promise<void> {
+    const { pushes, days } = this.#plan;
+    const flushes = days * FLUSHES_PER_DAY;
+    // Two senders can reorder pushes. That is only accepted while a push spans well under an hour.
+    const senders = pushes.length >= 8 * flushes ? 2 : 1;
+    for (let flush = 0; flush < flushes; flush++) {
+      const queue = pushes.slice((flush * pushes.length) / flushes, ((flush + 1) * pushes.length) / flushes);
+      const send = async () => {
+        while (queue.length > 0) await post(pushUrl, queue.shift()!);
+      };
+      await Promise.all(Array.from({ length: senders }, send));
+      await timeRequest(flushUrl, "POST");
+    }
+  }
+
+  /** A second ingest, into an empty folder, while the queries run in a loop. */
+  async #readiness(): Promise<Rows> {
+    console.error(`${this.#name}: probing readiness under ingest and queries`);
+    const { queries } = this.#plan;
+    const server = await this.#subject.start({ folder: join(this.#storage.folder, "readiness") });
+    const probes: number[] = [];
+    let isIngesting = true;
+    const query = async () => {
+      for (let index = 0; isIngesting; index++)
+        await timeRequest(server.queryUrl(queries[index % queries.length]!));
+    };
+    const probe = async () => {
+      for (; isIngesting; await Bun.sleep(READY_INTERVAL_MS)) probes.push(await timeRequest(server.readyUrl));
+    };
+    await Promise.all([this.#ingest(server).finally(() => (isIngesting = false)), query(), probe()]);
+    await stopServer(server);
+    return { "/ready p99 ms": quantile(probes, 0.99), "/ready max ms": quantile(probes, 1) };
+  }
+
+  async #read(name: string, start: () => Promise<Server>, rows: Rows): Promise<Column> {
+    const { queries } = this.#plan;
+    const bucket = this.#bucket;
+    const answers: Answer[] = [];
+    let server = await start();
+    const pids = [...server.processes.values()].map(({ pid }) => pid);
+    await Promise.all(pids.map(idle));
+    rows["restart CPU ms"] = pids.reduce((sum, pid) => sum + cpuMs(pid), 0);
+    if (bucket) bucket.latencyMs = S3_LATENCY_MS;
+    for (const [index, query] of queries.entries()) {
+      if (index % 10 === 0) console.error(`${name}: query ${index + 1} of ${queries.length}`);
+      if (bucket) {
+        await stopServer(server);
+        server = await start();
+        await Bun.sleep(START_UP_MS);
+      }
+      answers.push(await this.#query(server, query));
+      for (const [role, { pid }] of server.processes) {
+        const row = `peak MB, ${role === "all" ? "reading" : role}`;
+        rows[row] = Math.max(rows[row] ?? 0, peakBytes(pid) / 2 ** 20);
+      }
+    }
+    if (bucket) bucket.latencyMs = 0;
+    await stopServer(server);
+    const summarize = (title: string, some: readonly Answer[]) => {
+      rows[`${title} ms`] = geometricMean(some.map(({ ms }) => ms));
+      if (bucket) rows[`${title} requests`] = geometricMean(some.map(({ requests }) => requests));
+    };
+    for (const family of new Set(queries.map((query) => query.family)))
+      summarize(family, answers.filter(({ query }) => query.family === family));
+    summarize("all queries", answers);
+    return { name, rows, answers };
+  }
+
+  async #query(server: Server, query: Query): Promise<Answer> {
+    const readsBefore = this.#bucket?.reads ?? 0;
+    const startMs = performance.now();
+    const response = await fetch(server.queryUrl(query), { headers: { "Accept-Encoding": "identity" } });
+    const body = await response.text();
+    const answer = { query, ms: performance.now() - startMs, requests: (this.#bucket?.reads ?? 0) - readsBefore };
+    if (!response.ok) return { ...answer, error: `${response.status} ${body.slice(0, 200)}` };
+    return this.#subject instanceof Lokits ? { ...answer, digest: digestAnswer(body) } : answer;
+  }
+
+  #storedMb(): number {
+    if (this.#bucket)
+      return [...this.#bucket.objects.values()].reduce((sum, { body }) => sum + body.length / 1e6, 0);
+    const { stdout } = Bun.spawnSync(["du", "-sb", join(this.#storage.folder, "bucket")]);
+    return Number.parseInt(stdout.toString(), 10) / 1e6;
+  }
+}
+
+async function timeRequest(url: string, method = "GET"): Promise<number> {
+  const startMs = performance.now();
+  const response = await fetch(url, { method });
+  if (!response.ok) throw new Error(`${url}: ${response.status} ${await response.text()}`);
+  await response.arrayBuffer();
+  return performance.now() - startMs;
+}

@@ -1,0 +1,31 @@
+/** Encodes a workload as snappy-compressed protobuf push bodies. */
+import { ProtoWriter } from "../../../core/bytes/proto.ts";
+import { snappyEncodeBlock } from "../../../core/compress/snappy.ts";
+import type { Entry } from "./workload.ts";
+
+/** Promtail's default batch size. */
+const BODY_BYTES = 1 << 20;
+
+export function* encodePushes(entries: Iterable<Entry>): Generator<Uint8Array<ArrayBuffer>> {
+  const streams = new Map<string, ProtoWriter>();
+  let size = 0;
+  const cut = () => {
+    const body = new ProtoWriter();
+    for (const stream of streams.values()) body.message(1, stream);
+    streams.clear();
+    size = 0;
+    return snappyEncodeBlock(body.take()).slice();
+  };
+  for (const { labels, seconds, nanos, line, metadata } of entries) {
+    const time = new ProtoWriter().int64(1, BigInt(seconds)).int64(2, BigInt(nanos));
+    const entry = new ProtoWriter().message(1, time).string(2, line);
+    for (const [name, value] of Object.entries(metadata))
+      entry.message(3, new ProtoWriter().string(1, name).string(2, value));
+    if (!streams.has(labels)) streams.set(labels, new ProtoWriter().string(1, labels));
+    const encoded = entry.take();
+    streams.get(labels)!.bytes(2, encoded);
+    size += encoded.length;
+    if (size > BODY_BYTES) yield cut();
+  }
+  if (size > 0) yield cut();
+}

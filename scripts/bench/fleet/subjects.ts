@@ -1,0 +1,168 @@
+/** The servers under measurement: a checkout of lokits, and VictoriaLogs. */
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { merged, type Settings } from "../../../cmd/testing/member-settings.ts";
+import { freePorts } from "../../services/free-port.ts";
+import { Child } from "../processes.ts";
+import { type Query, STEP_SECONDS } from "./queries.ts";
+
+const HOST = "127.0.0.1";
+const LINE_LIMIT = "1000";
+/** A querier needs an ingester in the ring, although all lines are stored. */
+const READ_ROLES = ["query-frontend", "querier", "ingester"];
+
+export interface Storage {
+  /** Holds the log, the WAL and, without S3, `bucket/`. */
+  readonly folder: string;
+  readonly s3Url?: string | undefined;
+}
+
+export interface Server {
+  /** By role. */
+  readonly processes: ReadonlyMap<string, Child>;
+  readonly readyUrl: string;
+  readonly pushUrl: string;
+  readonly flushUrl: string;
+  queryUrl(query: Query): string;
+}
+
+export interface Compaction {
+  readonly join: boolean;
+  readonly pack: boolean;
+}
+
+/** Returns the CPU milliseconds of all its processes, shutdown included. */
+export async function stopServer({ processes }: Server): Promise<number> {
+  const used = await Promise.all([...processes.values()].map((child) => child.stop()));
+  return used.reduce((sum, ms) => sum + ms);
+}
+
+export class VictoriaLogs {
+  readonly #program: string;
+
+  constructor(program: string) {
+    this.#program = program;
+  }
+
+  async start({ folder }: Storage): Promise<Server> {
+    mkdirSync(folder, { recursive: true });
+    const address = `${HOST}:${await freePorts(1)}`;
+    const url = `http://${address}`;
+    const child = new Child([this.#program, `-storageDataPath=${folder}/bucket`, `-httpListenAddr=${address}`, "-retentionPeriod=100y"], join(folder, "log"));
+    await child.ready(`${url}/health`);
+    return {
+      processes: new Map([["all", child]]),
+      readyUrl: `${url}/health`,
+      pushUrl: `${url}/insert/loki/api/v1/push`,
+      flushUrl: `${url}/internal/force_flush`,
+      queryUrl: ({ logql, logsql, start, end }) => {
+        const params = new URLSearchParams({ query: logsql, start: `${start}`, end: `${end}` });
+        if (logql.startsWith("{")) params.set("limit", LINE_LIMIT);
+        return `${url}/select/logsql/query?${params}`;
+      },
+    };
+  }
+}
+
+export class Lokits {
+  readonly #command: string[];
+  readonly #env: Record<string, string>;
+
+  private constructor(command: string[], env: Record<string, string>) {
+    this.#command = command;
+    this.#env = env;
+  }
+
+  /** Runs a checkout as its own launcher would. A stale bundle is rebuilt first. */
+  static async open(checkout = join(import.meta.dirname, "../../..")): Promise<Lokits> {
+    const launcher: typeof import("../../../cmd/program.mjs") = await import(join(checkout, "cmd/program.mjs"));
+    if (launcher.program().endsWith(".ts"))
+      Bun.spawnSync(["node", join(checkout, "scripts/bundle.mjs")], { stderr: "inherit" });
+    const command = [launcher.bun(), ...launcher.BUN_FLAGS, launcher.program()];
+    return new Lokits(command, launcher.SERVER_ENGINE);
+  }
+
+  async start(storage: Storage): Promise<Server> {
+    const port = await freePorts(2);
+    const child = this.#spawn(["serve"], storage.folder, baseSettings(storage, port), this.#env);
+    await child.ready(`http://${HOST}:${port}/ready`);
+    return lokitsServer(port, new Map([["all", child]]));
+  }
+
+  /** A frontend and a querier over what `start` has stored. */
+  async startCluster(storage: Storage): Promise<Server> {
+    const firstPort = await freePorts(3 * READ_ROLES.length);
+    const processes = new Map<string, Child>();
+    const starts = READ_ROLES.map((role, index) => {
+      const port = firstPort + 3 * index;
+      const folder = join(storage.folder, role);
+      const settings = merged(baseSettings(storage, port), {
+        target: role,
+        common: { path_prefix: folder, ring: { kvstore: { store: "memberlist" } } },
+        memberlist: {
+          bind_addr: [HOST],
+          bind_port: port + 2,
+          advertise_addr: HOST,
+          advertise_port: port + 2,
+          join_members: READ_ROLES.map((_, other) => `${HOST}:${firstPort + 3 * other + 2}`),
+        },
+        frontend_worker: { frontend_address: `${HOST}:${firstPort + 1}` },
+      });
+      const child = this.#spawn(["serve"], folder, settings, this.#env);
+      processes.set(role, child);
+      return child.ready(`http://${HOST}:${port}/ready`);
+    });
+    await Promise.all(starts);
+    return lokitsServer(firstPort, processes);
+  }
+
+  /** Merges the index and the segments. Returns the CPU milliseconds. */
+  async compact(storage: Storage, compaction: Compaction): Promise<number> {
+    const settings = merged(baseSettings(storage, 0), { compactor: { retention_delete_delay: "1s" } });
+    const args = ["compact"];
+    if (compaction.join) args.push("--join-after=1h");
+    if (compaction.pack) args.push("--pack-after=1h");
+    const firstMs = await this.#spawn(args, storage.folder, settings).wait();
+    // A second pass deletes the chunks that the first has replaced.
+    await Bun.sleep(2000);
+    return firstMs + (await this.#spawn(args, storage.folder, settings).wait());
+  }
+
+  #spawn(args: string[], folder: string, settings: Settings, env?: Record<string, string>): Child {
+    mkdirSync(folder, { recursive: true });
+    const file = join(folder, "config.yaml");
+    writeFileSync(file, JSON.stringify(settings));
+    return new Child([...this.#command, ...args, `--config.file=${file}`], join(folder, "log"), env);
+  }
+}
+
+function lokitsServer(port: number, processes: Server["processes"]): Server {
+  const url = `http://${HOST}:${port}`;
+  return {
+    processes,
+    readyUrl: `${url}/ready`,
+    pushUrl: `${url}/loki/api/v1/push`,
+    flushUrl: `${url}/flush`,
+    queryUrl: ({ logql: query, start, end, instant }) => {
+      if (instant) return `${url}/loki/api/v1/query?${new URLSearchParams({ query, time: `${end}` })}`;
+      const params = { query, start: `${start}`, end: `${end}`, step: `${STEP_SECONDS}`, limit: LINE_LIMIT };
+      return `${url}/loki/api/v1/query_range?${new URLSearchParams(params)}`;
+    },
+  };
+}
+
+/** Defaults, except that limits are lifted and results are not cached. */
+function baseSettings({ folder, s3Url }: Storage, port: number): Settings {
+  const s3 = { endpoint: s3Url, bucketnames: "logs", region: "us-east-1", access_key_id: "test", secret_access_key: "test", s3forcepathstyle: true, insecure: true };
+  const filesystem = { chunks_directory: `${folder}/bucket`, rules_directory: `${folder}/rules` };
+  return {
+    auth_enabled: false,
+    analytics: { reporting_enabled: false },
+    query_range: { cache_results: false },
+    server: { http_listen_address: HOST, http_listen_port: port, grpc_listen_address: HOST, grpc_listen_port: port + 1, log_level: "warn", http_server_write_timeout: "5m", grpc_server_max_recv_msg_size: 1e8, grpc_server_max_send_msg_size: 1e8 },
+    common: { instance_addr: HOST, path_prefix: folder, replication_factor: 1, ring: { kvstore: { store: "inmemory" } }, storage: s3Url ? { s3 } : { filesystem } },
+    ingester: { wal: { dir: `${folder}/wal`, flush_on_shutdown: true }, lifecycler: { min_ready_duration: "0s" } },
+    schema_config: { configs: [{ from: "2020-01-01", store: "tsdb", object_store: s3Url ? "s3" : "filesystem", schema: "v13", index: { prefix: "index_", period: "24h" } }] },
+    limits_config: { reject_old_samples: false, max_query_length: 0, query_timeout: "4m", max_query_series: 100_000, max_global_streams_per_user: 0, ingestion_rate_mb: 1000, ingestion_burst_size_mb: 1000, per_stream_rate_limit: "1GB", per_stream_rate_limit_burst: "1GB", allow_structured_metadata: true, shard_streams: { enabled: false } },
+  };
+}

@@ -1,0 +1,219 @@
+/**
+ * A cluster's logs: 40 services of very different volume, pods that come and go, and OpenTelemetry
+ * metadata on half of them. Words, field names and message templates all follow from the seed.
+ */
+import { Chance } from "../chance.ts";
+
+export const START_SECONDS = Date.UTC(2024, 0, 1) / 1000;
+/** Queries in each family. */
+export const DRAWS = 5;
+
+const FORMATS = ["json", "logfmt", "nested", "access", "text"] as const;
+export type Format = (typeof FORMATS)[number];
+
+export interface WorkloadOptions {
+  readonly seed: number;
+  readonly lines: number;
+  readonly days: number;
+}
+
+export interface Entry {
+  readonly labels: string;
+  readonly seconds: number;
+  readonly nanos: number;
+  readonly line: string;
+  readonly metadata: Readonly<Record<string, string>>;
+}
+
+export interface Service {
+  readonly name: string;
+  readonly namespace: string;
+  readonly format: Format;
+  readonly hasOtel: boolean;
+  readonly replicas: number;
+  readonly podSeconds: number;
+  /** The names of fields with few values, numbers, many values, rare values and a nested object. */
+  readonly fields: Readonly<Record<"few" | "number" | "many" | "rare" | "outer", string>>;
+  readonly message: () => string;
+  readonly kind: () => string;
+}
+
+interface Pod {
+  readonly labels: string;
+  readonly resource: Readonly<Record<string, string>>;
+}
+
+export class Workload {
+  readonly chance: Chance;
+  readonly spanSeconds: number;
+  readonly namespaces: readonly string[];
+  readonly services: readonly Service[];
+  /** These three are filled while `entries` runs, so that queries ask for what exists. */
+  readonly wordCounts = new Map<string, number>();
+  readonly requestIds: string[] = [];
+  readonly traceIds: string[] = [];
+  readonly #lines: number;
+  readonly #vocabulary: readonly string[];
+
+  constructor({ seed, lines, days }: WorkloadOptions) {
+    this.chance = new Chance(seed);
+    this.#lines = lines;
+    this.spanSeconds = days * 86_400;
+    this.#vocabulary = times(600, () => this.#word());
+    this.namespaces = times(5, () => this.#word());
+    this.services = times(40, (index) => this.#service(index));
+  }
+
+  *entries(): Generator<Entry> {
+    const pods = new Map<string, Pod>();
+    for (let index = 0; index < this.#lines; index++) {
+      const service = this.services[this.#zipf(40)]!;
+      const second = (this.spanSeconds * index) / this.#lines;
+      const ms = Math.floor((START_SECONDS + second) * 1000);
+      const key = `${service.name}/${this.#int(service.replicas)}/${Math.floor(second / service.podSeconds)}`;
+      const level = this.#level();
+      if (!pods.has(key)) pods.set(key, this.#pod(service));
+      const { labels, resource } = pods.get(key)!;
+      const id = this.#happens(0.4) ? this.#uuid() : undefined;
+      const trace = service.hasOtel && this.#happens(0.4) && { trace_id: this.#hex(32), span_id: this.#hex(16) };
+      const sampled = (DRAWS * index) / this.#lines - 0.5;
+      if (id && sampled > this.requestIds.length) this.requestIds.push(id);
+      if (trace && sampled > this.traceIds.length) this.traceIds.push(trace.trace_id);
+      yield {
+        labels,
+        line: this.#line(service, new Date(ms).toISOString(), level, id),
+        seconds: Math.floor(ms / 1000),
+        nanos: (ms % 1000) * 1e6 + this.#int(1e6),
+        metadata: { detected_level: level, ...(service.hasOtel && resource), ...trace },
+      };
+    }
+  }
+
+  #line(service: Service, time: string, level: string, id: string | undefined): string {
+    const { name, fields, message, kind } = service;
+    const values = () => ({
+      [fields.few]: kind(),
+      [fields.number]: Number(this.#millis()),
+      [fields.many]: `u${this.#zipf(5000)}`,
+    });
+    switch (this.#happens(0.02) ? "text" : service.format) {
+      case "json":
+        return JSON.stringify({ time, level, msg: message(), ...values(), request_id: id, ...(this.#happens(0.2) && { [fields.rare]: this.#ip() }) });
+      case "nested":
+        return JSON.stringify({ "@timestamp": time, level, message: message(), [fields.outer]: values(), host: { name, ip: this.#ip() }, id });
+      case "logfmt":
+        return [
+          `ts=${time} level=${level} caller=${kind()}.go:${this.#zipf(300)}`,
+          ` msg=${JSON.stringify(message())} ${fields.few}=${kind()}`,
+          this.#happens(0.8) ? ` ${fields.number}=${this.#millis()}ms` : "",
+          id ? ` req=${id}` : "",
+        ].join("");
+      case "access":
+        return [
+          `${this.#ip()} - - [${time}]`,
+          `"${this.chance.of(["GET", "GET", "POST"])} /${kind()}/${this.#zipf(9000)} HTTP/1.1"`,
+          [200, 200, 200, 204, 304, 404, 499, 502][this.#zipf(8)],
+          `${this.#zipf(90_000)} "-" "${kind()}/1.${this.#zipf(9)} (X11; Linux x86_64)"`,
+          `${this.#millis()} ${id ?? "-"}`,
+        ].join(" ");
+      case "text": {
+        const frame = () => `\n\tat org.${name}.${kind()}(${kind()}.java:${this.#zipf(400)})`;
+        return [
+          `${time} ${level.toUpperCase()} [worker-${this.#int(16)}] org.${name}.${kind()} - ${message()}`,
+          id ? ` (${id})` : "",
+          ...times(level === "error" ? 4 + this.#int(12) : 0, frame),
+        ].join("");
+      }
+    }
+  }
+
+  #service(index: number): Service {
+    const templates = times(40, () => this.#template());
+    const kinds = times(4 + this.#int(12), () => this.#word());
+    return {
+      name: this.#word(),
+      namespace: this.namespaces[(index + Math.floor(index / 5)) % 5]!,
+      format: FORMATS[index % 5]!,
+      hasOtel: index % 2 === 0,
+      replicas: 2 + this.#int(12),
+      podSeconds: 3600 * (3 + this.#int(20)),
+      fields: { few: this.#word(), number: this.#word(), many: this.#word(), rare: this.#word(), outer: this.#word() },
+      message: () => templates[this.#zipf(40)]!(),
+      kind: () => kinds[this.#zipf(kinds.length)]!,
+    };
+  }
+
+  #template(): () => string {
+    const words = times(3 + this.#int(6), () => this.#vocabulary[this.#zipf(600)]!);
+    const variable = this.chance.of([
+      () => "",
+      () => "",
+      () => ` ${this.#int(1e4)}`,
+      () => ` ${this.#ip()}`,
+      () => ` "${this.#vocabulary[this.#int(9)]}"`,
+    ]);
+    const sentence = words.join(" ").replace(/^./, (first) => first.toUpperCase());
+    return () => {
+      this.wordCounts.set(words[1]!, (this.wordCounts.get(words[1]!) ?? 0) + 1);
+      return sentence + variable();
+    };
+  }
+
+  #pod({ name, namespace }: Service): Pod {
+    return {
+      labels: `{cluster="prod", namespace="${namespace}", pod="${name}-${this.#hex(9)}", service_name="${name}"}`,
+      resource: {
+        k8s_node_name: `node-${this.#int(30)}`,
+        k8s_pod_uid: this.#uuid(),
+        service_version: `1.${this.#int(40)}.0`,
+        telemetry_sdk_language: "go",
+      },
+    };
+  }
+
+  #level(): string {
+    const draw = this.chance.next();
+    if (draw < 0.75) return "info";
+    if (draw < 0.9) return "debug";
+    return draw < 0.97 ? "warn" : "error";
+  }
+
+  #word(): string {
+    const syllable = () => "bcdfghklmnprstvz"[this.#int(16)]! + "aeiou"[this.#int(5)]!;
+    return times(3 + this.#int(2), syllable).join("");
+  }
+
+  #hex(digits: number): string {
+    let text = "";
+    while (text.length < digits) text += this.#int(2 ** 32).toString(16).padStart(8, "0");
+    return text.slice(0, digits);
+  }
+
+  #uuid(): string {
+    return [8, 4, 4, 4, 12].map((digits) => this.#hex(digits)).join("-");
+  }
+
+  #ip(): string {
+    return `10.${this.#zipf(8)}.${this.#zipf(40)}.${this.#int(254) + 1}`;
+  }
+
+  #millis(): string {
+    return (Math.exp(this.chance.next() * 8) / 3).toFixed(2);
+  }
+
+  #happens(probability: number): boolean {
+    return this.chance.next() < probability;
+  }
+
+  #int(bound: number): number {
+    return this.chance.int(0, bound - 1);
+  }
+
+  #zipf(bound: number): number {
+    return Math.floor((bound + 1) ** this.chance.next()) - 1;
+  }
+}
+
+function times<T>(length: number, make: (index: number) => T): T[] {
+  return Array.from({ length }, (_, index) => make(index));
+}

@@ -1,0 +1,77 @@
+/** Starts and measures the processes of a benchmark. Linux only. */
+import { closeSync, openSync, readFileSync } from "node:fs";
+import type { Subprocess } from "bun";
+
+const READY_TIMEOUT_MS = 120_000;
+const IDLE_TIMEOUT_MS = 900_000;
+const IDLE_WINDOW_MS = 3000;
+
+const running = new Set<Subprocess>();
+process.on("exit", () => {
+  for (const child of running) child.kill("SIGKILL");
+});
+
+/** A child that logs to a file and does not outlive this process. */
+export class Child {
+  readonly #process: Subprocess;
+  readonly #logFile: string;
+
+  constructor(command: string[], logFile: string, env: Record<string, string> = {}) {
+    const log = openSync(logFile, "a");
+    this.#logFile = logFile;
+    this.#process = Bun.spawn(command, {
+      stdio: ["ignore", log, log],
+      env: { ...env, ...process.env },
+      onExit: (child) => void running.delete(child),
+    });
+    running.add(this.#process);
+    closeSync(log);
+  }
+
+  get pid(): number {
+    return this.#process.pid;
+  }
+
+  async ready(url: string): Promise<void> {
+    const deadline = performance.now() + READY_TIMEOUT_MS;
+    while (!(await fetch(url).catch(() => undefined))?.ok) {
+      if (!running.has(this.#process) || performance.now() > deadline)
+        throw new Error(`${url} is not ready: see ${this.#logFile}`);
+      await Bun.sleep(100);
+    }
+  }
+
+  /** Waits for a successful exit. Returns the CPU milliseconds of the process's whole life. */
+  async wait(): Promise<number> {
+    const code = await this.#process.exited;
+    if (code !== 0) throw new Error(`exit code ${code}: see ${this.#logFile}`);
+    return Number(this.#process.resourceUsage()!.cpuTime.total) / 1000;
+  }
+
+  stop(): Promise<number> {
+    this.#process.kill();
+    return this.wait();
+  }
+}
+
+/** User and system time so far. */
+export function cpuMs(pid: number): number {
+  const fields = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ")[1]!.split(" ");
+  return (Number(fields[11]) + Number(fields[12])) * 10;
+}
+
+/** Peak resident memory. */
+export function peakBytes(pid: number): number {
+  const status = readFileSync(`/proc/${pid}/status`, "utf8");
+  return Number(/VmHWM:\s+(\d+)/.exec(status)![1]) * 1024;
+}
+
+/** Waits until a process has used less than a twentieth of a core for some seconds. */
+export async function idle(pid: number): Promise<void> {
+  for (let waitedMs = 0; waitedMs < IDLE_TIMEOUT_MS; waitedMs += IDLE_WINDOW_MS) {
+    const before = cpuMs(pid);
+    await Bun.sleep(IDLE_WINDOW_MS);
+    if (cpuMs(pid) - before < IDLE_WINDOW_MS / 20) return;
+  }
+  throw new Error(`process ${pid} is still busy after ${IDLE_TIMEOUT_MS / 1000} s`);
+}

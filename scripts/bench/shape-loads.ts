@@ -1,0 +1,105 @@
+/** Loads that are large in one way each, as pushes in JSON. `size` times a shape has `size` times its bytes. */
+
+type Texts = Readonly<Record<string, string>>;
+
+export interface ShapedLine {
+  /** Nanoseconds after the first. */
+  readonly at?: number;
+  /** Beside `app`. */
+  readonly labels?: Texts;
+  readonly line?: string;
+  readonly metadata?: Texts;
+}
+
+export interface Shape {
+  /** So many for each of `size`; or so many at any size, where each line grows. */
+  readonly lines: number | { readonly fixed: number };
+  /** A stream comes in the push once for each of its lines. */
+  readonly isScattered?: boolean;
+  line(index: number, size: number): ShapedLine;
+}
+
+const LINES = 5000;
+const APART_NS = 1_000_000;
+
+/** Looks like chance, and is another for each number. */
+const id = (index: number) => (Math.imul(index + 1, 0x9e3779b1) >>> 0).toString(16);
+/** The same without digits. */
+const word = (index: number) => id(index).replace(/\d/g, (digit) => "ghijklmnop"[Number(digit)]!);
+const many = <T>(count: number, of: (index: number) => T) =>
+  Array.from({ length: count }, (_, index) => of(index));
+const keyed = (count: number, from = 0): Texts =>
+  Object.fromEntries(many(count, (key) => [`k${from + key}`, id(key)]));
+const logfmt = (fields: Texts) =>
+  Object.entries(fields)
+    .map((pair) => pair.join("="))
+    .join(" ");
+const trace = (index: number) => ({ trace_id: id(index) });
+const stream = (index: number) => ({ pod: id(index) });
+
+export const SHAPES: Readonly<Record<string, Shape>> = {
+  plain: { lines: LINES, line: () => ({}) },
+  traces: { lines: LINES, line: (index) => ({ metadata: trace(index) }) },
+  streams: { lines: LINES / 10, line: (index) => ({ labels: stream(index) }) },
+  "streams-with-traces": {
+    lines: LINES,
+    line: (index, size) => ({ labels: stream(index % (250 * size)), metadata: trace(index) }),
+  },
+  "label-names": { lines: LINES / 10, line: (index) => ({ labels: keyed(1, index) }) },
+  "metadata-names": { lines: LINES, line: (index) => ({ metadata: keyed(1, index) }) },
+  "wide-metadata": { lines: { fixed: 500 }, line: (_, size) => ({ metadata: keyed(12 * size) }) },
+  "json-keys": { lines: LINES, line: (index) => ({ line: JSON.stringify(keyed(2, 2 * index)) }) },
+  "logfmt-keys": { lines: LINES, line: (index) => ({ line: logfmt(keyed(2, 2 * index)) }) },
+  "wide-json": {
+    lines: { fixed: 20 },
+    line: (_, size) => ({ line: JSON.stringify(keyed(1000 * size)) }),
+  },
+  "wide-logfmt": {
+    lines: { fixed: 20 },
+    line: (_, size) => ({ line: logfmt(keyed(1000 * size)) }),
+  },
+  "deep-json": {
+    lines: { fixed: 20 },
+    line: (_, size) => ({ line: `${'{"a":'.repeat(500 * size)}1${"}".repeat(500 * size)}` }),
+  },
+  "long-lines": {
+    lines: { fixed: 20 },
+    line: (index, size) => ({ line: many(2500 * size, (at) => word(index + at)).join(" ") }),
+  },
+  "unlike-lines": {
+    lines: LINES,
+    line: (index) => ({ line: many(6, (at) => word(6 * index + at)).join(" ") }),
+  },
+  "empty-lines": { lines: 4 * LINES, line: () => ({ line: "" }) },
+  "one-moment": { lines: LINES, line: () => ({ at: 0 }) },
+  "one-moment-traces": {
+    lines: LINES,
+    line: (index) => ({ at: 0, line: "same", metadata: trace(index) }),
+  },
+  "one-moment-streams": { lines: LINES / 10, line: (index) => ({ at: 0, labels: stream(index) }) },
+  repeats: { lines: LINES, line: (index) => ({ at: index % 2, line: "same" }) },
+  backward: { lines: LINES, line: (index, size) => ({ at: (LINES * size - index) * APART_NS }) },
+  shuffled: {
+    lines: LINES,
+    line: (index, size) => ({
+      at: ((index * 7919) % (LINES * size)) * APART_NS,
+      metadata: trace(index),
+    }),
+  },
+  scattered: { lines: LINES, isScattered: true, line: (index) => ({ metadata: trace(index) }) },
+};
+
+/** The body of one push, with its first line at `fromMs`. */
+export function bodyOf(shape: Shape, size: number, fromMs: number): string {
+  const count = typeof shape.lines === "number" ? size * shape.lines : shape.lines.fixed;
+  const streams = new Map<string, { stream: Texts; values: unknown[] }>();
+  for (let index = 0; index < count; index++) {
+    const usual = `level=info msg="order shipped" took=${index % 977}ms user=${id(index)}`;
+    const { at = index * APART_NS, labels, line = usual, metadata } = shape.line(index, size);
+    const key = shape.isScattered ? `${index}` : JSON.stringify(labels ?? {});
+    if (!streams.has(key)) streams.set(key, { stream: { app: "a", ...labels }, values: [] });
+    const time = `${BigInt(fromMs) * 1_000_000n + BigInt(at)}`;
+    streams.get(key)!.values.push(metadata === undefined ? [time, line] : [time, line, metadata]);
+  }
+  return JSON.stringify({ streams: [...streams.values()] });
+}

@@ -1,0 +1,16 @@
+/** Summaries of measurements. */
+
+export function quantile(values: readonly number[], fraction: number): number {
+  const index = Math.min(values.length - 1, Math.floor(fraction * values.length));
+  return values.toSorted((a, b) => a - b)[index] ?? Number.NaN;
+}
+
+export function median(values: readonly number[]): number {
+  return quantile(values, 0.5);
+}
+
+/** Values below 1 count as 1, so that a zero does not decide the mean. */
+export function geometricMean(values: readonly number[]): number {
+  const sum = values.reduce((total, value) => total + Math.log(Math.max(value, 1)), 0);
+  return Math.exp(sum / values.length);
+}
