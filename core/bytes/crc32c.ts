@@ -3,15 +3,15 @@
  * of 256 (slicing). The loop is there twice: as a WebAssembly kernel for what is long, at about
  * twice the speed, and as plain code for what is short and for runtimes that compile no WebAssembly.
  */
-import { FOLD_FUNCTION, FOLD_REACH } from "./crc32c-fold.ts";
-import { startKernel } from "./wat.ts";
+import { CRC32C_WASM, FOLD_REACH } from "./kernels.gen.ts";
+import { startKernel } from "./kernel.ts";
 
 const POLYNOMIAL = 0x82f63b78;
 const TABLES = makeTables(16);
 
 /** Below this, copying into the kernel costs more than the kernel saves. */
 const KERNEL_SIZE_MIN = 256;
-/** From this size on bytes are folded first (crc32c-fold.ts). */
+/** From this size on bytes are folded first (scripts/wasm/crc32c-fold.ts). */
 const FOLD_SIZE_MIN = 3 * FOLD_REACH;
 
 /** CRC-32C of bytes[start, end). `seed` is the CRC of what came before, 0 for nothing. */
@@ -61,51 +61,12 @@ export function crc32cPlain(bytes: Uint8Array, start = 0, end = bytes.length, se
 /** Bytes that the tables of the kernel function take at the start of its module's memory. */
 export const CRC32C_TABLES_SIZE = 16 * 1024;
 
-/** Puts the tables where `CRC32C_FUNCTION` looks for them. */
+/** Puts the tables where the kernel looks for them. */
 export function installCrc32cTables(memory: Uint8Array): void {
   const words = new Int32Array(memory.buffer, memory.byteOffset, CRC32C_TABLES_SIZE / 4);
   TABLES.forEach((table, index) => {
     words.set(table, index * 256);
   });
-}
-
-/** `crc32c(at, end, crc)` in WebAssembly text, for any module with the tables at the start of its memory. */
-export const CRC32C_FUNCTION = `
-(func $crc32c (export "crc32c") (param $at i32) (param $end i32) (param $crc i32) (result i32)
-  (local $last i32)
-  (local.set $last (i32.sub (local.get $end) (i32.const 15)))
-  (local.set $crc (i32.xor (local.get $crc) (i32.const -1)))
-  (block $tail (loop $sixteen
-    (br_if $tail (i32.ge_s (local.get $at) (local.get $last)))
-    (local.set $crc (i32.xor (local.get $crc) (i32.load (local.get $at))))
-    (local.set $crc ${xorOf(Array.from({ length: 16 }, (_, index) => lookUp(index)))})
-    (local.set $at (i32.add (local.get $at) (i32.const 16)))
-    (br $sixteen)))
-  (block $done (loop $one
-    (br_if $done (i32.ge_u (local.get $at) (local.get $end)))
-    (local.set $crc (i32.xor
-      (i32.load (i32.shl
-        (i32.and (i32.xor (local.get $crc) (i32.load8_u (local.get $at))) (i32.const 255))
-        (i32.const 2)))
-      (i32.shr_u (local.get $crc) (i32.const 8))))
-    (local.set $at (i32.add (local.get $at) (i32.const 1)))
-    (br $one)))
-  (i32.xor (local.get $crc) (i32.const -1)))`;
-
-/** The table entry of byte `index` of sixteen. The first four bytes are in $crc already. */
-function lookUp(index: number): string {
-  const byte =
-    index < 4
-      ? `(i32.and (i32.shr_u (local.get $crc) (i32.const ${8 * index})) (i32.const 255))`
-      : `(i32.load8_u offset=${index} (local.get $at))`;
-  return `(i32.load offset=${(15 - index) * 1024} (i32.shl ${byte} (i32.const 2)))`;
-}
-
-/** A balanced tree, so that no exclusive or waits for the one before. */
-function xorOf(terms: string[]): string {
-  if (terms.length === 1) return terms[0]!;
-  const half = terms.length / 2;
-  return `(i32.xor ${xorOf(terms.slice(0, half))} ${xorOf(terms.slice(half))})`;
 }
 
 interface CrcKernel {
@@ -123,7 +84,7 @@ let kernel: CrcKernel | null | undefined;
 
 function startCrc(): CrcKernel | undefined {
   const started = startKernel(
-    `(module (memory (export "memory") 1) ${CRC32C_FUNCTION} ${FOLD_FUNCTION})`,
+    CRC32C_WASM,
   );
   if (started === undefined) return undefined;
   const memory = new Uint8Array((started["memory"] as WebAssembly.Memory).buffer);

@@ -17,10 +17,10 @@
  *
  *   memory:  crc tables 16 KiB | tags 2 KiB | hash table 32 KiB | input, SLOP, output, SLOP
  */
-import { CRC32C_FUNCTION, installCrc32cTables } from "../bytes/crc32c.ts";
-import { startKernel } from "../bytes/wat.ts";
-import { DECODE, installTags, TAGS_END } from "./snappy-decode.ts";
-import { ENCODE } from "./snappy-encode.ts";
+import { viewOf } from "../bytes/copy.ts";
+import { CRC32C_TABLES_SIZE, installCrc32cTables } from "../bytes/crc32c.ts";
+import { startKernel } from "../bytes/kernel.ts";
+import { SNAPPY_WASM } from "../bytes/kernels.gen.ts";
 
 export interface SnappyKernel {
   /** Decodes the elements in [at, end) to exactly [out, outEnd). False when the input is damaged. */
@@ -31,6 +31,29 @@ export interface SnappyKernel {
   crc32c(at: number, end: number): number;
   /** The memory, long enough to hold `size` bytes at `INPUT`. Views from before are void. */
   reserve(size: number): Uint8Array;
+}
+
+/**
+ * What a first byte says, in eight bytes for each: the size of its element, the bytes that it takes of the input, a mask for the
+ * two behind the tag, and what is added to those to make the offset.
+ */
+export const TAGS = CRC32C_TABLES_SIZE;
+const TAGS_END = TAGS + 8 * 256;
+
+/** A literal has its size for an offset, which passes for one; a tag that is not usual has 0, which does not. */
+function installTags(memory: Uint8Array): void {
+  const view = viewOf(memory);
+  for (let tag = 0; tag < 256; tag++) {
+    const size = (tag >> 2) + 1;
+    const kinds = [
+      [size, size + 1, 0, size > 60 ? 0 : size],
+      [((tag >> 2) & 7) + 4, 2, 0xff, (tag >> 5) << 8],
+      [size, 3, 0xffff, 0],
+      [size, 5, 0, 0],
+    ];
+    for (const [field, value] of kinds[tag & 3]!.entries())
+      view.setUint16(TAGS + 8 * tag + 2 * field, value, true);
+  }
 }
 
 const HASH_TABLE = TAGS_END;
@@ -66,7 +89,7 @@ interface Exports {
 }
 
 function start(): SnappyKernel | undefined {
-  const started = startKernel(MODULE) as Exports | undefined;
+  const started = startKernel(SNAPPY_WASM) as Exports | undefined;
   if (started === undefined) return undefined;
   const { memory, decode, encode, crc32c } = started;
   let bytes = new Uint8Array(memory.buffer);
@@ -98,5 +121,3 @@ function hashBits(size: number): number {
   return bits;
 }
 
-const MODULE = `(module (memory (export "memory") 1)
-  ${CRC32C_FUNCTION} ${DECODE} ${ENCODE})`;

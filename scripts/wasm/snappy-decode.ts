@@ -1,6 +1,5 @@
 /** The loop of snappy-kernel.ts that decodes, in WebAssembly text. Elements are drawn there. */
-import { viewOf } from "../bytes/copy.ts";
-import { CRC32C_TABLES_SIZE } from "../bytes/crc32c.ts";
+import { TAGS } from "../../core/compress/snappy-kernel.ts";
 
 /** Copies $from.. to $out.. up to $copyEnd, 16 bytes a turn; leaves $out anywhere past the end. */
 export const COPY_16 = `
@@ -26,29 +25,6 @@ const COPY_REPEATED = `
 
 /** No copy is longer, nor a literal without bytes of length together with its tag. */
 const USUAL_MAX = 64;
-
-/**
- * What a first byte says, in eight bytes for each: the size of its element, the bytes that it takes of the input, a mask for the
- * two behind the tag, and what is added to those to make the offset.
- */
-const TAGS = CRC32C_TABLES_SIZE;
-export const TAGS_END = TAGS + 8 * 256;
-
-/** A literal has its size for an offset, which passes for one; a tag that is not usual has 0, which does not. */
-export function installTags(memory: Uint8Array): void {
-  const view = viewOf(memory);
-  for (let tag = 0; tag < 256; tag++) {
-    const size = (tag >> 2) + 1;
-    const kinds = [
-      [size, size + 1, 0, size > 60 ? 0 : size],
-      [((tag >> 2) & 7) + 4, 2, 0xff, (tag >> 5) << 8],
-      [size, 3, 0xffff, 0],
-      [size, 5, 0, 0],
-    ];
-    for (const [field, value] of kinds[tag & 3]!.entries())
-      view.setUint16(TAGS + 8 * tag + 2 * field, value, true);
-  }
-}
 
 const told = (field: number) => `(i32.load16_u offset=${TAGS + 2 * field} (local.get $entry))`;
 const [SIZE, TAKEN, MASK, ADDED] = [0, 1, 2, 3].map(told);

@@ -1,0 +1,38 @@
+/** Folded bytes have the checksum that the tables give. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { crc32c, crc32cPlain } from "./crc32c.ts";
+import { startKernel } from "./kernel.ts";
+import { CRC32C_WASM, SNAPPY_WASM } from "./kernels.gen.ts";
+
+const bytes = new Uint8Array(150_000).map((_, at) => Math.imul(at * at + 1, 0x9e3779b1) >>> 24);
+
+test("at every size around the first that is folded, and over several windows", () => {
+  const before = bytes.slice();
+  for (let size = 2400; size < bytes.length - 7; size += size < 2700 ? 1 : 997) {
+    const [start, seed] = [size % 7, size % 2 === 0 ? 0 : crc32cPlain(bytes, 0, size % 100)];
+    const end = start + size;
+    assert.equal(crc32c(bytes, start, end, seed), crc32cPlain(bytes, start, end, seed), `${size}`);
+  }
+  assert.deepEqual(bytes, before);
+});
+
+test("crc32c() and crc32cPlain() agree at every length, offset and seed", () => {
+  const bytes = Uint8Array.from({ length: 70_000 }, (_, index) => (index * 7919) >> 3);
+  for (const size of [0, 1, 15, 16, 17, 511, 512, 513, 1000, 49_151, 49_152, 49_153, 69_990]) {
+    for (const [start, seed] of [
+      [0, 0],
+      [3, 0],
+      [10, 0x9abcdef0],
+    ] as const) {
+      const [fast, plain] = [crc32c, crc32cPlain].map((f) => f(bytes, start, start + size, seed));
+      assert.equal(fast, plain, `${size} bytes from ${start}`);
+    }
+  }
+});
+
+test("the kernels start on this runtime, and one that does not compile is no error", () => {
+assert.equal(typeof startKernel(CRC32C_WASM)?.["fold"], "function");
+assert.equal(typeof startKernel(SNAPPY_WASM)?.["decode"], "function");
+assert.equal(startKernel("AAAA"), undefined);
+});
