@@ -12,7 +12,8 @@ const BODY_BYTES = 1 << 20;
 const TRIES = 50;
 
 export async function postCorpus(url: string): Promise<void> {
-for (const batch of batches(corpus(LOAD))) await post(url, snappyEncodeBlock(pushBody(batch)).slice());
+  for (const batch of batches(corpus(LOAD)))
+    await post(url, snappyEncodeBlock(pushBody(batch)).slice());
 }
 
 function* batches(entries: Iterable<CorpusEntry>): Generator<readonly CorpusEntry[]> {

@@ -10,11 +10,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { cpuMs, idle, peakBytes } from "./processes.ts";
+import { NO_RATE_LIMITS, startSoaked } from "./soaked-server.ts";
 import { median } from "./statistics.ts";
 import { stolenMeter, stolenText } from "./stolen.ts";
-import { cpuMs, idle, peakBytes } from "./processes.ts";
 import { tracedBody, traceIdOf } from "./traced-records.ts";
-import { NO_RATE_LIMITS, startSoaked } from "./soaked-server.ts";
 
 const { values } = parseArgs({ options: { records: { type: "string", default: "400000" } } });
 const [BODY_RECORDS, CONNECTIONS, RUNS] = [4000, 2, 5];

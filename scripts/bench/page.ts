@@ -10,7 +10,6 @@ import { openBrowser, openPage } from "../../cmd/page/testing/browser.ts";
 import { push, startPageServer, streamOf } from "../../cmd/page/testing/shop-server.ts";
 import { User } from "../../cmd/page/testing/user.ts";
 import { pageWeights } from "../../cmd/page/testing/weights.ts";
-import { median } from "./statistics.ts";
 import {
   firstPaintMs,
   inputMs,
@@ -19,6 +18,7 @@ import {
   scrollFrames,
   yardstickMs,
 } from "./page-probes.ts";
+import { median } from "./statistics.ts";
 
 const { values } = parseArgs({ options: { live: { type: "string", default: "200000" } } });
 const LINES = 100_000;

@@ -30,7 +30,8 @@ const { values, positionals } = parseArgs({
   },
 });
 const [query] = positionals;
-if (query === undefined || values.store === undefined) throw new Error("a query and --store are required");
+if (query === undefined || values.store === undefined)
+  throw new Error("a query and --store are required");
 
 const place = { store: values.store, config: undefined, journal: SILENT, mustExist: true };
 const buckets = await openBuckets(place);

@@ -6,7 +6,7 @@
  * Groups are spread over the 48 pods, each with thresholds of its own. With --distinct every rule also has a filter of its
  * own, so that no two need the same number.
  */
-import { renameSync, readFileSync } from "node:fs";
+import { readFileSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
@@ -30,9 +30,9 @@ const PODS = [...new Set([...corpus({ ...LOAD, lines: 5000 })].map(({ labels }) 
 await inFolder((cwd) =>
   withHook(async ({ url, requests }) => {
     const writer = await (await Lokits.open()).start({ folder: join(cwd, "writer") });
-await postCorpus(writer.pushUrl);
-await stopServer(writer);
-renameSync(join(cwd, "writer/bucket"), join(cwd, "chunks"));
+    await postCorpus(writer.pushUrl);
+    await stopServer(writer);
+    renameSync(join(cwd, "writer/bucket"), join(cwd, "chunks"));
     const file = writeJson(join(cwd, "lokits.yaml"), {
       ...settingsIn(cwd),
       // The rules look at the middle of the load.

@@ -12,9 +12,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { ASKINGS } from "./shape-questions.ts";
-import { bodyOf, SHAPES, type Shape } from "./shape-loads.ts";
 import { peakBytes } from "./processes.ts";
+import { bodyOf, SHAPES, type Shape } from "./shape-loads.ts";
+import { ASKINGS } from "./shape-questions.ts";
 import { NO_RATE_LIMITS, type SoakedServer, startSoaked } from "./soaked-server.ts";
 
 interface Step {

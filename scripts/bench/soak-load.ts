@@ -17,10 +17,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { Worker } from "node:worker_threads";
-import { stolenMeter, stolenText } from "./stolen.ts";
 import type { Asked } from "./soak-asker.ts";
 import { bodyAt, makeBodies } from "./soak-bodies.ts";
 import { judgeGrowth, mean, quantile, spread, startIdle, startSoaked } from "./soaked-server.ts";
+import { stolenMeter, stolenText } from "./stolen.ts";
 
 const { values } = parseArgs({ options: { seconds: { type: "string", default: "1800" } } });
 const seconds = Number(values.seconds);

@@ -37,7 +37,11 @@ export async function startSoaked(
   addressKib = "unlimited",
 ): Promise<SoakedServer> {
   const root = resolve(import.meta.dirname, "../..");
-  const program = ["--preload", join(root, "scripts/bench/soak-watch.ts"), join(root, "cmd/lokits.ts")];
+  const program = [
+    "--preload",
+    join(root, "scripts/bench/soak-watch.ts"),
+    join(root, "cmd/lokits.ts"),
+  ];
   const limited = ["-c", `ulimit -v ${addressKib}; exec "$@"`, "sh", process.execPath];
   const child = spawn("sh", [...limited, ...program, "serve", ...flags], {
     cwd,

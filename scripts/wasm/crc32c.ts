@@ -38,4 +38,3 @@ function xorOf(terms: string[]): string {
   const half = terms.length / 2;
   return `(i32.xor ${xorOf(terms.slice(0, half))} ${xorOf(terms.slice(half))})`;
 }
-

@@ -20,17 +20,31 @@ test("searched ids occur once, and absent ones never", () => {
   const { entries, queries } = generate(3);
   const text = JSON.stringify(entries);
   const counts = (name: string) =>
-    queries.filter(({ family }) => family === name).map(({ logql }) => text.split(logql.split('"').at(-2)!).length - 1).join("");
-  assert.deepEqual(["id_in_line", "id_in_metadata", "absent_id"].map(counts), ["11111", "11111", "00000"]);
+    queries
+      .filter(({ family }) => family === name)
+      .map(({ logql }) => text.split(logql.split('"').at(-2)!).length - 1)
+      .join("");
+  assert.deepEqual(["id_in_line", "id_in_metadata", "absent_id"].map(counts), [
+    "11111",
+    "11111",
+    "00000",
+  ]);
 });
 
 test("the report has ratios and names the column whose answer differs", () => {
   const query = generate(1).queries[0]!;
   const column = (name: string, ms: number, sample: string): Column => {
     const body = JSON.stringify({ data: { result: [{ metric: {}, values: [[1, sample]] }] } });
-    return { name, rows: { ms }, answers: [{ query, ms, requests: 0, digest: digestAnswer(body) }] };
+    return {
+      name,
+      rows: { ms },
+      answers: [{ query, ms, requests: 0, digest: digestAnswer(body) }],
+    };
   };
   const columns = [column("a", 300, "1"), column("b", 200, "1.00000001"), column("c", 600, "2")];
   assert.match(formatTable(columns), /\| ms \| 300 \| 200 \(×1.50\) \| 600 \(×0.50\) \|/);
-  assert.deepEqual([...findProblems(columns)].map((problem) => problem[0]), ["c"]);
+  assert.deepEqual(
+    [...findProblems(columns)].map((problem) => problem[0]),
+    ["c"],
+  );
 });

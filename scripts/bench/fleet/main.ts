@@ -38,7 +38,25 @@ const PEER_MODULE = "github.com/VictoriaMetrics/VictoriaLogs/app/victoria-logs@v
 
 const text = { type: "string" } as const;
 const toggle = { type: "boolean", default: false } as const;
-const options = { seed: text, days: text, lines: text, draws: text, only: text, baseline: text, peer: text, out: text, s3: toggle, compact: toggle, join: toggle, pack: toggle, cluster: toggle, ready: toggle, "no-peer": toggle, keep: toggle, help: toggle };
+const options = {
+  seed: text,
+  days: text,
+  lines: text,
+  draws: text,
+  only: text,
+  baseline: text,
+  peer: text,
+  out: text,
+  s3: toggle,
+  compact: toggle,
+  join: toggle,
+  pack: toggle,
+  cluster: toggle,
+  ready: toggle,
+  "no-peer": toggle,
+  keep: toggle,
+  help: toggle,
+};
 const flags = parseFlags();
 if (flags.help) {
   console.log(USAGE);
@@ -60,7 +78,8 @@ const stolen = stolenMeter();
 const columns: Column[] = [];
 
 await measure("lokits", lokits, plan);
-if (baseline) await measure("baseline", baseline, { ...plan, compaction: undefined, cluster: false });
+if (baseline)
+  await measure("baseline", baseline, { ...plan, compaction: undefined, cluster: false });
 if (peer) await measure("VictoriaLogs", peer, plan);
 
 console.log(`Seed ${seed}, ${lines} lines, ${days} d; ${stolenText(stolen())}.`);
@@ -104,7 +123,9 @@ function findPeer(): VictoriaLogs | undefined {
   const program = Bun.which(flags.peer ?? "victoria-logs");
   if (program !== null) return new VictoriaLogs(program);
   if (flags.peer !== undefined) refuse(`${flags.peer} is not an executable`);
-  console.error(`Running without a peer. To get one, put this on the PATH:\ngo install ${PEER_MODULE}`);
+  console.error(
+    `Running without a peer. To get one, put this on the PATH:\ngo install ${PEER_MODULE}`,
+  );
   return undefined;
 }
 
@@ -116,9 +137,14 @@ function parseFlags() {
   }
 }
 
-function integerFlag(name: "seed" | "days" | "lines" | "draws", fallback: number, max: number): number {
+function integerFlag(
+  name: "seed" | "days" | "lines" | "draws",
+  fallback: number,
+  max: number,
+): number {
   const value = Number(flags[name] ?? fallback);
-  if (!Number.isInteger(value) || value < 1 || value > max) refuse(`--${name} must be an integer from 1 to ${max}`);
+  if (!Number.isInteger(value) || value < 1 || value > max)
+    refuse(`--${name} must be an integer from 1 to ${max}`);
   return value;
 }
 

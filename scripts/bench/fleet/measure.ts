@@ -7,7 +7,14 @@ import { geometricMean, quantile } from "../statistics.ts";
 import type { Query } from "./queries.ts";
 import { type Answer, type Column, digestAnswer, type Rows } from "./report.ts";
 import { SlowS3 } from "./slow-s3.ts";
-import { type Compaction, Lokits, type Server, type Storage, stopServer, type VictoriaLogs } from "./subjects.ts";
+import {
+  type Compaction,
+  Lokits,
+  type Server,
+  type Storage,
+  stopServer,
+  type VictoriaLogs,
+} from "./subjects.ts";
 
 const S3_LATENCY_MS = 20;
 /** Lets a restarted server finish its start-up requests, which are not the query's. */
@@ -47,12 +54,18 @@ export class Measurement {
     const { compaction, cluster, ready } = this.#plan;
     const start = () => subject.start(this.#storage);
     let name = this.#name;
-    yield await this.#read(name, start, { ...(await this.#write()), ...(ready && (await this.#readiness())) });
+    yield await this.#read(name, start, {
+      ...(await this.#write()),
+      ...(ready && (await this.#readiness())),
+    });
     if (subject instanceof Lokits && compaction) {
       console.error(`${name}: compacting`);
       name += ", compacted";
       const compactionMs = await subject.compact(this.#storage, compaction);
-      yield await this.#read(name, start, { "compaction CPU ms": compactionMs, "stored MB": this.#storedMb() });
+      yield await this.#read(name, start, {
+        "compaction CPU ms": compactionMs,
+        "stored MB": this.#storedMb(),
+      });
     }
     if (subject instanceof Lokits && cluster)
       yield await this.#read(`${name}, cluster`, () => subject.startCluster(this.#storage), {});
@@ -86,7 +99,10 @@ export class Measurement {
     // Two senders can reorder pushes. That is only accepted while a push spans well under an hour.
     const senders = pushes.length >= 8 * flushes ? 2 : 1;
     for (let flush = 0; flush < flushes; flush++) {
-      const queue = pushes.slice((flush * pushes.length) / flushes, ((flush + 1) * pushes.length) / flushes);
+      const queue = pushes.slice(
+        (flush * pushes.length) / flushes,
+        ((flush + 1) * pushes.length) / flushes,
+      );
       const send = async () => {
         while (queue.length > 0) await post(pushUrl, queue.shift()!);
       };
@@ -107,9 +123,14 @@ export class Measurement {
         await timeRequest(server.queryUrl(queries[index % queries.length]!));
     };
     const probe = async () => {
-      for (; isIngesting; await Bun.sleep(READY_INTERVAL_MS)) probes.push(await timeRequest(server.readyUrl));
+      for (; isIngesting; await Bun.sleep(READY_INTERVAL_MS))
+        probes.push(await timeRequest(server.readyUrl));
     };
-    await Promise.all([this.#ingest(server).finally(() => (isIngesting = false)), query(), probe()]);
+    await Promise.all([
+      this.#ingest(server).finally(() => (isIngesting = false)),
+      query(),
+      probe(),
+    ]);
     await stopServer(server);
     return { "/ready p99 ms": quantile(probes, 0.99), "/ready max ms": quantile(probes, 1) };
   }
@@ -143,7 +164,10 @@ export class Measurement {
       if (bucket) rows[`${title} requests`] = geometricMean(some.map(({ requests }) => requests));
     };
     for (const family of new Set(queries.map((query) => query.family)))
-      summarize(family, answers.filter(({ query }) => query.family === family));
+      summarize(
+        family,
+        answers.filter(({ query }) => query.family === family),
+      );
     summarize("all queries", answers);
     return { name, rows, answers };
   }
@@ -151,16 +175,25 @@ export class Measurement {
   async #query(server: Server, query: Query): Promise<Answer> {
     const readsBefore = this.#bucket?.reads ?? 0;
     const startMs = performance.now();
-    const response = await fetch(server.queryUrl(query), { headers: { "Accept-Encoding": "identity" } });
+    const response = await fetch(server.queryUrl(query), {
+      headers: { "Accept-Encoding": "identity" },
+    });
     const body = await response.text();
-    const answer = { query, ms: performance.now() - startMs, requests: (this.#bucket?.reads ?? 0) - readsBefore };
+    const answer = {
+      query,
+      ms: performance.now() - startMs,
+      requests: (this.#bucket?.reads ?? 0) - readsBefore,
+    };
     if (!response.ok) return { ...answer, error: `${response.status} ${body.slice(0, 200)}` };
     return this.#subject instanceof Lokits ? { ...answer, digest: digestAnswer(body) } : answer;
   }
 
   #storedMb(): number {
     if (this.#bucket)
-      return [...this.#bucket.objects.values()].reduce((sum, { body }) => sum + body.length / 1e6, 0);
+      return [...this.#bucket.objects.values()].reduce(
+        (sum, { body }) => sum + body.length / 1e6,
+        0,
+      );
     const { stdout } = Bun.spawnSync(["du", "-sb", join(this.#storage.folder, "bucket")]);
     return Number.parseInt(stdout.toString(), 10) / 1e6;
   }

@@ -104,9 +104,21 @@ export class SlowS3 {
     const rows = page.map((name) => {
       const found = this.objects.get(name);
       if (found === undefined) return xml("CommonPrefixes", xml("Prefix", Bun.escapeHTML(name)));
-      return xml("Contents", xml("Key", Bun.escapeHTML(name)), xml("LastModified", found.modified.toISOString()), xml("ETag", found.etag), xml("Size", found.body.length));
+      return xml(
+        "Contents",
+        xml("Key", Bun.escapeHTML(name)),
+        xml("LastModified", found.modified.toISOString()),
+        xml("ETag", found.etag),
+        xml("Size", found.body.length),
+      );
     });
-    const body = xml("ListBucketResult", xml("IsTruncated", isTruncated), xml("KeyCount", page.length), isTruncated ? xml("NextContinuationToken", Bun.escapeHTML(page.at(-1)!)) : "", ...rows);
+    const body = xml(
+      "ListBucketResult",
+      xml("IsTruncated", isTruncated),
+      xml("KeyCount", page.length),
+      isTruncated ? xml("NextContinuationToken", Bun.escapeHTML(page.at(-1)!)) : "",
+      ...rows,
+    );
     return { status: 200, body };
   }
 }

@@ -48,7 +48,15 @@ export class VictoriaLogs {
     mkdirSync(folder, { recursive: true });
     const address = `${HOST}:${await freePorts(1)}`;
     const url = `http://${address}`;
-    const child = new Child([this.#program, `-storageDataPath=${folder}/bucket`, `-httpListenAddr=${address}`, "-retentionPeriod=100y"], join(folder, "log"));
+    const child = new Child(
+      [
+        this.#program,
+        `-storageDataPath=${folder}/bucket`,
+        `-httpListenAddr=${address}`,
+        "-retentionPeriod=100y",
+      ],
+      join(folder, "log"),
+    );
     await child.ready(`${url}/health`);
     return {
       processes: new Map([["all", child]]),
@@ -75,7 +83,9 @@ export class Lokits {
 
   /** Runs a checkout as its own launcher would. A stale bundle is rebuilt first. */
   static async open(checkout = join(import.meta.dirname, "../../..")): Promise<Lokits> {
-    const launcher: typeof import("../../../cmd/program.mjs") = await import(join(checkout, "cmd/program.mjs"));
+    const launcher: typeof import("../../../cmd/program.mjs") = await import(
+      join(checkout, "cmd/program.mjs")
+    );
     if (launcher.program().endsWith(".ts"))
       Bun.spawnSync(["node", join(checkout, "scripts/bundle.mjs")], { stderr: "inherit" });
     const command = [launcher.bun(), ...launcher.BUN_FLAGS, launcher.program()];
@@ -118,7 +128,9 @@ export class Lokits {
 
   /** Merges the index and the segments. Returns the CPU milliseconds. */
   async compact(storage: Storage, compaction: Compaction): Promise<number> {
-    const settings = merged(baseSettings(storage, 0), { compactor: { retention_delete_delay: "1s" } });
+    const settings = merged(baseSettings(storage, 0), {
+      compactor: { retention_delete_delay: "1s" },
+    });
     const args = ["compact"];
     if (compaction.join) args.push("--join-after=1h");
     if (compaction.pack) args.push("--pack-after=1h");
@@ -132,7 +144,11 @@ export class Lokits {
     mkdirSync(folder, { recursive: true });
     const file = join(folder, "config.yaml");
     writeFileSync(file, JSON.stringify(settings));
-    return new Child([...this.#command, ...args, `--config.file=${file}`], join(folder, "log"), env);
+    return new Child(
+      [...this.#command, ...args, `--config.file=${file}`],
+      join(folder, "log"),
+      env,
+    );
   }
 }
 
@@ -144,8 +160,15 @@ function lokitsServer(port: number, processes: Server["processes"]): Server {
     pushUrl: `${url}/loki/api/v1/push`,
     flushUrl: `${url}/flush`,
     queryUrl: ({ logql: query, start, end, instant }) => {
-      if (instant) return `${url}/loki/api/v1/query?${new URLSearchParams({ query, time: `${end}` })}`;
-      const params = { query, start: `${start}`, end: `${end}`, step: `${STEP_SECONDS}`, limit: LINE_LIMIT };
+      if (instant)
+        return `${url}/loki/api/v1/query?${new URLSearchParams({ query, time: `${end}` })}`;
+      const params = {
+        query,
+        start: `${start}`,
+        end: `${end}`,
+        step: `${STEP_SECONDS}`,
+        limit: LINE_LIMIT,
+      };
       return `${url}/loki/api/v1/query_range?${new URLSearchParams(params)}`;
     },
   };
@@ -153,16 +176,64 @@ function lokitsServer(port: number, processes: Server["processes"]): Server {
 
 /** Defaults, except that limits are lifted and results are not cached. */
 function baseSettings({ folder, s3Url }: Storage, port: number): Settings {
-  const s3 = { endpoint: s3Url, bucketnames: "logs", region: "us-east-1", access_key_id: "test", secret_access_key: "test", s3forcepathstyle: true, insecure: true };
+  const s3 = {
+    endpoint: s3Url,
+    bucketnames: "logs",
+    region: "us-east-1",
+    access_key_id: "test",
+    secret_access_key: "test",
+    s3forcepathstyle: true,
+    insecure: true,
+  };
   const filesystem = { chunks_directory: `${folder}/bucket`, rules_directory: `${folder}/rules` };
   return {
     auth_enabled: false,
     analytics: { reporting_enabled: false },
     query_range: { cache_results: false },
-    server: { http_listen_address: HOST, http_listen_port: port, grpc_listen_address: HOST, grpc_listen_port: port + 1, log_level: "warn", http_server_write_timeout: "5m", grpc_server_max_recv_msg_size: 1e8, grpc_server_max_send_msg_size: 1e8 },
-    common: { instance_addr: HOST, path_prefix: folder, replication_factor: 1, ring: { kvstore: { store: "inmemory" } }, storage: s3Url ? { s3 } : { filesystem } },
-    ingester: { wal: { dir: `${folder}/wal`, flush_on_shutdown: true }, lifecycler: { min_ready_duration: "0s" } },
-    schema_config: { configs: [{ from: "2020-01-01", store: "tsdb", object_store: s3Url ? "s3" : "filesystem", schema: "v13", index: { prefix: "index_", period: "24h" } }] },
-    limits_config: { reject_old_samples: false, max_query_length: 0, query_timeout: "4m", max_query_series: 100_000, max_global_streams_per_user: 0, ingestion_rate_mb: 1000, ingestion_burst_size_mb: 1000, per_stream_rate_limit: "1GB", per_stream_rate_limit_burst: "1GB", allow_structured_metadata: true, shard_streams: { enabled: false } },
+    server: {
+      http_listen_address: HOST,
+      http_listen_port: port,
+      grpc_listen_address: HOST,
+      grpc_listen_port: port + 1,
+      log_level: "warn",
+      http_server_write_timeout: "5m",
+      grpc_server_max_recv_msg_size: 1e8,
+      grpc_server_max_send_msg_size: 1e8,
+    },
+    common: {
+      instance_addr: HOST,
+      path_prefix: folder,
+      replication_factor: 1,
+      ring: { kvstore: { store: "inmemory" } },
+      storage: s3Url ? { s3 } : { filesystem },
+    },
+    ingester: {
+      wal: { dir: `${folder}/wal`, flush_on_shutdown: true },
+      lifecycler: { min_ready_duration: "0s" },
+    },
+    schema_config: {
+      configs: [
+        {
+          from: "2020-01-01",
+          store: "tsdb",
+          object_store: s3Url ? "s3" : "filesystem",
+          schema: "v13",
+          index: { prefix: "index_", period: "24h" },
+        },
+      ],
+    },
+    limits_config: {
+      reject_old_samples: false,
+      max_query_length: 0,
+      query_timeout: "4m",
+      max_query_series: 100_000,
+      max_global_streams_per_user: 0,
+      ingestion_rate_mb: 1000,
+      ingestion_burst_size_mb: 1000,
+      per_stream_rate_limit: "1GB",
+      per_stream_rate_limit_burst: "1GB",
+      allow_structured_metadata: true,
+      shard_streams: { enabled: false },
+    },
   };
 }

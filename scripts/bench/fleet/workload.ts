@@ -75,7 +75,8 @@ export class Workload {
       if (!pods.has(key)) pods.set(key, this.#pod(service));
       const { labels, resource } = pods.get(key)!;
       const id = this.#happens(0.4) ? this.#uuid() : undefined;
-      const trace = service.hasOtel && this.#happens(0.4) && { trace_id: this.#hex(32), span_id: this.#hex(16) };
+      const trace = service.hasOtel &&
+        this.#happens(0.4) && { trace_id: this.#hex(32), span_id: this.#hex(16) };
       const sampled = (DRAWS * index) / this.#lines - 0.5;
       if (id && sampled > this.requestIds.length) this.requestIds.push(id);
       if (trace && sampled > this.traceIds.length) this.traceIds.push(trace.trace_id);
@@ -98,9 +99,23 @@ export class Workload {
     });
     switch (this.#happens(0.02) ? "text" : service.format) {
       case "json":
-        return JSON.stringify({ time, level, msg: message(), ...values(), request_id: id, ...(this.#happens(0.2) && { [fields.rare]: this.#ip() }) });
+        return JSON.stringify({
+          time,
+          level,
+          msg: message(),
+          ...values(),
+          request_id: id,
+          ...(this.#happens(0.2) && { [fields.rare]: this.#ip() }),
+        });
       case "nested":
-        return JSON.stringify({ "@timestamp": time, level, message: message(), [fields.outer]: values(), host: { name, ip: this.#ip() }, id });
+        return JSON.stringify({
+          "@timestamp": time,
+          level,
+          message: message(),
+          [fields.outer]: values(),
+          host: { name, ip: this.#ip() },
+          id,
+        });
       case "logfmt":
         return [
           `ts=${time} level=${level} caller=${kind()}.go:${this.#zipf(300)}`,
@@ -137,7 +152,13 @@ export class Workload {
       hasOtel: index % 2 === 0,
       replicas: 2 + this.#int(12),
       podSeconds: 3600 * (3 + this.#int(20)),
-      fields: { few: this.#word(), number: this.#word(), many: this.#word(), rare: this.#word(), outer: this.#word() },
+      fields: {
+        few: this.#word(),
+        number: this.#word(),
+        many: this.#word(),
+        rare: this.#word(),
+        outer: this.#word(),
+      },
       message: () => templates[this.#zipf(40)]!(),
       kind: () => kinds[this.#zipf(kinds.length)]!,
     };
@@ -185,7 +206,10 @@ export class Workload {
 
   #hex(digits: number): string {
     let text = "";
-    while (text.length < digits) text += this.#int(2 ** 32).toString(16).padStart(8, "0");
+    while (text.length < digits)
+      text += this.#int(2 ** 32)
+        .toString(16)
+        .padStart(8, "0");
     return text.slice(0, digits);
   }
 
