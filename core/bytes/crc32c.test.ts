@@ -32,7 +32,7 @@ test("crc32c() and crc32cPlain() agree at every length, offset and seed", () => 
 });
 
 test("the kernels start on this runtime, and one that does not compile is no error", () => {
-assert.equal(typeof startKernel(CRC32C_WASM)?.["fold"], "function");
-assert.equal(typeof startKernel(SNAPPY_WASM)?.["decode"], "function");
-assert.equal(startKernel("AAAA"), undefined);
+  assert.equal(typeof startKernel(CRC32C_WASM)?.["fold"], "function");
+  assert.equal(typeof startKernel(SNAPPY_WASM)?.["decode"], "function");
+  assert.equal(startKernel("AAAA"), undefined);
 });

@@ -3,8 +3,9 @@
  * of 256 (slicing). The loop is there twice: as a WebAssembly kernel for what is long, at about
  * twice the speed, and as plain code for what is short and for runtimes that compile no WebAssembly.
  */
-import { CRC32C_WASM, FOLD_REACH } from "./kernels.gen.ts";
+
 import { startKernel } from "./kernel.ts";
+import { CRC32C_WASM, FOLD_REACH } from "./kernels.gen.ts";
 
 const POLYNOMIAL = 0x82f63b78;
 const TABLES = makeTables(16);
@@ -83,9 +84,7 @@ const WINDOW_SIZE = 65_536 - WINDOW;
 let kernel: CrcKernel | null | undefined;
 
 function startCrc(): CrcKernel | undefined {
-  const started = startKernel(
-    CRC32C_WASM,
-  );
+  const started = startKernel(CRC32C_WASM);
   if (started === undefined) return undefined;
   const memory = new Uint8Array((started["memory"] as WebAssembly.Memory).buffer);
   installCrc32cTables(memory);

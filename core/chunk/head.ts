@@ -6,13 +6,12 @@
  * Lines may come in any order. An entry that is here already is a duplicate and is left out; in format 3
  * no entry has metadata.
  */
-
-import { viewOf } from "../bytes/copy.ts";
+import { copyBytes, grown, viewOf } from "../bytes/copy.ts";
 import { compareTimes, lanesOf } from "../bytes/lanes.ts";
-import type { Block } from "../model/block.ts";
+import { returnBuffer, takeBuffer } from "../bytes/spare.ts";
+import { uvarintSize, writeUvarint, writeVarint64 } from "../bytes/varint.ts";
+import type { Block, MetadataColumn } from "../model/block.ts";
 import type { Loan } from "../model/loan.ts";
-import { HeadPairs } from "./head-pairs.ts";
-import { HeadText } from "./head-text.ts";
 import { PAIR_SIZE, type WrittenFormat } from "./layout.ts";
 import { Repeats } from "./repeats.ts";
 import { NO_PAIRS, type Pairs } from "./same-entry.ts";
@@ -226,4 +225,139 @@ function columnsOf({ times, text }: Block): { lanes: Uint32Array; text: DataView
     last = { times, bytes: text, lanes: lanesOf(times), text: viewOf(text) };
   }
   return last;
+}
+
+// The bytes of an open block, as FORMAT.md has them, and who may still look at their buffer.
+
+const NO_VIEW = viewOf(NO_BYTES);
+/** Of a row's time and length together. */
+const VARINTS_MAX = 16;
+
+class HeadText {
+  /** The whole buffer. After it has grown it is another one, and views of the one before are void unless `show` keeps them. */
+  bytes = NO_BYTES;
+  /** Bytes written. Whoever sets it back takes back what came since. */
+  size = 0;
+  readonly #room: number;
+  #view = NO_VIEW;
+  /** Whether the buffer is not ours to return: somebody may have a view of it for good, or it is returned already. */
+  #isGivenAway = false;
+
+  /** `room` is taken with the first row. */
+  constructor(room: number) {
+    this.#room = room;
+  }
+
+  /** Time, length and line. Gives where the line starts. */
+  writeRow(
+    source: DataView,
+    start: number,
+    end: number,
+    lowLane: number,
+    highLane: number,
+  ): number {
+    const size = end - start;
+    this.#reserve(size + VARINTS_MAX);
+    const { bytes } = this;
+    const at = writeUvarint(
+      bytes,
+      writeVarint64(bytes, this.size, lowLane | 0, highLane | 0),
+      size,
+    );
+    copyBytes(source, start, end, this.#view, at);
+    this.size = at + size;
+    return at;
+  }
+
+  writePairs(pairs: Uint32Array): void {
+    this.#reserve(pairsBytesMax(pairs));
+    this.size = writePairs(this.bytes, this.size, pairs);
+  }
+
+  written(): Uint8Array {
+    return this.bytes.subarray(0, this.size);
+  }
+
+  /** What is written stays as it is: while the loan lasts, or for good. */
+  show(loan: Loan | undefined): void {
+    if (!loan?.add(this.bytes)) this.#isGivenAway = true;
+  }
+
+  release(): void {
+    if (!this.#isGivenAway) returnBuffer(this.bytes);
+    // A second call would end a loan in its place.
+    this.#isGivenAway = true;
+  }
+
+  #reserve(more: number): void {
+    const end = this.size + more;
+    if (end <= this.bytes.length) return;
+    const bytes = takeBuffer(Math.max(end, 2 * this.bytes.length, this.#room));
+    bytes.set(this.written());
+    this.release();
+    this.bytes = bytes;
+    this.#view = viewOf(bytes);
+    this.#isGivenAway = false;
+  }
+}
+
+// Structured metadata of an open block in format 4: as a column for queries, and as the bytes behind each line.
+
+/** Made for the first row that has metadata, and told of every row from then on. */
+class HeadPairs {
+  count = 0;
+  readonly #symbols: SymbolTable;
+  /** Both as in MetadataColumn. */
+  #firsts: Uint32Array;
+  #pairs: Uint32Array;
+
+  constructor(symbols: SymbolTable, room: { rows: number; pairs: number }) {
+    this.#symbols = symbols;
+    this.#firsts = new Uint32Array(room.rows + 1);
+    this.#pairs = new Uint32Array(2 * room.pairs);
+  }
+
+  get memoryBytes(): number {
+    return this.#firsts.byteLength + this.#pairs.byteLength;
+  }
+
+  add(row: number, pairs: Uint32Array): void {
+    const at = 2 * this.count;
+    if (at + pairs.length > this.#pairs.length)
+      this.#pairs = grown(this.#pairs, Math.max(at + pairs.length, 2 * this.#pairs.length));
+    for (let index = 0; index < pairs.length; index++) this.#pairs[at + index] = pairs[index]!;
+    this.count += pairs.length >> 1;
+    if (row + 1 === this.#firsts.length) this.#firsts = grown(this.#firsts);
+    this.#firsts[row + 1] = this.count;
+  }
+
+  of(row: number): Pairs {
+    const start = 2 * this.#firsts[row]!;
+    const end = 2 * this.#firsts[row + 1]!;
+    return { symbols: this.#symbols.list, pairs: this.#pairs, start, end };
+  }
+
+  /** Views, which stay as they are while more is added. */
+  column(rows: number): MetadataColumn {
+    return {
+      symbols: this.#symbols.list,
+      firsts: this.#firsts.subarray(0, rows + 1),
+      pairs: this.#pairs.subarray(0, 2 * this.count),
+    };
+  }
+}
+
+/** Bytes that `writePairs` takes at most. */
+function pairsBytesMax(pairs: Uint32Array): number {
+  return 16 + 5 * pairs.length;
+}
+
+/** Size, count and symbols, as FORMAT.md has them. Gives where they end. */
+function writePairs(text: Uint8Array, start: number, pairs: Uint32Array): number {
+  const count = pairs.length >> 1;
+  let size = uvarintSize(count);
+  for (let index = 0; index < pairs.length; index++) size += uvarintSize(pairs[index]!);
+  let at = writeUvarint(text, writeUvarint(text, start, size), count);
+  for (let index = 0; index < pairs.length; index++) at = writeUvarint(text, at, pairs[index]!);
+  return at;
 }

@@ -7,21 +7,60 @@
  * file, then the old ones away. So a new index names only what is there, and what no index names has a
  * mark. When the old file is still there it is merged in again, and all of this happens once more.
  */
-
 import type { ChunkName } from "../chunk/keys.ts";
 import { pooled } from "../concurrency/pooled.ts";
+import type { Cutoffs } from "../deletes/cutoffs.ts";
 import type { DeleteFilter } from "../deletes/filter.ts";
+import type { IndexReader } from "../index/reader.ts";
+import type { Table } from "../index/table.ts";
 import { IndexWriter } from "../index/writer.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
 import { Corrupt } from "../model/errors.ts";
 import type { Labels } from "../model/labels.ts";
-import { indexVersionOf } from "../model/schema.ts";
+import { indexVersionOf, type Schema } from "../model/schema.ts";
+import type { Tenant } from "../model/tenant.ts";
 import { nsOf } from "../model/time.ts";
+import type { ChunkStore } from "../store/chunks/chunks.ts";
 import type { StoredChunk } from "../store/sink.ts";
-import type { Expired, ExpireParts, TenantTable } from "./expire-job.ts";
-import { packWhole, removeIndex, uploadIndex } from "./index-set.ts";
-import { MARKS_MAX } from "./marks.ts";
+import type { DeleteRun } from "./delete-run.ts";
+import { type IndexParts, packWhole, removeIndex, uploadIndex } from "./index-set.ts";
+import type { Losses } from "./losses.ts";
+import { MARKS_MAX, type Marker } from "./marks.ts";
 import { rewriteChunk } from "./rewrite.ts";
+
+// What expire.ts is given for the index of one tenant in one table, and what it answers.
+
+interface ExpireParts extends IndexParts {
+  readonly schema: Schema;
+  readonly chunks: ChunkStore;
+  readonly marker: Marker;
+  readonly losses: Losses;
+  readonly deletes?: DeleteRun;
+  /** Asked at every series: throws when the table has taken too long. */
+  readonly checkTime?: () => void;
+  /** Looks and counts, and leaves the store as it is. */
+  readonly dryRun?: boolean;
+}
+
+interface TenantTable {
+  readonly table: Table;
+  readonly tenant: Tenant;
+  readonly cutoffs: Cutoffs;
+  /** What would go by rules that wait to be confirmed, and is only counted. */
+  readonly withheld?: { readonly cutoffs: Cutoffs; readonly losses: Losses };
+  /** The files that `reader` is of, to be replaced. */
+  readonly own: readonly string[];
+  readonly reader: IndexReader;
+}
+
+/** What happened to the index: `none` when every chunk stays. */
+export interface Expired {
+  readonly action: "none" | "modified" | "deleted";
+  /** Chunks that the index does not name any more. */
+  readonly dropped: number;
+  /** First moment of what stays, Unix milliseconds; Infinity when nothing does. */
+  readonly oldestMs: number;
+}
 
 /** New chunks that wait for their marks, and puts at a time. */
 const WAITING_BYTES = 16 << 20;

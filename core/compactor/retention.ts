@@ -7,7 +7,7 @@
 import { atLeast } from "../deletes/cutoffs.ts";
 import { type Table, TENANT_LABEL } from "../index/table.ts";
 import { storedTenant, type Tenant } from "../model/tenant.ts";
-import type { Expired } from "./expire-job.ts";
+import type { Expired } from "./expire.ts";
 import { fetchIndex } from "./index-set.ts";
 import { listTable } from "./list-table.ts";
 import { OldestKept } from "./oldest.ts";

@@ -120,4 +120,3 @@ function hashBits(size: number): number {
   while (bits < HASH_BITS_MAX && 1 << bits < size) bits++;
   return bits;
 }
-

@@ -14,8 +14,7 @@ import { Bug } from "../model/errors.ts";
 import type { RegexMatch } from "./match.ts";
 import type { Node } from "./node.ts";
 import { compileProgram } from "./program.ts";
-import { holds, type Reach } from "./reach.ts";
-import { ReverseDfa } from "./reverse-dfa.ts";
+import { holds, type Reach, ReverseDfa } from "./reverse-dfa.ts";
 import { type Places, Walk } from "./walk.ts";
 
 /** Places that are kept for the next text: four bytes each. */

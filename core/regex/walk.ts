@@ -2,7 +2,7 @@
 import { Bug } from "../model/errors.ts";
 import type { RegexMatch } from "./match.ts";
 import { OP, type Program } from "./program.ts";
-import { holds, type Reach } from "./reach.ts";
+import { holds, type Reach } from "./reverse-dfa.ts";
 
 /** What can still match from each place of a text. */
 export interface Places {

@@ -1,7 +1,6 @@
 /** The items of a template from first to last, with as much looking back as the parser needs. */
 import { quote } from "../quote.ts";
-import { type Item, type ItemKind, isKeyword } from "./items.ts";
-import { lex } from "./lex.ts";
+import { type Item, type ItemKind, isKeyword, lex } from "./lex.ts";
 import { TemplateError } from "./template-error.ts";
 
 export class ItemReader {

@@ -2,8 +2,115 @@
  * Cuts a template into items: text, and the words inside `{{ }}`. It works like the lexer of Go's
  * text/template, so that errors are found at the same places and have the same words.
  */
-import { type Item, ItemCursor, LEFT, LexError, RIGHT, SPACE } from "./items.ts";
-import { lexWord } from "./lex-word.ts";
+import { quote } from "../quote.ts";
+
+// The items that a template is cut into, and the place in it at which the next one is made.
+
+export type ItemKind =
+  | "error"
+  | "eof"
+  | "text"
+  | "leftDelim"
+  | "rightDelim"
+  | "space"
+  | "assign" // =
+  | "declare" // :=
+  | "pipe"
+  | "leftParen"
+  | "rightParen"
+  | "char" // Any other printable sign, such as a comma.
+  | "bool"
+  | "charConstant"
+  | "number"
+  | "string"
+  | "rawString"
+  | "dot"
+  | "field" // .name
+  | "variable" // $name
+  | "identifier"
+  | Keyword;
+
+type Keyword =
+  | "block"
+  | "break"
+  | "continue"
+  | "define"
+  | "else"
+  | "end"
+  | "if"
+  | "nil"
+  | "range"
+  | "template"
+  | "with";
+
+export interface Item {
+  readonly kind: ItemKind;
+  /** Offset in the template. */
+  readonly pos: number;
+  /** The text of the item; of an error, its message. */
+  readonly text: string;
+  readonly line: number;
+}
+
+const KEYWORDS: ReadonlySet<string> = new Set<Keyword>([
+  "block",
+  "break",
+  "continue",
+  "define",
+  "else",
+  "end",
+  "if",
+  "nil",
+  "range",
+  "template",
+  "with",
+]);
+
+export function isKeyword(word: string): word is Keyword {
+  return KEYWORDS.has(word);
+}
+
+export const [LEFT, RIGHT] = ["{{", "}}"];
+const SPACE = " \t\r\n";
+
+/** Ends the lexing, and becomes the last item. */
+class LexError extends Error {}
+
+class ItemCursor {
+  readonly input: string;
+  readonly items: Item[] = [];
+  pos = 0;
+  /** Where the item in hand begins, and in which line. */
+  #start = 0;
+  #line = 1;
+
+  constructor(input: string) {
+    this.input = input;
+  }
+
+  /** The text of the item in hand. */
+  get text(): string {
+    return this.input.slice(this.#start, this.pos);
+  }
+
+  /** The character here; empty at the end. */
+  peek(): string {
+    const rune = this.input.codePointAt(this.pos);
+    return rune === undefined ? "" : String.fromCodePoint(rune);
+  }
+
+  emit(kind: ItemKind, text = this.text): void {
+    this.items.push({ kind, pos: this.#start, text, line: this.#line });
+    this.ignore();
+  }
+
+  /** Begins the next item here. */
+  ignore(): void {
+    for (; this.#start < this.pos; this.#start++) {
+      if (this.input[this.#start] === "\n") this.#line += 1;
+    }
+  }
+}
 
 /** All items up to the end or the first error, which is then the last item. */
 export function lex(template: string): Item[] {
@@ -117,4 +224,125 @@ function trimmedEnd(text: string, start: number, end: number): number {
   let stop = end;
   while (stop > start && SPACE.includes(text[stop - 1]!)) stop -= 1;
   return stop;
+}
+
+// Cuts one word off an action of a template: a name, a number, a string or a sign.
+
+function lexWord(at: ItemCursor): void {
+  const char = at.peek();
+  if (char === ":") declaration(at);
+  else if (char === '"') quoted(at, '"', "string", "unterminated quoted string");
+  else if (char === "'") quoted(at, "'", "charConstant", "unterminated character constant");
+  else if (char === "`") rawString(at);
+  else if (char === "$") name(at, "variable");
+  else if (char === "." && !/^[0-9]?$/.test(at.input[at.pos + 1] ?? "")) dotOrField(at);
+  else if (/[-+.0-9]/.test(char)) number(at);
+  else if (isNameChar(char)) identifier(at);
+  else sign(at, char);
+}
+
+function declaration(at: ItemCursor): void {
+  if (at.input[at.pos + 1] !== "=") throw new LexError("expected :=");
+  at.pos += 2;
+  at.emit("declare");
+}
+
+function quoted(at: ItemCursor, mark: string, kind: ItemKind, unterminated: string): void {
+  for (at.pos += 1; ; at.pos += 1) {
+    let char = at.peek();
+    if (char === "\\") {
+      at.pos += 1;
+      char = at.peek() === "" || at.peek() === "\n" ? "\n" : "escaped";
+    }
+    if (char === "" || char === "\n") throw new LexError(unterminated);
+    if (char === mark) break;
+  }
+  at.pos += 1;
+  at.emit(kind);
+}
+
+function rawString(at: ItemCursor): void {
+  const close = at.input.indexOf("`", at.pos + 1);
+  if (close < 0) throw new LexError("unterminated raw quoted string");
+  at.pos = close + 1;
+  at.emit("rawString");
+}
+
+function dotOrField(at: ItemCursor): void {
+  at.pos += 1;
+  if (isAtTerminator(at)) at.emit("dot");
+  else {
+    at.pos -= 1;
+    name(at, "field");
+  }
+}
+
+/** `.name` or `$name`; `$` alone is a name too. */
+function name(at: ItemCursor, kind: "field" | "variable"): void {
+  at.pos += 1;
+  skipNameChars(at);
+  checkTerminator(at);
+  at.emit(kind);
+}
+
+function identifier(at: ItemCursor): void {
+  skipNameChars(at);
+  checkTerminator(at);
+  const word = at.text;
+  if (isKeyword(word)) at.emit(word);
+  else at.emit(word === "true" || word === "false" ? "bool" : "identifier");
+}
+
+function skipNameChars(at: ItemCursor): void {
+  while (isNameChar(at.peek())) at.pos += at.peek().length;
+}
+
+function checkTerminator(at: ItemCursor): void {
+  if (!isAtTerminator(at)) throw new LexError(`bad character ${describe(at.peek())}`);
+}
+
+function isAtTerminator(at: ItemCursor): boolean {
+  const char = at.peek();
+  return char === "" || `${SPACE}.,|:()`.includes(char) || at.input.startsWith(RIGHT, at.pos);
+}
+
+function number(at: ItemCursor): void {
+  const match = NUMBER.exec(at.input.slice(at.pos))!;
+  at.pos += match[0].length;
+  const isTwo = at.peek() === "+" || at.peek() === "-";
+  if (isTwo) at.pos += NUMBER.exec(at.input.slice(at.pos))![0].length;
+  const next = at.peek();
+  if (isTwo || isNameChar(next)) {
+    at.pos += isNameChar(next) ? next.length : 0;
+    throw new LexError(`bad number syntax: ${quote(at.text)}`);
+  }
+  at.emit("number");
+}
+
+function sign(at: ItemCursor, char: string): void {
+  at.pos += char.length;
+  if (!/^[!-~]$/.test(char)) {
+    throw new LexError(`unrecognized character in action: ${describe(char)}`);
+  }
+  at.emit(SIGNS[char] ?? "char");
+}
+
+const SIGNS: Readonly<Record<string, ItemKind>> = {
+  "=": "assign",
+  "|": "pipe",
+  "(": "leftParen",
+  ")": "rightParen",
+};
+
+const NUMBER =
+  /^[+-]?(?:0[xX][\da-fA-F_]*\.?[\da-fA-F_]*(?:[pP][+-]?[\d_]*)?|0[oO][0-7_]*\.?[0-7_]*|0[bB][01_]*\.?[01_]*|[\d_]*\.?[\d_]*(?:[eE][+-]?[\d_]*)?)i?/;
+
+function isNameChar(char: string): boolean {
+  return char === "_" || (char !== "" && /^[\p{L}\p{Nd}]$/u.test(char));
+}
+
+/** `U+0025 '%'`, as Go's %#U. */
+function describe(char: string): string {
+  const code = (char.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, "0");
+  return /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u.test(char) ? `U+${code} '${char}'` : `U+${code}`;
 }

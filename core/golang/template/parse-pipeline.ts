@@ -5,7 +5,7 @@ import { quote } from "../quote.ts";
 import { unquoteString } from "../unquote.ts";
 import { joinBytes } from "./byte-text.ts";
 import type { ItemReader } from "./item-reader.ts";
-import type { ItemKind } from "./items.ts";
+import type { ItemKind } from "./lex.ts";
 import {
   type ArgNode,
   type ChainNode,

@@ -4,7 +4,7 @@
  */
 import { quote } from "../quote.ts";
 import { ItemReader } from "./item-reader.ts";
-import type { Item } from "./items.ts";
+import type { Item } from "./lex.ts";
 import type { BranchNode, Node, PipeNode, TemplateNode } from "./nodes.ts";
 import { PipelineParser } from "./parse-pipeline.ts";
 

@@ -4,7 +4,7 @@ import { parseGoInt } from "../integer.ts";
 import { quote } from "../quote.ts";
 import { unquoteChar } from "../unquote.ts";
 import type { ItemReader } from "./item-reader.ts";
-import type { Item } from "./items.ts";
+import type { Item } from "./lex.ts";
 import type { NumberNode } from "./nodes.ts";
 
 /** Throws TemplateError for an item that is no number. */

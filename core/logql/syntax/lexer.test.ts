@@ -1,9 +1,9 @@
 /** Expected tokens are from Loki; the errors are in fixtures/logql-parse/lexical-errors.test. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { LexOptions } from "./lexer.ts";
 import { lex } from "./lexer.ts";
 import { TOKEN_NAMES } from "./tokens.ts";
-import type { LexOptions } from "./word-kinds.ts";
 
 /** `IDENTIFIER:a = STRING:b`; tokens that are their own text, or stand for one word, by name only. */
 function tokensOf(text: string, options: LexOptions = {}): string {

@@ -15,12 +15,12 @@ import { buildQuery } from "./build.ts";
 import { checkExpr } from "./check.ts";
 import { ParseError } from "./errors.ts";
 import { RECIPE } from "./grammar.gen.ts";
+import type { LexOptions } from "./lexer.ts";
 import { type Lexed, lex } from "./lexer.ts";
 import { simpleQuery } from "./simple-query.ts";
 import { syntaxError } from "./syntax-error.ts";
 import { charOf, IDENTIFIER, kindOf, type Token } from "./tokens.ts";
 import { depthOf, logsOf } from "./visit.ts";
-import type { LexOptions } from "./word-kinds.ts";
 
 /** Queries of this many bytes are refused, as in 3.x; 2.9.1 takes fewer than 5120. */
 const MAX_BYTES = 131_072;

@@ -5,11 +5,11 @@
  */
 import { checkMatcher } from "./check-text.ts";
 import { ParseError } from "./errors.ts";
+import type { LexOptions } from "./lexer.ts";
 import { type Lexed, lex } from "./lexer.ts";
 import { MessageTable } from "./message-table.ts";
 import { LOKI_TABLE, OUR_TABLE } from "./messages.gen.ts";
 import { IDENTIFIER, kindOf, STRING, TOKEN_NAMES, type Token } from "./tokens.ts";
-import type { LexOptions } from "./word-kinds.ts";
 
 /** The error of a query that the grammar does not match. `lexed` is what `lex(text, options)` gave. */
 export function syntaxError(text: string, lexed: Lexed, options: LexOptions): ParseError {

@@ -2,8 +2,8 @@
  * The scheduler: frontends put queries in, queriers take them out, and answers go straight back to the frontend that
  * asked.
  */
-
 import { utf8 } from "../../bytes/text.ts";
+import { printGoDuration } from "../../golang/duration.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Journal } from "../../ports/journal.ts";
 import type { Meter } from "../../ports/meter.ts";
@@ -14,6 +14,7 @@ import { FRONTEND, SCHEDULER } from "../../rpc/methods.ts";
 import type { PeerPool } from "../../rpc/peer-pool.ts";
 import {
   FRONTEND_SAYS,
+  type FRONTEND_TO_SCHEDULER,
   type QUERIER_TO_SCHEDULER,
   SCHEDULER_SAYS,
   type SCHEDULER_TO_FRONTEND,
@@ -21,7 +22,6 @@ import {
 } from "../../rpc/queue.ts";
 import { asTenant } from "../caller.ts";
 import { FairQueue, type QueueLimits } from "./fair-queue.ts";
-import { type FromFrontend, forQuerier, type Queued } from "./queued-query.ts";
 
 export interface SchedulerParts {
   readonly limits: QueueLimits;
@@ -212,4 +212,42 @@ export class Scheduler {
 
 function keyOf(frontend: string, queryID: bigint): string {
   return `${queryID} ${frontend}`;
+}
+
+// A query while it waits in a scheduler, and as a querier is sent it.
+
+type FromFrontend = MessageOf<typeof FRONTEND_TO_SCHEDULER>;
+
+interface Queued {
+  readonly message: FromFrontend;
+  readonly frontend: string;
+  readonly queuedMs: number;
+  /** Aborted when the frontend does not want it any more. */
+  readonly cancelled: AbortController;
+}
+
+const QUEUE_TIME = "X-Query-Queue-Time";
+
+/** What the frontend sent, with how long it has waited. */
+function forQuerier(
+  { message, frontend }: Queued,
+  waitedMs: number,
+): DraftOf<typeof SCHEDULER_TO_QUERIER> {
+  const time = printGoDuration(BigInt(Math.round(Math.max(0, waitedMs) * 1e6)));
+  const { queryID, userID, statsEnabled, httpRequest, queryRequest } = message;
+  return {
+    ...{ queryID, userID, statsEnabled, frontendAddress: frontend },
+    ...(httpRequest !== undefined && {
+      httpRequest: {
+        ...httpRequest,
+        headers: [...httpRequest.headers, { key: QUEUE_TIME, values: [time] }],
+      },
+    }),
+    ...(queryRequest !== undefined && {
+      queryRequest: {
+        ...queryRequest,
+        metadata: { ...queryRequest.metadata, [QUEUE_TIME]: time },
+      },
+    }),
+  };
 }
