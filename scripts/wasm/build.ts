@@ -4,6 +4,7 @@ import { join } from "node:path";
 import loadWabt from "wabt";
 import { CRC32C_FUNCTION } from "./crc32c.ts";
 import { FOLD_FUNCTION, FOLD_REACH } from "./crc32c-fold.ts";
+import { LINE_COUNT } from "./line-count.ts";
 import { DECODE } from "./snappy-decode.ts";
 import { ENCODE } from "./snappy-encode.ts";
 
@@ -23,6 +24,7 @@ export async function generateKernels(): Promise<string> {
     `export const FOLD_REACH = ${FOLD_REACH};\n`,
     assemble("CRC32C_WASM", CRC32C_FUNCTION, FOLD_FUNCTION),
     assemble("SNAPPY_WASM", CRC32C_FUNCTION, DECODE, ENCODE),
+    assemble("LINE_COUNT_WASM", LINE_COUNT),
   ].join("");
 }
 
