@@ -23,7 +23,7 @@ export type BackgroundTask =
   | { readonly kind: "finish" | "cancel"; readonly build: number };
 
 /** An idle thread allocates nothing, so its garbage would stay until the next task. */
-const IDLE_MS = 500;
+const IDLE_MS = 10_000;
 
 const builds = new Map<number, SegmentBuild>();
 let idleTimer: ReturnType<typeof setTimeout> | undefined;

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { test } from "node:test";
-import { SERVER_ENGINE } from "../../cmd/program.mjs";
 
 test("watchGarbage() keeps a process that makes much garbage near what it uses", () => {
   // In a process of its own: what other tests left is not its garbage. It holds 20 MB, and without anybody who
@@ -18,14 +17,3 @@ test("watchLimit() keeps garbage from taking a process over its limit", () => {
   const { stdout } = spawnSync(process.execPath, [program, "340"], { encoding: "utf8" });
   assert.ok(Number(stdout) > 200 && Number(stdout) < 340, `took ${stdout} MB`);
 });
-
-for (const portions of [1, 10])
-  test(`noteOldGarbage() has a small process give back what it held for long, told in ${portions} portions`, () => {
-    const program = join(import.meta.dirname, "testing/old-garbage.ts");
-    const env = { ...process.env, ...SERVER_ENGINE };
-    const { stdout } = spawnSync(process.execPath, [program, `${portions}`], {
-      encoding: "utf8",
-      env,
-    });
-    assert.ok(Number(stdout) >= 80, `shrank by ${stdout} MB`);
-  });

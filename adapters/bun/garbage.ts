@@ -3,7 +3,7 @@
  * as there is in use. Node and Deno are left to themselves.
  */
 
-import { dropSharedSpares, releaseUnwanted } from "../../core/bytes/spare.ts";
+import { releaseUnwanted } from "../../core/bytes/spare.ts";
 
 /** The first run finds what is young, or sees some of it still in use; then there is another. */
 const AGAIN_MS = 100;
@@ -41,16 +41,12 @@ const PAUSE_MS = 30;
 /** When it took longer it is tried again after so many times as long: soon after a near miss, as a slow machine has them. */
 const [REST_MIN, REST_MAX] = [10, 200];
 
-/** Has garbage collected whenever the process has grown by much, until the signal is aborted. */
+/** For a process without the engine variables: collects whenever it has grown much, until the signal is aborted. */
 export function watchGarbage(
   signal: AbortSignal,
   { grownBytes = GROWN_BYTES, pauseMs = PAUSE_MS } = {},
 ): void {
-  if (!CAN_ASK) return;
-  if (IS_EAGER) {
-    watchWhileSmall(signal);
-    return;
-  }
+  if (!CAN_ASK || IS_EAGER) return;
   let least = process.memoryUsage.rss();
   let restMs = 0;
   every(LOOK_MS, signal, () => {
@@ -63,41 +59,6 @@ export function watchGarbage(
     // What is there after it counts as in use.
     least = process.memoryUsage.rss();
   });
-}
-
-/** Garbage that waits for an eager engine is much only beside what so small a process has. */
-const SMALL_BYTES = 384 << 20;
-const [SMALL_GROWN_BYTES, SMALL_LOOK_MS] = [4 << 20, 1000];
-
-function watchWhileSmall(signal: AbortSignal): void {
-  let before = process.memoryUsage.rss();
-  every(SMALL_LOOK_MS, signal, () => {
-    const now = process.memoryUsage.rss();
-    if (now < SMALL_BYTES && Math.abs(now - before) >= SMALL_GROWN_BYTES) Bun.gc(false);
-    before = now;
-  });
-}
-
-/** Of a small process: so much garbage that has lived for long is worth a pause, which is short there. */
-const OLD_PART = 1 / 8;
-let oldBytes = 0;
-let oldTimer: ReturnType<typeof setTimeout> | undefined;
-
-/** Tells of buffers that were held for long and are garbage now: only a full collection finds them, which may be far off. */
-export function noteOldGarbage(bytes: number): void {
-  oldBytes += bytes;
-  // Once for all that is let go of together.
-  clearTimeout(oldTimer);
-  oldTimer = setTimeout(() => {
-    const now = process.memoryUsage.rss();
-    if (now < SMALL_BYTES) {
-      // A flush lets go in portions, of which none may be enough by itself.
-      if (oldBytes < OLD_PART * now) return;
-      dropSharedSpares();
-      collectGarbage(true);
-    }
-    oldBytes = 0;
-  }, AGAIN_MS).unref();
 }
 
 const SPARE_LOOK_MS = 30_000;

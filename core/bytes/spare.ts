@@ -72,11 +72,6 @@ export function releaseUnwanted(): void {
   sharedSpares.releaseUnwanted();
 }
 
-/** For whoever is about to have all garbage collected anyway. */
-export function dropSharedSpares(): void {
-  sharedSpares.clear();
-}
-
 /**
  * Whoever makes one ends it. Without loans each head and block that a query has seen becomes garbage that only a full collection
  * finds, and a busy server has one every few seconds.

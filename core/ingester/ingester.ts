@@ -41,8 +41,6 @@ export interface IngesterParts {
   readonly journal: Journal;
   readonly meter: Meter;
   readonly observe?: ObserveRows | undefined;
-  /** Told the bytes of stored chunks that memory has let go of at once. */
-  readonly released?: (bytes: number) => void;
   /** How many share the streams of a tenant; without it this ingester is alone. */
   readonly ring?: () => Sharing;
 }

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { blockOf, rowsOf } from "../../fixtures/chunk/rows.ts";
 import { portableSearch as search } from "../bytes/search.ts";
-import { dropSharedSpares, takeSharedCopy } from "../bytes/spare.ts";
+import { releaseUnwanted, takeSharedCopy } from "../bytes/spare.ts";
 import { portableCodecs as codecs } from "../compress/table.ts";
 import { EPOCH, elsewhere, SECOND } from "../http/testing/kept-lines.ts";
 import { labelsOf, printLabels } from "../labels/labels.ts";
@@ -34,7 +34,9 @@ const [START, END] = [EPOCH, EPOCH + 60n * SECOND];
 const IDLE_MS = 1000;
 
 async function given() {
-  dropSharedSpares();
+  // The second call drops the spare buffers of earlier tests.
+  releaseUnwanted();
+  releaseUnwanted();
   const clock = new SimClock(EPOCH + 600n * SECOND);
   const limits = { of: () => DEFAULT_LIMITS };
   const parts = { schema: SIM_SCHEMA, limits, codecs, clock, journal: SILENT };

@@ -8,8 +8,6 @@ import type { ChunkOfStream } from "./put-chunk.ts";
 
 interface IndexedChunk extends ChunkOfStream {
   readonly indexedMs: number;
-  /** Of memory. */
-  readonly bytes: number;
 }
 
 export interface Releasing {
@@ -22,30 +20,25 @@ export class RetainedChunks {
   readonly #ingester: Ingester;
   /** First stored first. */
   readonly #chunks: IndexedChunk[] = [];
-  #bytes = 0;
 
   constructor(ingester: Ingester) {
     this.#ingester = ingester;
   }
 
   add(stored: ChunkOfStream, indexedMs: number): void {
-    const bytes = stored.chunk.builder.memoryBytes;
-    this.#chunks.push({ ...stored, indexedMs, bytes });
-    this.#bytes += bytes;
+    this.#chunks.push({ ...stored, indexedMs });
   }
 
   /** Lets go of those whose time is over. One call at a time. */
   async release({ pacer, empty }: Releasing): Promise<void> {
-    const { settings, clock, released } = this.#ingester.parts;
+    const { settings, clock } = this.#ingester.parts;
     const nowMs = clock.nowMs();
     const [oldest, seen] = [nowMs - settings.chunkRetainPeriodMs, nowMs - settings.indexSeenMs];
-    const before = this.#bytes;
     let count = 0;
     for (const retained of this.#chunks) {
-      const { stream, chunk, indexedMs, bytes } = retained;
+      const { stream, chunk, indexedMs } = retained;
       if (chunk.flushedMs! > oldest || indexedMs > seen) break;
       count++;
-      this.#bytes -= bytes;
       const at = stream.chunks.indexOf(chunk);
       if (at >= 0) stream.chunks.splice(at, 1);
       // No query finds it any more; those that did have a loan of its blocks, or have them for good.
@@ -55,6 +48,5 @@ export class RetainedChunks {
       await pacer.step();
     }
     this.#chunks.splice(0, count);
-    if (before > this.#bytes) released?.(before - this.#bytes);
   }
 }

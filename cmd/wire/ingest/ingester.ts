@@ -1,7 +1,6 @@
 /** The ingester as a part of the process: started, stopped with or without a flush, and stopped by hand. */
 
 import { hostname } from "node:os";
-import { noteOldGarbage } from "../../../adapters/bun/garbage.ts";
 import { DiskLogDisk } from "../../../adapters/disk/log-disk.ts";
 import type { Config } from "../../../core/config/config.ts";
 import type { IngesterAdmin, ServiceState, ShutdownMarker } from "../../../core/http/services.ts";
@@ -75,7 +74,6 @@ export function openIngester(settings: AppSettings, told: IngesterTold): Ingeste
   const replicationFactor = loaded.config.number(`${RING}.replication_factor`);
   const ingester = new Ingester({
     observe: patterns?.observe.bind(patterns),
-    released: noteOldGarbage,
     ...{ settings: own, schema, limits, codecs, clock, journal, meter },
     ring: () => {
       const count = ingesters();
