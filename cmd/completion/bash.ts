@@ -25,6 +25,17 @@ export function printBash(commands: readonly CommandDescription[]): string {
     ([spelling, values]) =>
       `    ${spelling}) COMPREPLY=($(compgen -W "${[...values].join(" ")}" -- "$cur")); return ;;`,
   );
+  // Commands differ in the values of one option, such as --output.
+  const ownOffers = commands
+    .filter(({ name, actions }) => !name.includes(" ") && actions.length === 0)
+    .flatMap(({ name, options }) =>
+      options
+        .filter((option) => option.choices.length > 0)
+        .map((option) => {
+          const short = option.short === undefined ? "" : `|"${name} -${option.short}"`;
+          return `    "${name} --${option.name}"${short}) COMPREPLY=($(compgen -W "${option.choices.join(" ")}" -- "$cur")); return ;;`;
+        }),
+    );
   const files = [...others].filter((spelling) => !choices.has(spelling)).join("|");
   return `# bash completion for lokits
 _lokits() {
@@ -35,10 +46,6 @@ _lokits() {
   elif [ "$prev" = "=" ]; then prev="\${COMP_WORDS[COMP_CWORD-2]}"
   fi
   COMPREPLY=()
-  case "$prev" in
-${offers.join("\n")}
-    ${files}) return ;;
-  esac
   for ((at = 1; at < COMP_CWORD; at++)); do
     case "\${COMP_WORDS[at]}" in
       ${names.join("|")}|help)
@@ -47,6 +54,13 @@ ${offers.join("\n")}
         break ;;
     esac
   done
+  case "$command $prev" in
+${ownOffers.join("\n")}
+  esac
+  case "$prev" in
+${offers.join("\n")}
+    ${files}) return ;;
+  esac
   case "$command $action" in
 ${commands
   .filter(({ name }) => name.includes(" "))

@@ -28,7 +28,8 @@ test("bash completes commands, tools, options and their values", async () => {
   f(["delete", "create", "--fr"], ["--from"]);
   f(["serve", "--verify"], ["--verify-config"]);
   f(["query", "{}", "--inc"], ["--include-label", "--include-common-labels"]);
-  f(["query", "-o", ""], ["default", "raw", "jsonl", "lines", "github"]);
+  f(["query", "-o", ""], ["default", "raw", "jsonl", "lines", "github", "pretty"]);
+  f(["summary", "-o", ""], ["default", "markdown", "jsonl"]);
   f(["query", "--output", "=", "j"], ["jsonl"]);
   f(["query", "--timezone", "="], ["Local", "UTC"]);
   // Where a file or some word is wanted no options are offered.
@@ -50,7 +51,7 @@ test("fish completes them too", { skip: without("fish") }, async () => {
     };
     f("lokits volume", ["volume", "volume_range"]);
     f("lokits compact verify --st", ["--store"]);
-    f("lokits query --output ", ["default", "github", "jsonl", "lines", "raw"]);
+    f("lokits query --output ", ["default", "github", "jsonl", "lines", "pretty", "raw"]);
   });
 });
 
