@@ -4,7 +4,7 @@ import type { SegmentSettings } from "../../../core/store/bucket.ts";
 import { startSegmentBuild } from "../background.ts";
 import { memoryLimit } from "../memory.ts";
 
-const DEFAULT_CACHE_BYTES_MAX = 96 << 20;
+const DEFAULT_CACHE_BYTES_MAX = 64 << 20;
 
 export function commandSegments(enabled = true): SegmentSettings {
   return { enabled, startBuild: startSegmentBuild };

@@ -95,7 +95,7 @@ export class ServedStore {
       keepings,
       segments: serverSegments(config, storage.stores.length),
       memory: memoryCache(config),
-      cacheBytes: chunkCacheBytes(config) / storage.stores.length,
+      cacheBytes: chunkCacheBytes(config, storage) / storage.stores.length,
       impatient: true,
     });
     this.#syncs = this.buckets.all.flatMap(({ files }, index) => {
@@ -165,8 +165,11 @@ function cacheFolder(
   return new PrefixedStore(folder, `${first?.objectStore ?? "store"}_${day}/`);
 }
 
-/** Of a small process the default would be too much. */
-function chunkCacheBytes(config: Config): number {
+/** The default shrinks in a small process, and on a local disk, where the page cache has the chunks. */
+function chunkCacheBytes(config: Config, { stores }: ConfiguredStore): number {
   const key = "storage_config.chunk_cache_bytes";
-  return Math.min(config.bytes(key), config.isDefault(key) ? memoryLimit() / 16 : Infinity);
+  const bytes = config.bytes(key);
+  if (!config.isDefault(key)) return bytes;
+  const isLocal = stores.every(({ form }) => form === "filesystem");
+  return Math.min(isLocal ? bytes / 4 : bytes, memoryLimit() / 16);
 }

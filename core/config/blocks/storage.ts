@@ -71,7 +71,7 @@ export const STORAGE: readonly Row[] = [
     "32MB",
     "store.chunk-cache-bytes",
     {
-      ours: "chunks that stay in memory, packed, for the next query; the default gives way to a 16th of the memory",
+      ours: "chunks that stay in memory, packed, for the next query; the default gives way to a 16th of the memory, and is 8MB on a local disk",
     },
   ],
   [
@@ -80,7 +80,7 @@ export const STORAGE: readonly Row[] = [
     "0",
     "store.skip-cache-bytes",
     {
-      ours: "decoded sections of index segments that stay in memory; 0 is a twelfth of what the process may use, 96MB at most",
+      ours: "decoded sections of index segments that stay in memory; 0 is a twelfth of what the process may use, 64MB at most",
     },
   ],
   [
