@@ -22,6 +22,8 @@ const HELP: Readonly<Record<Kind, Readonly<Record<string, string>>>> = {
     promtail_journal_target_parsing_errors_total: "Entries without a message or without labels.",
     promtail_docker_target_entries_total: "Lines that were read of containers.",
     promtail_docker_target_parsing_errors_total: "Lines of containers without a time.",
+    lokits_agent_unrecovered_files_total:
+      "Rotated or truncated files whose rest could not be read.",
     lokits_agent_stage_failures_total: "Lines that a stage failed on, and that went on without it.",
     logentry_dropped_lines_total: "Lines that a stage or a limit dropped, by reason.",
     logentry_dropped_lines_by_label_total: "Lines that a limit stage dropped, by label.",
@@ -33,6 +35,7 @@ const HELP: Readonly<Record<Kind, Readonly<Record<string, string>>>> = {
     promtail_read_bytes_total: "The offset up to which a file was read.",
     promtail_file_bytes_total: "The size of a file.",
     lokits_agent_queue_bytes: "Bytes in the queue on disk.",
+    lokits_agent_deferred_bytes: "Bytes on disk of streams that a server refuses with 429.",
     lokits_agent_queue_limit_bytes: "Bytes in the queue at which reading waits.",
   },
   histogram: { promtail_request_duration_seconds: "How long a push took, by its status." },

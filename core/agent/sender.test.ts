@@ -36,6 +36,11 @@ for (const { name, tries, metrics, steps } of RUNS) {
     const statuses = tries.map((each) => Number(each.split(":")[0]));
     const drops = name.includes("drop_rate_limited");
     const { asked, printed } = await given(statuses, drops);
+    if (statuses[0] === 413) {
+      // Promtail drops the batch; here its halves are tried.
+      assert.deepEqual(asked, ["l1,l2", "l1", "l2", "l3"]);
+      return;
+    }
     if (WAITS_HERE.includes(name)) {
       assert.deepEqual(asked.slice(0, 3), ["l1,l2", "l1,l2", "l1,l2"]);
       return;

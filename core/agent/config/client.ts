@@ -24,9 +24,37 @@ export interface ClientConfig {
   readonly tenant: string;
   readonly externalLabels: readonly Label[];
   readonly headers: Readonly<Record<string, string>>;
+  readonly httpHeaders: readonly HttpHeader[];
   readonly dropsRateLimited: boolean;
   /** Sign-in, certificates and proxy: keys of Prometheus by their path in the block. */
   readonly http: Item;
+}
+
+/** One value of a header in `http_headers`. */
+export interface HttpHeader {
+  readonly name: string;
+  readonly text: string;
+  /** Whether `text` is the path of a file with the value. */
+  readonly isFile: boolean;
+}
+
+function readHttpHeaders(node: YamlNode | undefined): HttpHeader[] {
+  if (node === undefined || (node.kind === "scalar" && node.tag === "null")) return [];
+  const invalid = () =>
+    new GoError(
+      "http_headers wants lists by header name: {X-Name: {values: [], secrets: [], files: []}}",
+    );
+  if (node.kind !== "map") throw invalid();
+  return node.entries.flatMap(({ key: name, value: lists }) => {
+    if (lists.kind !== "map" || !/^[\w!#$%&'*+.^`|~-]+$/.test(name)) throw invalid();
+    return lists.entries.flatMap(({ key, value: list }) => {
+      if (list.kind !== "list" || !["values", "secrets", "files"].includes(key)) throw invalid();
+      return list.items.map((item) => {
+        if (item.kind !== "scalar") throw invalid();
+        return { name, text: item.text, isFile: key === "files" };
+      });
+    });
+  });
 }
 
 export function clientOf(item: Item, node: YamlNode | undefined): ClientConfig {
@@ -52,7 +80,8 @@ export function clientOf(item: Item, node: YamlNode | undefined): ClientConfig {
   const tenant = textOf(item["tenant_id"]);
   const externalLabels = labelsAt(nodeAt(node, "external_labels"));
   const signIn = Object.entries(item).filter(([path]) => /auth|bearer/.test(path));
-  const own = JSON.stringify([url, tenant, externalLabels, headers, signIn]);
+  const httpHeaders = readHttpHeaders(nodeAt(node, "http_headers"));
+  const own = JSON.stringify([url, tenant, externalLabels, headers, signIn, ...httpHeaders]);
   return {
     name: textOf(item["name"]) || xxhash64(utf8(own)).toString(16).slice(-6),
     url,
@@ -66,6 +95,7 @@ export function clientOf(item: Item, node: YamlNode | undefined): ClientConfig {
     tenant,
     externalLabels,
     headers,
+    httpHeaders,
     dropsRateLimited: item["drop_rate_limited_batches"] === true,
     http: item,
   };

@@ -8,6 +8,7 @@ test("printed configurations hide the values of headers, whatever those are call
   const agent = readAgentConfig(`clients:
 - url: http://server/push
   headers: {X-Api-Key: hidden}
+  http_headers: {X-Other: {values: [hidden]}}
   proxy_connect_header: {Cookie: [hidden]}`);
   const server = new Config([
     new Map([["limits_config.ruler_remote_write_headers", { "X-Api-Key": "hidden" }]]),

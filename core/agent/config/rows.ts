@@ -10,6 +10,7 @@ export const CLIENT: readonly Row[] = [
   ["batchwait", "duration", "1s", "client.batch-wait"],
   ["batchsize", "int", "1048576", "client.batch-size-bytes"],
   ["headers", "free", undefined, ""],
+  ["http_headers", "free", undefined, ""],
   ...HTTP_CLIENT,
   ["backoff_config.min_period", "duration", "500ms", "client.min-backoff"],
   ["backoff_config.max_period", "duration", "5m", "client.max-backoff"],

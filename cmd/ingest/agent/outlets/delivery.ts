@@ -2,6 +2,7 @@
 import { existsSync } from "node:fs";
 import { DiskLogDisk } from "../../../../adapters/disk/log-disk.ts";
 import { msOf } from "../../../../core/agent/config/raw.ts";
+import type { DeferredBatches } from "../../../../core/agent/deferred-batches.ts";
 import { Delivered } from "../../../../core/agent/delivered.ts";
 import type { Put } from "../../../../core/agent/intake.ts";
 import { type Position, rotatedFrom } from "../../../../core/agent/positions.ts";
@@ -9,6 +10,7 @@ import { Queue } from "../../../../core/agent/queue.ts";
 import type { QueueRecord } from "../../../../core/agent/queue-record.ts";
 import { Sender } from "../../../../core/agent/sender.ts";
 import { runtime } from "../../../wire/runtime.ts";
+import { openDeferred } from "./deferred-folders.ts";
 import type { Outlet, OutletParts } from "./outlet.ts";
 import { loadPositions, lockPositions, placeOf, savePositions } from "./positions-file.ts";
 import { FINISH_MS, postTo } from "./push.ts";
@@ -22,6 +24,8 @@ interface Opened {
   readonly queue: Queue;
   readonly saved: Outlet["saved"];
   readonly delivered: Delivered;
+  /** One for each client. */
+  readonly deferred: readonly DeferredBatches[];
   readonly unlock: () => void;
 }
 
@@ -51,27 +55,64 @@ export class Delivery implements Outlet {
   }
 
   private constructor(parts: OutletParts, opened: Opened) {
-    const { queue, delivered, saved } = opened;
+    const { queue, delivered, saved, deferred } = opened;
+    const { isOnce = false } = parts;
     const [{ clock, random }, { journal, meter }, { clients }] = [runtime, parts, parts.config];
     this.#parts = parts;
     this.#opened = opened;
     this.saved = saved;
-    this.put = (batches, positions) => queue.put(batches, positions);
+    this.put = async (batches, positions) =>
+      !this.#hasGivenUp && (await queue.put(batches, positions));
     this.#senders = clients.map(
-      (config) => new Sender({ config, post: postTo(config), clock, random, journal, meter }),
+      (config, index) =>
+        new Sender({
+          config,
+          post: postTo(config),
+          clock,
+          random,
+          journal,
+          meter,
+          isOnce,
+          deferred: deferred[index]!,
+        }),
     );
     const { signal } = this.#ending;
-    const sending = clients.map(({ name }, index) => {
+    const sending = clients.flatMap(({ name }, index) => {
       const sent = (record: QueueRecord) => {
         delivered.sent(name, record);
         queue.passed(delivered.seq);
       };
-      return this.#senders[index]!.run(queue, { done: delivered.doneOf(name), sent, signal });
+      const sender = this.#senders[index]!;
+      const own = AbortSignal.any([signal]);
+      const loops = [
+        sender.run(queue, { done: delivered.doneOf(name), sent, signal: own }),
+        sender.retryDeferred(own),
+      ];
+      // Once a sender has stopped, a full queue stays full.
+      return loops.map((loop) => loop.then(() => queue.stopWaiting()));
     });
     this.#running = Promise.all([...sending, this.#keepSaving(signal)]);
   }
 
+  get #hasGivenUp(): boolean {
+    return this.#senders.every(({ hasGivenUp }) => hasGivenUp);
+  }
+
+  get #deferredBytes(): number {
+    return this.#opened.deferred.reduce((sum, { size }) => sum + size, 0);
+  }
+
+  #isSending(): boolean {
+    const { queue, delivered, deferred } = this.#opened;
+    const awaitsDeferred = this.#parts.isOnce && !this.#isHurried;
+    return this.#parts.config.clients.some(({ name }, index) => {
+      if (this.#senders[index]!.hasGivenUp) return false;
+      return delivered.doneOf(name) < queue.seq || (awaitsDeferred && deferred[index]!.size > 0);
+    });
+  }
+
   isBehind(): boolean {
+    if (this.#hasGivenUp) return false;
     const { queue, delivered } = this.#opened;
     return queue.seq - Math.max(...delivered.state.clients.values()) >= BEHIND_RECORDS;
   }
@@ -87,14 +128,13 @@ export class Delivery implements Outlet {
     const end = clock.ticksMs() + FINISH_MS;
     const isWorth = () =>
       clock.ticksMs() < end && this.#senders.some(({ isFailing }) => !isFailing);
-    while (delivered.seq < queue.seq && (!this.#isHurried || isWorth()))
-      await clock.sleep(LOOK_MS / 5);
+    while (this.#isSending() && (!this.#isHurried || isWorth())) await clock.sleep(LOOK_MS / 5);
     this.#ending.abort();
     await this.#running;
     await this.#save();
-    if (delivered.seq < queue.seq)
+    if (delivered.seq < queue.seq || this.#deferredBytes > 0)
       this.#parts.journal.log("info", "lines wait in the queue for the next start", {
-        bytes: queue.size,
+        bytes: queue.size + this.#deferredBytes,
       });
     await queue.close().finally(unlock);
   }
@@ -124,6 +164,7 @@ export class Delivery implements Outlet {
         });
       wasFull = isFull || (wasFull && isTight);
       meter.gauge("lokits_agent_queue_bytes", queue.size);
+      meter.gauge("lokits_agent_deferred_bytes", this.#deferredBytes);
       await clock.sleep(2 * LOOK_MS, signal);
     }
   }
@@ -176,7 +217,16 @@ async function recover(parts: OutletParts): Promise<Omit<Opened, "unlock">> {
     journal,
     sizeMax: sizeMaxOf(parts),
   };
-  const queue = await Queue.open(options, ({ positions }) => {
+  const delivered = new Delivered(
+    config.clients.map(({ name }) => name),
+    state,
+  );
+  const deferred = await openDeferred(parts, state.clients, options.sizeMax);
+  for (const { files } of deferred)
+    for (const { entries } of files.values()) parts.progress?.(entries, 0);
+  const queue = await Queue.open(options, ({ seq, positions, batches }) => {
+    if (seq > delivered.seq)
+      for (const { entries, lineBytes } of batches) parts.progress?.(entries, lineBytes);
     for (const [source, position] of positions) {
       waiting.set(source, position);
       const known = state.positions.get(source);
@@ -189,11 +239,7 @@ async function recover(parts: OutletParts): Promise<Omit<Opened, "unlock">> {
     if (position.offset === "") saved.delete(source);
     else if (own.has(source)) saved.set(source, position);
   }
-  const delivered = new Delivered(
-    config.clients.map(({ name }) => name),
-    state,
-  );
   // A crash may have come between saving and making room.
   await queue.release(delivered.seq);
-  return { queue, saved, delivered };
+  return { queue, saved, delivered, deferred };
 }

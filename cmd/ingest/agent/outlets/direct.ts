@@ -1,12 +1,9 @@
 /** To the servers without a queue, for standard input: it has no position to go back to, and whoever writes into it waits. */
 import type { Batch } from "../../../../core/agent/batcher.ts";
-import { Sender } from "../../../../core/agent/sender.ts";
+import { DEFAULT_TRIES, Sender } from "../../../../core/agent/sender.ts";
 import { runtime } from "../../../wire/runtime.ts";
 import type { Outlet, OutletParts } from "./outlet.ts";
 import { FINISH_MS, postTo } from "./push.ts";
-
-/** Promtail's: some eight minutes. */
-const TRIES_MAX = 10;
 
 export function direct({ config, journal, meter }: OutletParts): Outlet {
   const { clock, random } = runtime;
@@ -14,7 +11,7 @@ export function direct({ config, journal, meter }: OutletParts): Outlet {
   const senders = config.clients.map((client) => {
     const own = {
       ...client,
-      triesMax: Number(client.http["backoff_config.max_retries"] ?? TRIES_MAX),
+      triesMax: Number(client.http["backoff_config.max_retries"] ?? DEFAULT_TRIES),
     };
     return new Sender({
       config: own,

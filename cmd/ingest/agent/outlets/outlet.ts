@@ -22,6 +22,9 @@ export interface OutletParts {
   readonly config: AgentConfig;
   readonly journal: Journal;
   readonly meter: Meter;
+  readonly isOnce?: boolean;
+  /** Told of the lines that an earlier run left to be sent. */
+  readonly progress?: (lines: number, bytes: number) => void;
 }
 
 /** For `-dry-run`, which begins where the agent would, and writes nothing. */

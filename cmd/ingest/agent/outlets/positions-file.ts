@@ -142,6 +142,9 @@ function readOffsets(path: string, ignoresInvalid: boolean): ReadonlyMap<string,
     return parsePositions(decodeTextFile(path, readFileSync(path)));
   } catch (error) {
     if (ignoresInvalid) return new Map();
-    throw new Error(`invalid yaml positions file [${path}]: ${reasonOf(error)}`, { cause: error });
+    throw new Error(
+      `invalid yaml positions file [${path}]: ${reasonOf(error)}; remove it or set positions.ignore_invalid_yaml: true, and files are read from their start`,
+      { cause: error },
+    );
   }
 }

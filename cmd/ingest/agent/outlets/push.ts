@@ -1,4 +1,5 @@
 /** Sends a batch to a server's push API and tells what it said. */
+import { readFileSync } from "node:fs";
 import type { ClientConfig } from "../../../../core/agent/config/client.ts";
 import type { Answer, Post } from "../../../../core/agent/sender.ts";
 import { BATCH_HEADER } from "../../../../core/distributor/known-batches.ts";
@@ -13,7 +14,7 @@ const REFUSAL_MAX = 1024;
 /** Addresses that a server may send us on to. */
 const HOPS_MAX = 5;
 
-export function postTo({ url, timeoutMs, headers, http }: ClientConfig): Post {
+export function postTo({ url, timeoutMs, headers, httpHeaders, http }: ClientConfig): Post {
   const client = new HttpClient(http);
   const follows = http["follow_redirects"] !== false;
   const own = new Headers(headers);
@@ -34,6 +35,13 @@ export function postTo({ url, timeoutMs, headers, http }: ClientConfig): Post {
     if (tenant !== "") request.headers.set("X-Scope-OrgID", tenant);
     if (id !== "") request.headers.set(BATCH_HEADER, `"${id}"`);
     try {
+      for (const { name, text, isFile } of httpHeaders) {
+        const value = isFile ? readFileSync(text, "utf8").trim() : text;
+        // The error of `append` would quote the secret.
+        if (/[^\t -~]/.test(value))
+          return { status: -1, text: `http_headers: ${name} has an invalid value` };
+        request.headers.append(name, value);
+      }
       let target = url;
       for (let hop = 0; ; hop++) {
         const answer = await client.fetch(target, request);

@@ -13,6 +13,8 @@ export interface World {
   readonly server: PushTarget;
   /** The agent as it is configured, until `use` is done. */
   run(use: (running: RunningAgent) => Promise<void>, more?: Partial<GivenConfig>): Promise<void>;
+  /** A run with `-once`. Returns its warnings and errors. */
+  once(more?: Partial<GivenConfig>): Promise<readonly string[]>;
   /** Waits for the lines, in any order between files, and for nothing else. */
   came(...lines: readonly string[]): Promise<void>;
 }
@@ -31,6 +33,11 @@ export async function given(run: (world: World) => Promise<void>): Promise<void>
         } finally {
           await agent.stop();
         }
+      },
+      once: async (more) => {
+        const agent = await startAgent(configOf({ url: server.url, folder, ...more }), true);
+        await agent.ended;
+        return agent.log;
       },
       came: async (...lines) => {
         await until(lines.join(" "), () => server.lines.length >= lines.length);

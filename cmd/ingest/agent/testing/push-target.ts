@@ -23,7 +23,7 @@ export class PushTarget {
     readonly headers: Headers;
   }[] = [];
   /** What it says to the next pushes. */
-  answer: (tries: number) => Response | Promise<Response> = () =>
+  answer: (tries: number, lines: readonly PushedLine[]) => Response | Promise<Response> = () =>
     new Response(null, { status: 204 });
 
   constructor(tls?: Bun.TLSOptions) {
@@ -65,7 +65,7 @@ export class PushTarget {
         };
       }),
     );
-    const answer = await this.answer(this.tries.length);
+    const answer = await this.answer(this.tries.length, came);
     this.tries.push({ headers, status: answer.status, lines: came.map(({ line }) => line) });
     if (answer.ok) for (const line of came) this.lines.push(line);
     return answer;

@@ -9,11 +9,12 @@ export interface RunningAgent {
   readonly meter: Metrics;
   /** Messages of its log, with their fields. */
   readonly log: readonly string[];
+  readonly ended: Promise<void>;
   /** As SIGTERM does it. */
   stop(): Promise<void>;
 }
 
-export async function startAgent(yaml: string): Promise<RunningAgent> {
+export async function startAgent(yaml: string, isOnce = false): Promise<RunningAgent> {
   const log: string[] = [];
   const journal: Journal = {
     log: (level, message, fields = {}) => {
@@ -21,13 +22,14 @@ export async function startAgent(yaml: string): Promise<RunningAgent> {
     },
   };
   const meter = new Metrics();
-  const agent = await Agent.open({ config: readAgentConfig(yaml), journal, meter });
+  const agent = await Agent.open({ config: readAgentConfig(yaml), journal, meter, isOnce });
   const ending = new AbortController();
   const running = agent.run(ending.signal);
   return {
     agent,
     meter,
     log,
+    ended: running,
     stop: async () => {
       ending.abort();
       await running;
