@@ -1,4 +1,4 @@
-/** By what a file is known again under another name, and a copy of it: `device:inode:trail:birth:head:copied`. */
+/** By what a file is known again under another name, and a copy of it: `device:inode:trail:birth:head:copied[:finished]`. */
 import { type Stats, statSync } from "node:fs";
 
 export interface FileMark {
@@ -11,15 +11,24 @@ export interface FileMark {
   readonly bornMs: number;
   /** When the last copy was born that was made before the file was emptied; 0 when none is known. */
   readonly copiedMs: number;
+  /** The file has lost its name, and this position need not be searched for. */
+  readonly isFinished?: boolean;
 }
 
-export function printMark({ identity, trail, bornMs, head, copiedMs }: FileMark): string {
-  return `${identity}:${trail.toString(16)}:${bornMs}:${head.toString(16)}:${copiedMs}`;
+export function printMark({
+  identity,
+  trail,
+  bornMs,
+  head,
+  copiedMs,
+  isFinished,
+}: FileMark): string {
+  return `${identity}:${trail.toString(16)}:${bornMs}:${head.toString(16)}:${copiedMs}${isFinished ? ":finished" : ""}`;
 }
 
 /** Undefined for that of another source, and for promtail's positions, which have none. */
 export function parseMark(text: string): FileMark | undefined {
-  const [device, inode, trail = "", born, head = "", copied] = text.split(":");
+  const [device, inode, trail = "", born, head = "", copied, finished] = text.split(":");
   if (copied === undefined) return undefined;
   return {
     identity: `${device}:${inode}`,
@@ -27,6 +36,7 @@ export function parseMark(text: string): FileMark | undefined {
     head: Number.parseInt(head, 16),
     bornMs: Number(born),
     copiedMs: Number(copied),
+    isFinished: finished !== undefined,
   };
 }
 

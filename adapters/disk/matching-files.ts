@@ -11,6 +11,11 @@ const DEPTH_MAX = 64;
 
 export class FileRound {
   readonly #listed = new Map<string, readonly Dirent[]>();
+  readonly #includesPipes: boolean;
+
+  constructor({ includesPipes = false } = {}) {
+    this.#includesPipes = includesPipes;
+  }
 
   /** Folders that were looked into. */
   get folders(): Iterable<string> {
@@ -20,9 +25,9 @@ export class FileRound {
   /** Paths of files, each once. A path that is there is taken by its letters. */
   matching(pattern: string): string[] {
     if (pattern === "") return [];
-    if (!MAGIC.test(pattern) || isFile(pattern)) {
+    if (!MAGIC.test(pattern) || this.#isFile(pattern)) {
       this.#list(pattern.slice(0, pattern.lastIndexOf("/") + 1) || ".");
-      return isFile(pattern) ? [pattern] : [];
+      return this.#isFile(pattern) ? [pattern] : [];
     }
     const found = new Set<string>();
     for (const plain of withoutBraces(pattern)) {
@@ -48,7 +53,7 @@ export class FileRound {
     if (!MAGIC.test(part)) {
       const path = joined(folder, part);
       if (!isLast) this.#walk(path, rest, found, depth);
-      else if (isFile(path)) found.add(path);
+      else if (this.#isFile(path)) found.add(path);
       return;
     }
     const name = nameTest(part);
@@ -57,8 +62,13 @@ export class FileRound {
       const path = joined(folder, item.name);
       if (!isLast) {
         if (!item.isFile()) this.#walk(path, rest, found, depth);
-      } else if (item.isFile() || (item.isSymbolicLink() && isFile(path))) found.add(path);
+      } else if (item.isFile() || (!item.isDirectory() && this.#isFile(path))) found.add(path);
     }
+  }
+
+  #isFile(path: string): boolean {
+    const stat = statOf(path);
+    return stat !== undefined && (stat.isFile() || (this.#includesPipes && stat.isFIFO()));
   }
 
   #list(folder: string): readonly Dirent[] {
@@ -81,8 +91,18 @@ function joined(folder: string, name: string): string {
   return folder.endsWith("/") ? folder + name : `${folder}/${name}`;
 }
 
-function isFile(path: string): boolean {
-  return statOf(path)?.isFile() ?? false;
+/** Whether a path would match if it existed. */
+export function matchesPattern(pattern: string, path: string): boolean {
+  const matches = ([part, ...rest]: readonly string[], names: readonly string[]): boolean => {
+    if (part === undefined || names.length === 0) return part === undefined && names.length === 0;
+    if (part === "**")
+      return rest.length === 0 || names.some((_, at) => matches(rest, names.slice(at)));
+    return nameTest(part).test(names[0]!) && matches(rest, names.slice(1));
+  };
+  return (
+    pattern === path ||
+    withoutBraces(pattern).some((plain) => matches(plain.split("/"), path.split("/")))
+  );
 }
 
 /** `a{b,c}d` → `abd`, `acd`. */

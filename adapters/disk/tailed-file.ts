@@ -7,12 +7,14 @@ import { crc32c } from "../../core/bytes/crc32c.ts";
 import { type FileMark, identityOf, statOf } from "./file-mark.ts";
 
 /** Bytes before the offset that are looked at again with what comes, and those at the start that tell a copy. */
-const TRAIL_BYTES = 64;
-const HEAD_BYTES = 256;
+export const TRAIL_BYTES = 64;
+export const HEAD_BYTES = 256;
 /** A line that is longer is given in pieces. */
 const LINE_BYTES_MAX = 4 << 20;
 /** Such pieces are as long as servers let a line be. */
 const CUT_BYTES = 250_000;
+/** The end of the data is looked for behind at most this many zeros. */
+const PADDING_BYTES_MAX = 1 << 30;
 
 /** Shared by all files. */
 const BUFFER = new Uint8Array(1 << 18);
@@ -52,6 +54,8 @@ export class TailedFile implements FileMark {
   #changedMs = 0;
   #isRead = false;
   #isInLongLine = false;
+  /** The last result of `dataEnd`, and the size of the file then. */
+  #scanned = { size: -1, dataEnd: 0 };
 
   /** It is opened when it is first read. */
   constructor(path: string, stat: Stats) {
@@ -105,14 +109,24 @@ export class TailedFile implements FileMark {
         this.change = "emptied";
         return undefined;
       }
-      const text = buffer.subarray(before, got);
-      const isMore = got === buffer.length;
+      let text = buffer.subarray(before, got);
+      let used = lengthWithoutZeros(text);
+      if (this.lineEnd !== undefined) used += used & 1;
+      if (used < text.length && this.#scanned.size !== this.size) {
+        // Scan first and read afterwards: zeros before the end of the data are then a hole that stays.
+        this.dataEnd();
+        return this.read(isLast);
+      }
+      const isPadded = used < text.length && this.#scanned.dataEnd <= start + used;
+      if (isPadded) text = text.subarray(0, used);
+      const isMore = got === buffer.length && !isPadded;
       let end =
         isLast && !isMore ? text.length : (this.lineEnd?.(text) ?? text.lastIndexOf(10) + 1);
       const isCut = end === 0 && isMore;
       if (isCut && !this.#isInLongLine && buffer.length < LINE_BYTES_MAX) continue;
       if (isCut) end = this.lineEnd === undefined ? runeStart(text, CUT_BYTES) : CUT_BYTES;
-      this.#isRead = !isMore;
+      // A write through a memory map need change neither size nor time.
+      this.#isRead = !isMore && !isPadded;
       if (end === 0) return undefined;
       this.#isInLongLine = isCut;
       this.offset += end;
@@ -120,6 +134,26 @@ export class TailedFile implements FileMark {
       if (start < HEAD_BYTES) this.head = crc32c(buffer, 0, Math.min(HEAD_BYTES, this.offset));
       return { text: text.subarray(0, end), start, isMore };
     }
+  }
+
+  /** Where the trailing zeros of a preallocated file began when it first had its present size; 0 if it is all zeros. */
+  dataEnd(): number {
+    const { size } = this;
+    if (this.#scanned.size === size) return this.#scanned.dataEnd;
+    let dataEnd = 0;
+    const zeros = new Uint8Array(BUFFER.length);
+    for (
+      let end = size;
+      dataEnd === 0 && end > Math.max(0, size - PADDING_BYTES_MAX);
+      end -= BUFFER.length
+    ) {
+      const start = Math.max(0, end - BUFFER.length);
+      const bytes = BUFFER.subarray(0, readSync(this.open(), BUFFER, 0, end - start, start));
+      if (Buffer.compare(bytes, zeros.subarray(0, bytes.length)) !== 0)
+        dataEnd = start + lengthWithoutZeros(bytes);
+    }
+    this.#scanned = { size, dataEnd };
+    return dataEnd;
   }
 
   /** Whether no name leads to it any more: its bytes are freed when it is closed. */
@@ -149,6 +183,12 @@ export class TailedFile implements FileMark {
     if (this.#file !== undefined) closeSync(this.#file);
     this.#file = undefined;
   }
+}
+
+function lengthWithoutZeros(bytes: Uint8Array): number {
+  let end = bytes.length;
+  while (end > 0 && bytes[end - 1] === 0) end--;
+  return end;
 }
 
 function trailOf(bytes: Uint8Array, end: number): number {

@@ -12,6 +12,8 @@ export interface Position {
   readonly mark: string;
 }
 
+export const FINISHED: Position = { offset: "", mark: "" };
+
 export type Positions = ReadonlyMap<string, string>;
 
 /** What stands for a file that was renamed and may still be written to. The positions file has no place for it. */

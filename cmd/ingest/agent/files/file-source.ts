@@ -1,5 +1,5 @@
 /** The files of all targets: a piece of each in turn, so that a long one keeps no other waiting. */
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { Moved } from "../../../../adapters/disk/tailed-file.ts";
 import { msOf } from "../../../../core/agent/config/raw.ts";
 import type { ShownTarget } from "../../../../core/agent/pages.ts";
@@ -7,9 +7,11 @@ import type { TargetTable } from "../../../../core/agent/target-table.ts";
 import type { Item } from "../../../../core/config/value.ts";
 import type { Meter } from "../../../../core/ports/meter.ts";
 import { reasonOf, type Source, type SourceParts } from "../sources/source.ts";
+import { CompressedRotations } from "./compressed-rotations.ts";
 import type { FileTail, FileTarget } from "./file-tail.ts";
 import { LOOKS_PER_SECOND, Matches } from "./matches.ts";
 import { PackedFiles } from "./packed-files.ts";
+import { possibleLogs } from "./predecessors.ts";
 import { measureFiles, type ReadFile, shownFiles } from "./report.ts";
 import { LEAVING_MS, Tails } from "./tails.ts";
 import { isPackedName, NotText } from "./text-kind.ts";
@@ -22,6 +24,7 @@ export class FileSource implements Source {
   readonly #table: TargetTable;
   readonly #tails: Tails;
   readonly #packed: PackedFiles;
+  readonly #compressed: CompressedRotations;
   readonly #matches: Matches;
   /** How often a file that is written to is looked at, and one that is not. */
   readonly #pollMs: { readonly min: number; readonly max: number };
@@ -29,6 +32,7 @@ export class FileSource implements Source {
   readonly #openMax = Math.min(8000, descriptorsMax() / 2);
   /** Why files and patterns are not read. */
   readonly #failed = new Map<string, string>();
+  #hasFinishedRotated = false;
 
   constructor(table: TargetTable, settings: Item, parts: SourceParts) {
     const poll = (end: string) =>
@@ -36,7 +40,8 @@ export class FileSource implements Source {
     this.#parts = parts;
     this.#table = table;
     this.#pollMs = { min: poll("min"), max: poll("max") };
-    this.#tails = new Tails(parts.saved, parts);
+    this.#compressed = new CompressedRotations(parts);
+    this.#tails = new Tails(parts, this.#compressed);
     this.#packed = new PackedFiles(parts);
     this.#matches = new Matches({
       table,
@@ -53,12 +58,19 @@ export class FileSource implements Source {
     for (let isFirst = true; !signal.aborted; isFirst = false) {
       if ((isFirst || !isOnce) && this.#matches.refresh()) this.#sync();
       this.#packed.start(signal);
+      this.#compressed.start(signal);
       const nextMs = await this.#round(signal);
       if (isOnce && [...tails].every(({ hasCaughtUp }) => hasCaughtUp)) break;
       await clock.sleep(nextMs - clock.ticksMs(), signal);
     }
     await this.#packed.start(signal);
-    if (isOnce && this.#matches.files.size === 0 && this.targets().length > 0)
+    await this.#compressed.start(signal);
+    if (
+      isOnce &&
+      this.#matches.files.size === 0 &&
+      !this.#hasFinishedRotated &&
+      this.targets().length > 0
+    )
       journal.log("error", "no file matches the __path__ of a target");
   }
 
@@ -87,14 +99,31 @@ export class FileSource implements Source {
 
   #sync(): void {
     const { files } = this.#matches;
+    const rotations: string[] = [];
     for (const [name, targets] of files) {
       const tail = this.#tails.named.get(name);
-      if (tail === undefined) this.#begin(name, targets);
-      else tail.retarget(targets);
+      if (tail !== undefined) tail.retarget(targets);
+      else if (possibleLogs(name).some((log) => files.has(log))) rotations.push(name);
+      else this.#begin(name, targets);
     }
+    // A log comes first, so that it can claim what was rotated from it.
+    for (const name of rotations.sort((a, b) => a.length - b.length))
+      this.#begin(name, files.get(name)!);
+    for (const name of this.#tails.unclaimed) if (!existsSync(name)) this.#finishRotated(name);
     this.#packed.keep(files);
     for (const name of this.#failed.keys())
       if (!files.has(name) && !/[[\\]/.test(name)) this.#failed.delete(name);
+  }
+
+  #finishRotated(name: string): void {
+    try {
+      const targets = this.#matches.targetsFor(name);
+      if (targets.length === 0) return;
+      this.#tails.finish(name, targets);
+      this.#hasFinishedRotated = true;
+    } catch (error) {
+      this.#fail(name, [], error);
+    }
   }
 
   /** Gives the moment at which there may be more. */

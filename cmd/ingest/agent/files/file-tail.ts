@@ -6,7 +6,7 @@ import type { Destination, Intake } from "../../../../core/agent/intake.ts";
 import { LabelSet } from "../../../../core/agent/label-set.ts";
 import { type Position, rotatedSource } from "../../../../core/agent/positions.ts";
 import { LineCutter } from "./line-cutter.ts";
-import { HEAD_BYTES, textEncodingOf } from "./text-kind.ts";
+import { checkSparseFile, HEAD_BYTES, textEncodingOf } from "./text-kind.ts";
 
 export interface FileTarget extends Destination {
   readonly path: string;
@@ -44,7 +44,7 @@ export class FileTail implements Reader {
   /** Whether it was read to its end once. */
   hasCaughtUp = false;
   /** The file that had the name before: its lines go first. */
-  after: FileTail | undefined;
+  after: { readonly hasCaughtUp: boolean } | undefined;
   /** Until then it is read though its name is another's, or nobody's; undefined for one that stays. */
   leavesMs: number | undefined;
 
@@ -113,7 +113,16 @@ export class FileTail implements Reader {
     if (this.#cutter !== undefined) return true;
     const head = this.file.bytesAt(0, Math.min(this.file.size, HEAD_BYTES));
     if (head.length === 0 && this.file.offset === 0) return false;
-    this.#cutter = LineCutter.of(textEncodingOf(head, this.targets[0]!.encoding));
+    const cutter = LineCutter.of(textEncodingOf(head, this.targets[0]!.encoding));
+    if (this.file.offset === 0 && cutter.lineEnd === undefined && head.includes(0)) {
+      if (head[0] === 0 && this.file.dataEnd() === 0) {
+        // Preallocated and still empty: the rewind makes the next look read it again.
+        this.file.rewind(0);
+        return false;
+      }
+      checkSparseFile(this.file);
+    }
+    this.#cutter = cutter;
     this.file.lineEnd = this.#cutter.lineEnd;
     return true;
   }

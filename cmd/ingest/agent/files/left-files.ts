@@ -1,11 +1,20 @@
 /** Where files were left off, by what they are and not only by what they are called: reading goes on there. */
 import type { Stats } from "node:fs";
-import { type FileMark, isFileOf, parseMark } from "../../../../adapters/disk/file-mark.ts";
+import {
+  type FileMark,
+  isFileOf,
+  parseMark,
+  printMark,
+} from "../../../../adapters/disk/file-mark.ts";
 import type { TailedFile } from "../../../../adapters/disk/tailed-file.ts";
 import { type Position, rotatedFrom } from "../../../../core/agent/positions.ts";
 
 export interface Place extends FileMark {
   readonly offset: number;
+}
+
+export function toPosition(place: Place): Position {
+  return { offset: `${place.offset}`, mark: printMark(place) };
 }
 
 /** Files that are remembered beside those of the time before. */
@@ -20,6 +29,8 @@ export class LeftFiles {
   /** Promtail's positions, which do not say which file they are of. */
   readonly #offsets = new Map<string, string>();
   readonly #sizeMax: number;
+  /** Names that were being read at the last stop, and have not been taken up again. */
+  readonly unclaimed = new Set<string>();
 
   constructor(saved: ReadonlyMap<string, Position>) {
     this.#sizeMax = saved.size + LEFT_MAX;
@@ -32,6 +43,7 @@ export class LeftFiles {
       const [place, name] = [{ ...mark, offset: Number(offset) }, rotatedFrom(source)];
       if (name === undefined) this.#byName.set(source, place);
       else this.#rotated.set(name, [...this.rotatedOf(name), place]);
+      if (!place.isFinished) this.unclaimed.add(name ?? source);
       const other = this.#byIdentity.get(place.identity);
       if (other === undefined || (place.bornMs - other.bornMs || place.offset - other.offset) > 0)
         this.#byIdentity.set(place.identity, place);
@@ -39,8 +51,11 @@ export class LeftFiles {
   }
 
   /** `name` where it is the last file that had one. */
-  leave({ identity, offset, head, trail, bornMs, copiedMs }: Place, name?: string): void {
-    const place = { identity, offset, head, trail, bornMs, copiedMs };
+  leave(
+    { identity, offset, head, trail, bornMs, copiedMs, isFinished = false }: Place,
+    name?: string,
+  ): void {
+    const place = { identity, offset, head, trail, bornMs, copiedMs, isFinished };
     this.#keep(this.#byIdentity, identity, place);
     if (name !== undefined) this.#keep(this.#byName, name, place);
   }
@@ -74,9 +89,18 @@ export class LeftFiles {
     if (Number(offset) <= file.size) file.rewind(Number(offset));
   }
 
+  /** No file has the name, and those that had it are taken care of. */
+  claim(name: string): void {
+    const last = this.lastOf(name);
+    if (last !== undefined) this.#byName.set(name, { ...last, isFinished: true });
+    this.#rotated.delete(name);
+    this.unclaimed.delete(name);
+  }
+
   /** A file of that name is read now. */
   begun(name: string, { identity }: TailedFile): void {
-    for (const places of [this.#byName, this.#rotated, this.#offsets]) places.delete(name);
+    for (const places of [this.#byName, this.#rotated, this.#offsets, this.unclaimed])
+      places.delete(name);
     this.#byIdentity.delete(identity);
   }
 

@@ -3,6 +3,7 @@ import type { LineEnd, Piece } from "../../../../adapters/disk/tailed-file.ts";
 import type { Lines } from "../../../../core/agent/entry-writer.ts";
 import { ByteWriter } from "../../../../core/bytes/writer.ts";
 import { LineBounds } from "../../../../core/logfile/line-pieces.ts";
+import { createDecoder, type Decoder } from "./decoder.ts";
 
 const NEWLINE = 10;
 const MARK = [0xef, 0xbb, 0xbf];
@@ -17,7 +18,7 @@ const CUTTERS = new Map<string, LineCutter>();
 export class LineCutter {
   /** Where lines end, for encodings in which a newline is not one byte. */
   readonly lineEnd: LineEnd | undefined;
-  readonly #decoder: TextDecoder | undefined;
+  readonly #decoder: Decoder | undefined;
   /** The place of the low byte in a unit of UTF-16. */
   readonly #low: number | undefined;
   readonly #bounds = new LineBounds();
@@ -30,7 +31,7 @@ export class LineCutter {
 
   private constructor(encoding: string) {
     if (encoding === "") return;
-    this.#decoder = new TextDecoder(encoding);
+    this.#decoder = createDecoder(encoding);
     this.#low = { "utf-16le": 0, "utf-16be": 1 }[this.#decoder.encoding];
     if (this.#low === undefined) return;
     this.lineEnd = (text) => {
@@ -57,7 +58,7 @@ export class LineCutter {
     return { text, starts, ends, count, offsets: starts };
   }
 
-  #decode(text: Uint8Array, decoder: TextDecoder): CutLines {
+  #decode(text: Uint8Array, decoder: Decoder): CutLines {
     const out = new ByteWriter(text.length + 64);
     const offsets: number[] = [];
     for (let at = 0, end = 0; at < text.length; at = end) {

@@ -1,7 +1,7 @@
 /** Which files the targets stand for, and when that is worth another look. */
 import { resolve } from "node:path";
 import { FolderNews } from "../../../../adapters/disk/folder-news.ts";
-import { FileRound } from "../../../../adapters/disk/matching-files.ts";
+import { FileRound, matchesPattern } from "../../../../adapters/disk/matching-files.ts";
 import { isActive, type TargetTable } from "../../../../core/agent/target-table.ts";
 import type { Clock } from "../../../../core/ports/clock.ts";
 import type { FileTarget } from "./file-tail.ts";
@@ -25,6 +25,7 @@ export class Matches {
   readonly #news = new FolderNews();
   #syncMs = 0;
   #lookMs = 0;
+  #valid: FileTarget[] = [];
   /** The targets of each file, by its absolute path. */
   files: ReadonlyMap<string, readonly FileTarget[]> = new Map();
 
@@ -52,19 +53,26 @@ export class Matches {
     return isDue;
   }
 
+  /** The targets that would read a file of this name. */
+  targetsFor(name: string): FileTarget[] {
+    const matches = (pattern: string) => pattern !== "" && matchesPattern(resolve(pattern), name);
+    return this.#valid.filter(({ path, exclude }) => matches(path) && !matches(exclude));
+  }
+
   #match(): void {
-    const round = new FileRound();
+    const round = new FileRound({ includesPipes: true });
     const matching = (path: string) => (path === "" ? [] : round.matching(resolve(path)));
     const files = new Map<string, readonly FileTarget[]>();
     const excluded = new Map<string, ReadonlySet<string>>();
+    this.#valid = [];
     for (const target of this.#targets()) {
       const [{ path, exclude }, alone] = [target, [target]];
       try {
         const gone = excluded.get(exclude) ?? new Set(matching(exclude));
         excluded.set(exclude, gone);
-        // A log comes before what was rotated from it.
         for (const name of matching(path).sort())
           if (!gone.has(name)) files.set(name, files.get(name)?.concat(target) ?? alone);
+        this.#valid.push(target);
       } catch (error) {
         this.#options.failed(path, error);
       }

@@ -8,7 +8,7 @@
 import { readdirSync, realpathSync, type Stats } from "node:fs";
 import { basename, dirname, extname, join, resolve } from "node:path";
 import { identityOf, isFileOf, statOf } from "../../../../adapters/disk/file-mark.ts";
-import { FileRound } from "../../../../adapters/disk/matching-files.ts";
+import { FileRound, matchesPattern } from "../../../../adapters/disk/matching-files.ts";
 import { Moved, TailedFile } from "../../../../adapters/disk/tailed-file.ts";
 import type { LeftFiles, Place } from "./left-files.ts";
 import { HEAD_BYTES, isPackedName } from "./text-kind.ts";
@@ -18,9 +18,17 @@ interface Found {
   readonly stat: Stats;
 }
 
+export interface CompressedFile {
+  readonly path: string;
+  readonly modifiedMs: number;
+  /** Whether its name is reason enough to read it, given a file that is known to be the old log. */
+  follows(known: CompressedFile): boolean;
+}
+
 /** One look into the folder of a log. Everything throws Moved when names change meanwhile: then it is to be done again. */
 export class Predecessors {
-  readonly #log: TailedFile;
+  /** Undefined while no file has the name. */
+  readonly #log: TailedFile | undefined;
   readonly #left: LeftFiles;
   readonly #isHeld: (identity: string) => boolean;
   readonly #excludes: readonly string[];
@@ -33,13 +41,14 @@ export class Predecessors {
 
   /** `isHeld` tells the files that are read already; `excludes` are the exclusion globs of the log's targets. */
   constructor(
-    log: TailedFile,
+    name: string,
+    log: TailedFile | undefined,
     left: LeftFiles,
     isHeld: (identity: string) => boolean,
     excludes: readonly string[],
   ) {
     this.#excludes = excludes.filter((glob) => glob !== "");
-    const path = orElse(() => realpathSync(log.path), log.path);
+    const path = orElse(() => realpathSync(name), name);
     this.#log = log;
     this.#left = left;
     this.#isHeld = isHeld;
@@ -54,6 +63,25 @@ export class Predecessors {
     const text = (all: readonly Found[]) => all.map(({ file }) => file.path + file.identity).join();
     if (text(now) !== text(this.#siblings)) throw new Moved(`names in ${this.#folder} change`);
     return [...this.#taken.values()].sort((a, b) => a.bornMs - b.bornMs);
+  }
+
+  /** Compressed rotations, oldest first. One whose plain file still exists may be incomplete. */
+  compressed(): CompressedFile[] {
+    const plain = (path: string) => path.slice(0, -extname(path).length);
+    return this.#list((name) => isRotationOf(this.#name, plain(name)), true)
+      .filter(({ file }) => statOf(plain(file.path)) === undefined)
+      .map(({ file: { path, identity }, stat }) => {
+        const isExcluded =
+          this.#isExcluded(identity) ||
+          this.#excludes.some((glob) => matchesPattern(resolve(glob), plain(path)));
+        return {
+          path,
+          modifiedMs: stat.mtimeMs,
+          follows: (known: CompressedFile) =>
+            !isExcluded && this.#isSameSeries(plain(path), plain(known.path)),
+        };
+      })
+      .sort((a, b) => a.modifiedMs - b.modifiedMs);
   }
 
   close(): void {
@@ -71,21 +99,22 @@ export class Predecessors {
   }
 
   /** Those that were rotated again before anybody looked. */
-  addBetween({ bornMs }: Place): void {
+  addBetween(place: Place): void {
+    const { bornMs } = place;
     if (bornMs === 0) return;
+    const known = this.#siblings.find(({ stat }) => isFileOf(place, stat));
     // The clock of files is coarse, so that both ends may be among them.
     for (const found of this.#siblings)
       if (
         found.file.bornMs >= bornMs &&
-        found.file.bornMs <= this.#log.bornMs &&
-        this.#mayAdopt(found)
+        found.file.bornMs <= (this.#log?.bornMs ?? Infinity) &&
+        this.#mayAdopt(found, known)
       )
         this.#take(found, 0);
   }
 
-  /** Of the log as it was at a place, and later ones. The log then knows of the last. */
-  addCopies(place: Place): void {
-    const log = this.#log;
+  /** Of the log as it was at a place, and later ones. The log then knows of the last. False when the first is not found. */
+  addCopies(log: TailedFile, place: Place): boolean {
     const newer = this.#siblings.filter(({ file }) => file.bornMs > place.copiedMs || !file.bornMs);
     const like = (how: string) => newer.findLast(({ file }) => likeness(file, place) === how);
     // Lines that came between copying and emptying may have been read, and are not in the copy.
@@ -96,24 +125,37 @@ export class Predecessors {
       const { file } = found;
       if (
         found !== own &&
-        (file.bornMs <= sinceMs || isCopyOf(file, log) || !this.#mayAdopt(found))
+        (file.bornMs <= sinceMs || isCopyOf(file, log) || !this.#mayAdopt(found, own))
       )
         continue;
       this.#take(found, found === own ? Math.min(place.offset, file.size) : 0);
       log.copiedMs = file.bornMs;
     }
+    return own !== undefined;
   }
 
-  /** For a file that only its name ties to the log. Exclusion goes by identity, because links give a file several paths. */
-  #mayAdopt({ file }: Found): boolean {
-    if (!hasRotationSuffix(this.#name, basename(file.path))) return false;
+  /** For a file that only its name ties to the log. */
+  #mayAdopt({ file }: Found, known: Found | undefined): boolean {
+    return this.#isSameSeries(file.path, known?.file.path) && !this.#isExcluded(file.identity);
+  }
+
+  /** `app.1.log` could be another log, so it counts only when the file `known` to be the old log got such a name too. */
+  #isSameSeries(path: string, known = ""): boolean {
+    if (!isNumbered(this.#name, basename(path)))
+      return hasRotationSuffix(this.#name, basename(path));
+    const shape = (each: string) => basename(each).replace(/\d{1,3}(?=\.\w+$)/, "");
+    return shape(path) === shape(known);
+  }
+
+  /** Exclusion goes by identity, because links give a file several paths. */
+  #isExcluded(identity: string): boolean {
     this.#excluded ??= new Set(
       this.#excludes
         .flatMap((glob) => new FileRound().matching(resolve(glob)))
         .flatMap((path) => statOf(path) ?? [])
         .map(identityOf),
     );
-    return !this.#excluded.has(file.identity);
+    return this.#excluded.has(identity);
   }
 
   #take({ file, stat }: Found, offset: number): void {
@@ -129,28 +171,42 @@ export class Predecessors {
     if (this.#left.resume(file, stat) === undefined) file.rewind(offset);
   }
 
-  #list(isWanted: (name: string) => boolean): Found[] {
+  #list(isWanted: (name: string) => boolean, isCompressed = false): Found[] {
     const names = orElse(() => readdirSync(this.#folder), []);
     const found = names.flatMap((name) => {
-      if (!isWanted(name) || isPackedName(name)) return [];
+      if (!isWanted(name) || isPackedName(name) !== isCompressed) return [];
       const path = join(this.#folder, name);
       const stat = statOf(path);
-      const isOther = stat?.isFile() && identityOf(stat) !== this.#log.identity;
+      const isOther = stat?.isFile() && identityOf(stat) !== this.#log?.identity;
       return isOther ? [{ file: new TailedFile(path, stat!), stat: stat! }] : [];
     });
     return found.sort((a, b) => a.file.bornMs - b.file.bornMs);
   }
 }
 
-const ROTATION = /[.-]\d[\d_.-]*$/;
+const ROTATION = /(?:[.-]\d[\d_.-]*|[._-](?:old|bak|prev|backup|save)|~)$/;
+const ROTATION_INFIX = /[.-]\d[\dT_.-]*(?=\.[a-z]\w*$)/i;
 
-/** `app.log` of `app.log.1` and `app.log-20261224`; any other name as it is. */
-export function logNameOf(name: string): string {
-  return name.replace(ROTATION, "");
+/** The logs that a file may be a rotation of: `app.log` for `app.log.1`, `app.log.old` and `app-20261224.log`. */
+export function possibleLogs(path: string): string[] {
+  const match = ROTATION.exec(path) ?? ROTATION_INFIX.exec(path);
+  if (match === null) return [];
+  const ending = path.slice(match.index + match[0].length);
+  // The log's own name may end in digits.
+  return Array.from(
+    match[0].matchAll(/^.|[.-]/g),
+    ({ index }) => path.slice(0, match.index + index) + ending,
+  );
 }
 
-/** Also with a date before the ending, `app-2026-12-24T10.log`; `app-2.log` is another log. */
-function isRotationOf(log: string, name: string): boolean {
+/** `app.1.log` or `app-1.log`. */
+export function isNumbered(log: string, name: string): boolean {
+  return name !== log && name.replace(/[.-]\d{1,3}(?=\.\w+$)/, "") === log;
+}
+
+/** Whether a name is worth a look at the file's inode or content. */
+export function isRotationOf(log: string, name: string): boolean {
+  if (isNumbered(log, name)) return true;
   if (name.startsWith(log)) return ROTATION.exec(name.slice(log.length))?.index === 0;
   const ending = extname(log);
   const stem = log.slice(0, log.length - ending.length);
@@ -175,7 +231,7 @@ export function isCopyOf(file: TailedFile, log: TailedFile): boolean {
 }
 
 /** How much a file has of what was read up to a place. */
-function likeness(file: TailedFile, place: Place): "whole" | "shorter" | "none" {
+export function likeness(file: TailedFile, place: Place): "whole" | "shorter" | "none" {
   const sums = peek(file, () => file.sumsAt(place.offset));
   if (sums?.head !== place.head) return "none";
   return file.size < place.offset ? "shorter" : sums.trail === place.trail ? "whole" : "none";

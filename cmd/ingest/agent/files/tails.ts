@@ -8,18 +8,29 @@ import { lstatSync, type Stats } from "node:fs";
 import { isFileOf, statOf } from "../../../../adapters/disk/file-mark.ts";
 import { TailedFile } from "../../../../adapters/disk/tailed-file.ts";
 import type { Intake } from "../../../../core/agent/intake.ts";
-import { type Position, rotatedSource } from "../../../../core/agent/positions.ts";
+import { FINISHED } from "../../../../core/agent/positions.ts";
 import type { Clock } from "../../../../core/ports/clock.ts";
+import type { SourceParts } from "../sources/source.ts";
+import type { CompressedRotations } from "./compressed-rotations.ts";
 import { FileTail, type FileTarget } from "./file-tail.ts";
-import { LeftFiles } from "./left-files.ts";
-import { isCopyOf, logNameOf, Predecessors } from "./predecessors.ts";
+import { LeftFiles, type Place, toPosition } from "./left-files.ts";
+import {
+  isCopyOf,
+  isNumbered,
+  isRotationOf,
+  likeness,
+  Predecessors,
+  possibleLogs,
+} from "./predecessors.ts";
+import { NotText } from "./text-kind.ts";
 
 /** Who writes to a file that was renamed may take so long to hear of the new one. */
 export const LEAVING_MS = 30_000;
 /** A log is emptied so soon after it was copied. */
 const COPYING_MS = 10_000;
 
-const DONE: Position = { offset: "", mark: "" };
+/** A tail, or only the name and targets of a log that has no file now. */
+type Log = Pick<FileTail, "name" | "targets"> & Partial<Pick<FileTail, "file" | "after" | "save">>;
 
 export class Tails {
   readonly named = new Map<string, FileTail>();
@@ -29,38 +40,36 @@ export class Tails {
   readonly #left: LeftFiles;
   readonly #intake: Intake;
   readonly #clock: Clock;
+  readonly #compressed: CompressedRotations;
 
-  constructor(
-    saved: ReadonlyMap<string, Position>,
-    { intake, clock }: { intake: Intake; clock: Clock },
-  ) {
+  constructor({ saved, intake, clock }: SourceParts, compressed: CompressedRotations) {
     this.#left = new LeftFiles(saved);
     this.#intake = intake;
     this.#clock = clock;
+    this.#compressed = compressed;
+  }
+
+  /** Names with a saved position that nothing reads yet. */
+  get unclaimed(): ReadonlySet<string> {
+    return this.#left.unclaimed;
   }
 
   /** Undefined when there is no such file, or it is read under another name. When it throws, nothing has changed. */
   begin(name: string, targets: readonly FileTarget[]): FileTail | undefined {
     const stat = statOf(name);
+    if (stat?.isFIFO()) throw new NotText("it is a named pipe; read it with -stdin", false);
     if (stat === undefined || !stat.isFile()) return undefined;
     const [file, left] = [new TailedFile(name, stat), this.#left];
     if (this.#isElsewhere(file, stat)) return undefined;
     const tail = new FileTail(name, file, targets, this.#intake);
-    const [last, rotated] = [left.lastOf(name), left.rotatedOf(name)];
+    const last = left.lastOf(name);
     try {
-      const place = left.resume(file, stat, last);
+      const place = left.resume(file, stat, last) ?? this.#resumeReplacement(tail, last);
       if (place === undefined) left.takeOver(name, file);
       const before = place === last ? undefined : last;
-      if (before !== undefined || rotated.length > 0) {
-        this.#adopt(tail, (found) => {
-          for (const each of rotated)
-            if (!found.addRenamed(each))
-              this.#intake.reached(rotatedSource(name, each.identity), DONE);
-          if (before === undefined) return;
-          if (isFileOf(before, stat)) return found.addCopies(before);
-          found.addRenamed(before);
-          found.addBetween(before);
-        });
+      if (before !== undefined || left.rotatedOf(name).length > 0) {
+        const truncated = before && isFileOf(before, stat) ? file : undefined;
+        this.#adopt(tail, (found) => this.#findEarlier(found, name, before, truncated));
       }
     } catch (error) {
       file.close();
@@ -72,9 +81,20 @@ export class Tails {
     return tail;
   }
 
+  /** Reads the rest of a log that was rotated while the agent was stopped, and not created again. */
+  finish(name: string, targets: readonly FileTarget[]): void {
+    const last = this.#left.lastOf(name);
+    this.#adopt({ name, targets }, (found) => this.#findEarlier(found, name, last));
+    this.#left.claim(name);
+    if (last !== undefined) this.#intake.reached(name, toPosition({ ...last, isFinished: true }));
+  }
+
   /** A log that was seen empty may have been filled, copied and emptied once more, which its bytes cannot tell. */
   adoptCopies(tail: FileTail): void {
-    this.#adopt(tail, (found) => found.addCopies({ ...tail.file, offset: 0 }));
+    this.#adopt(tail, (found) => {
+      found.addCopies(tail.file, { ...tail.file, offset: 0 });
+      return [];
+    });
   }
 
   /** Makes room for another file of that name. What is still written to one that lost it is read. */
@@ -95,35 +115,98 @@ export class Tails {
       return;
     }
     const isLast = this.#left.lastOf(name)?.identity === file.identity;
-    this.#left.leave(file, isLast ? name : undefined);
-    if (isLast) this.#intake.reached(name, tail.position);
-    this.#intake.reached(tail.source, DONE);
+    const place = { ...file, isFinished: true };
+    this.#left.leave(place, isLast ? name : undefined);
+    if (isLast) this.#intake.reached(name, toPosition(place));
+    this.#intake.reached(tail.source, FINISHED);
     this.#remove(tail);
   }
 
-  #adopt(tail: FileTail, find: (found: Predecessors) => void): void {
-    const found = new Predecessors(
-      tail.file,
+  /**
+   * A new file with the bytes that were read is the same log, restored or mirrored, if the old file is gone.
+   * Otherwise it is a new log that begins like the old one.
+   */
+  #resumeReplacement(tail: FileTail, last: Place | undefined): Place | undefined {
+    if (!last?.offset || last.isFinished || likeness(tail.file, last) !== "whole") return undefined;
+    const old = this.#held.get(last.identity);
+    const found = this.#predecessors(tail);
+    try {
+      const isGone = old
+        ? old.name === tail.name && old.file.isUnlinked && old.file.offset === last.offset
+        : !found.addRenamed(last);
+      if (!isGone || found.compressed().some(({ modifiedMs }) => modifiedMs >= last.bornMs))
+        return undefined;
+    } finally {
+      found.close();
+    }
+    if (old !== undefined) {
+      this.#intake.reached(old.source, FINISHED);
+      this.#remove(old);
+    }
+    tail.file.rewind(last.offset, last);
+    return last;
+  }
+
+  /** Returns the positions whose plain files were not found. */
+  #findEarlier(
+    found: Predecessors,
+    name: string,
+    last: Place | undefined,
+    truncated?: TailedFile,
+  ): Place[] {
+    const missing = this.#left.rotatedOf(name).filter((place) => !found.addRenamed(place));
+    if (last === undefined) return missing;
+    const isFound = truncated ? found.addCopies(truncated, last) : found.addRenamed(last);
+    if (!truncated) found.addBetween(last);
+    const isListed = missing.some(({ identity }) => identity === last.identity);
+    return isFound || isListed || last.isFinished ? missing : [...missing, last];
+  }
+
+  #predecessors({ name, file, targets }: Log): Predecessors {
+    const excludes = targets.map(({ exclude }) => exclude);
+    return new Predecessors(
+      name,
+      file,
       this.#left,
       (identity) => this.#held.has(identity),
-      tail.targets.map(({ exclude }) => exclude),
+      excludes,
     );
-    const { copiedMs } = tail.file;
+  }
+
+  /** `find` adds the plain files, and returns the positions that only a compressed file can continue. */
+  #adopt(log: Log, find: (found: Predecessors) => readonly Place[]): void {
+    const { name, targets } = log;
+    const found = this.#predecessors(log);
+    const copiedMs = log.file?.copiedMs ?? 0;
     try {
-      find(found);
-      for (const file of found.files) {
-        const earlier = new FileTail(tail.name, file, tail.targets, this.#intake);
-        [earlier.after, tail.after] = [tail.after, earlier];
+      const places = find(found);
+      const { files } = found;
+      if (places.length > 0) {
+        const truncated = places.find(({ bornMs }) => bornMs === log.file?.bornMs);
+        const recovery = {
+          name,
+          targets,
+          places,
+          truncated,
+          candidates: found.compressed(),
+          hasCaughtUp: false,
+        };
+        this.#compressed.add(recovery);
+        log.after = recovery;
+      }
+      for (const file of files) {
+        const earlier = new FileTail(name, file, targets, this.#intake);
+        [earlier.after, log.after] = [log.after, earlier];
         this.#add(earlier);
         this.#leave(earlier);
       }
     } catch (error) {
       found.close();
-      tail.file.copiedMs = copiedMs;
+      if (log.file) log.file.copiedMs = copiedMs;
       throw error;
     }
     // With those of the others, so that after a crash all of them count or none.
-    if (tail.after !== undefined) tail.save();
+    if (log.after !== undefined) log.save?.();
   }
 
   /** A rotated file that a path matches too is read as the log that it was. Links lead to files that others may read too. */
@@ -135,9 +218,13 @@ export class Tails {
       return false;
     }
     if (other !== undefined) return ![file.path, other.name].some(isLink);
-    const log = this.named.get(logNameOf(file.path))?.file;
+    const log = possibleLogs(file.path)
+      .map((name) => this.named.get(name))
+      .findLast(Boolean)?.file;
     if (log === undefined) return false;
     const hasTurned = log.offset > 0 && log.sumsAt(log.offset).trail !== log.trail;
+    // `worker-1.log` may be another log that begins like `worker.log`, and must not wait for ever.
+    if (isNumbered(log.path, file.path) || !isRotationOf(log.path, file.path)) return hasTurned;
     return hasTurned || (this.#clock.nowMs() - stat.ctimeMs < COPYING_MS && isCopyOf(file, log));
   }
 

@@ -1,5 +1,6 @@
 /** What the first bytes of a file say of it: whether it is text, and how that is written. */
 import { packingOf } from "../../../../adapters/disk/packing.ts";
+import type { TailedFile } from "../../../../adapters/disk/tailed-file.ts";
 import { encodingOf } from "../../../../core/logfile/encoding.ts";
 
 /** Bytes that are looked at. */
@@ -36,4 +37,16 @@ export function textEncodingOf(head: Uint8Array, wanted: string): string {
   const hasControls = head.some((byte) => byte > 0 && byte < 7);
   if (hasControls || !head.includes(10)) throw new NotText("it is no text", false);
   return "";
+}
+
+/**
+ * Judges a file with zeros in its head by the end of its data. A log with a hole ends in lines; a sparse table such as
+ * `lastlog` ends in a record. Throws NotText.
+ */
+export function checkSparseFile(file: TailedFile): void {
+  const end = file.dataEnd();
+  const last = file.bytesAt(Math.max(0, end - HEAD_BYTES), Math.min(end, HEAD_BYTES));
+  if (last.at(-1) === 10 || !last.includes(0)) return;
+  if (end < file.size || last.some((byte) => byte > 0 && byte < 7))
+    throw new NotText("it is no text", false);
 }

@@ -6,6 +6,7 @@ import { asUtf8 } from "../../../../core/logfile/encoding.ts";
 import { LineBounds, LinePieces } from "../../../../core/logfile/line-pieces.ts";
 import type { LogFile } from "../../../../core/ports/log-file.ts";
 import { runtime } from "../../../wire/runtime.ts";
+import { createDecoder } from "./decoder.ts";
 
 export interface WholeLogsOptions {
   readonly intake: Intake;
@@ -49,7 +50,7 @@ export async function readWhole(
 }
 
 async function* piecesOf(logs: readonly Pick<LogFile, "open">[], encoding: string) {
-  const decoder = /^(utf|$)/i.test(encoding) ? undefined : new TextDecoder(encoding);
+  const decoder = /^(utf|$)/i.test(encoding) ? undefined : createDecoder(encoding);
   for (const log of logs) {
     const stream = await asUtf8(await log.open());
     try {

@@ -1,0 +1,23 @@
+/** Decoders for the `encoding` setting: those of TextDecoder, and the DOS code pages that it lacks. */
+
+export interface Decoder {
+  readonly encoding: string;
+  decode(bytes: Uint8Array): string;
+}
+
+/** The characters of the bytes from 0x80 on. */
+const CODE_PAGES: Readonly<Record<string, string>> = {
+  437: "ÇüéâäàåçêëèïîìÄÅÉæÆôöòûùÿÖÜ¢£¥₧ƒáíóúñÑªº¿⌐¬½¼¡«»░▒▓│┤╡╢╖╕╣║╗╝╜╛┐└┴┬├─┼╞╟╚╔╩╦╠═╬╧╨╤╥╙╘╒╓╫╪┘┌█▄▌▐▀αßΓπΣσµτΦΘΩδ∞φε∩≡±≥≤⌠⌡÷≈°∙·√ⁿ²■\u00a0",
+  850: "ÇüéâäàåçêëèïîìÄÅÉæÆôöòûùÿÖÜø£Ø×ƒáíóúñÑªº¿®¬½¼¡«»░▒▓│┤ÁÂÀ©╣║╗╝¢¥┐└┴┬├─┼ãÃ╚╔╩╦╠═╬¤ðÐÊËÈıÍÎÏ┘┌█▄¦Ì▀ÓßÔÒõÕµþÞÚÛÙýÝ¯´\u00ad±‗¾¶§÷¸°¨·¹³²■\u00a0",
+};
+
+/** Throws RangeError for an unknown encoding. */
+export function createDecoder(encoding: string): Decoder {
+  const page = CODE_PAGES[/^(?:ibm|cp)?(\d+)$/i.exec(encoding)?.[1] ?? ""];
+  if (page === undefined) return new TextDecoder(encoding);
+  const decode = (bytes: Uint8Array) =>
+    Buffer.from(bytes)
+      .toString("latin1")
+      .replace(/[\x80-\xff]/g, (char) => page[char.charCodeAt(0) - 0x80]!);
+  return { encoding, decode };
+}
