@@ -53,6 +53,7 @@ const DOCKER: readonly Row[] = [
     undefined,
     "",
   ],
+  ["match_first_network", "bool", undefined, ""],
   ["host_networking_host", "string", "localhost", ""],
   ["refresh_interval", "span", "60s", ""],
   ...HTTP_CLIENT,

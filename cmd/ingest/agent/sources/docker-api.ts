@@ -11,6 +11,8 @@ import { HttpClient } from "../../../common/http-client.ts";
 
 const LIST_MS = 30_000;
 
+export class NotFound extends Error {}
+
 export class DockerApi {
   readonly #client: HttpClient;
   readonly #origin: string;
@@ -38,6 +40,14 @@ export class DockerApi {
     return found as T[];
   }
 
+  async hasBody(path: string, signal: AbortSignal): Promise<boolean> {
+    return (
+      (await text(
+        await this.open(path, AbortSignal.any([signal, AbortSignal.timeout(LIST_MS)])),
+      )) !== ""
+    );
+  }
+
   /** Rejects unless the answer is 200. */
   async open(path: string, signal: AbortSignal): Promise<IncomingMessage> {
     const authorization = await this.#client.authorization(signal);
@@ -57,8 +67,7 @@ export class DockerApi {
       get(this.#origin + path, options, resolve).on("error", reject),
     );
     if (answer.statusCode === 200) return answer;
-    throw new Error(
-      `Docker answers ${answer.statusCode}: ${(await text(answer)).slice(0, 500).trim()}`,
-    );
+    const message = `Docker answers ${answer.statusCode}: ${(await text(answer)).slice(0, 500).trim()}`;
+    throw answer.statusCode === 404 ? new NotFound(message) : new Error(message);
   }
 }

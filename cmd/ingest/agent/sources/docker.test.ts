@@ -1,10 +1,11 @@
 /** A small daemon of the test's own, at a socket in its folder, that speaks Docker's Engine API. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { createServer as createHttpServer, type ServerResponse } from "node:http";
 import { join } from "node:path";
 import { test } from "node:test";
+import { until } from "../../../../adapters/bun/testing/until.ts";
 import { given, type World } from "../testing/given.ts";
 
 const SECOND = 1767225600;
@@ -18,6 +19,8 @@ class Daemon {
     this.#answer(new URL(url!, "http://docker"), answer),
   );
   filters = "";
+  /** A container that does not pass the filters. */
+  hidden = "";
   #count = 0;
 
   /** All within one second. */
@@ -47,13 +50,17 @@ class Daemon {
         Names: [`/${Id}`],
         ...common,
       }));
-      return answer.end(JSON.stringify(all));
+      return answer.end(JSON.stringify(all.filter(({ Id }) => Id !== this.hidden)));
     }
-    const { frames, State, followers } = this.containers.get(pathname.split("/")[2]!)!;
+    const container = this.containers.get(pathname.split("/")[2]!);
+    if (container === undefined) return answer.writeHead(404).end();
+    const { frames, State, followers } = container;
     const since = BigInt(searchParams.get("since")!.replace(".", ""));
     answer.flushHeaders();
     for (const [time, frame] of frames) if (time >= since) answer.write(frame);
-    return State === "running" ? followers.push(answer) : answer.end();
+    return State === "running" && searchParams.get("follow") === "1"
+      ? followers.push(answer)
+      : answer.end();
   }
 }
 
@@ -97,4 +104,34 @@ test("300 containers are followed at once", () =>
     const names = Array.from({ length: 300 }, (_, index) => `c${index}`);
     for (const name of names) daemon.write(name, 1, `${name}\n`);
     await run(() => came(...names), { source });
+  }));
+
+test("a position outlasts the filter and is forgotten with its container", () =>
+  withDaemon(async (daemon, { folder, run, came }, source) => {
+    daemon.write("web", 1, "l1\n");
+    const web = daemon.containers.get("web")!;
+    const isSaved = () =>
+      readFileSync(join(folder, "positions.yaml"), "utf8").includes("cursor-web");
+    await run(
+      async ({ agent }) => {
+        await came("l1");
+        daemon.hidden = "web";
+        web.State = "exited";
+        web.followers.pop()!.end();
+        await until("it has left the filter", () => agent.targets().length === 0);
+        daemon.write("web", 1, "l2\n");
+        daemon.hidden = "";
+        await came("l1", "l2");
+        // It ran again between two refreshes.
+        daemon.write("web", 1, "l3\n");
+        await came("l1", "l2", "l3");
+        await until(
+          "the position is saved",
+          () => existsSync(join(folder, "positions.yaml")) && isSaved(),
+        );
+        daemon.containers.delete("web");
+        await until("the position is forgotten", () => !isSaved());
+      },
+      { source },
+    );
   }));

@@ -12,7 +12,7 @@ import {
 import { type DockerLine, DockerLogs } from "../../../../core/agent/sources/docker-logs.ts";
 import { relabelled } from "../../../../core/agent/target.ts";
 import type { Item } from "../../../../core/config/value.ts";
-import { DockerApi } from "./docker-api.ts";
+import { DockerApi, NotFound } from "./docker-api.ts";
 import { type JobSourceParts, keepAt, reasonOf, type Source } from "./source.ts";
 
 const SECOND_NS = 1_000_000_000n;
@@ -36,6 +36,7 @@ export class DockerSource implements Source {
   readonly #api: DockerApi;
   readonly #containers = new Map<string, Followed>();
   readonly #startSeconds: number;
+  #listed: ReadonlySet<string> = new Set();
   #count = 0;
 
   constructor(settings: Item, parts: JobSourceParts) {
@@ -62,7 +63,9 @@ export class DockerSource implements Source {
 
   targets(): ShownTarget[] {
     return Array.from(
-      this.#containers.values(),
+      [...this.#containers.values()].filter(
+        ({ id, reading }) => this.#listed.has(id) || reading !== undefined,
+      ),
       ({ id, discovered, labels, since, reading, fault }) => {
         const own = labels.stdout ?? labels.stderr;
         return {
@@ -107,18 +110,42 @@ export class DockerSource implements Source {
         followed.labels[stream] = relabelled(labels, scrape.relabel);
       }
       const hasEnded = container.State === "exited" || container.State === "dead";
-      if ((hasEnded && !followed.isBehind) || !(followed.labels.stdout ?? followed.labels.stderr))
+      if (!(followed.labels.stdout ?? followed.labels.stderr)) continue;
+      // It may have run again between two refreshes.
+      if (
+        hasEnded &&
+        !followed.isBehind &&
+        !followed.reading &&
+        (await this.#probe(followed, signal)) !== "lines"
+      )
         continue;
       followed.reading ??= this.#read(followed, signal).then(() => {
         followed.reading = undefined;
         followed.isBehind = !hasEnded || followed.fault !== "";
       });
     }
-    const ids = new Set(listed.map(({ Id }) => Id));
-    for (const { id, reading } of this.#containers.values()) {
-      if (ids.has(id) || reading !== undefined) continue;
+    this.#listed = new Set(listed.map(({ Id }) => Id));
+    for (const followed of this.#containers.values()) {
+      const { id, reading } = followed;
+      if (this.#listed.has(id) || reading !== undefined) continue;
+      // A container that only left the filter may come back, and its log must not be sent again.
+      if (followed.since > 0n && (await this.#probe(followed, signal)) !== "gone") continue;
       this.#containers.delete(id);
       intake.reached(`cursor-${id}`, { offset: "", mark: "" });
+    }
+  }
+
+  /** Asks for the last line, if it is new. With `tail` the daemon need not search the log. */
+  async #probe(
+    { id, since }: Followed,
+    signal: AbortSignal,
+  ): Promise<"lines" | "gone" | undefined> {
+    const path = logsPath(id, since || BigInt(this.#startSeconds) * SECOND_NS);
+    try {
+      return (await this.#api.hasBody(`${path}&tail=1`, signal)) ? "lines" : undefined;
+    } catch (error) {
+      // After any other failure the next refresh asks again.
+      return error instanceof NotFound ? "gone" : undefined;
     }
   }
 
@@ -144,12 +171,10 @@ export class DockerSource implements Source {
   async #read(followed: Followed, signal: AbortSignal): Promise<void> {
     const { intake, job, journal, isOnce } = this.#parts;
     const { id, since } = followed;
-    const moment = `${since / SECOND_NS}.${String(since % SECOND_NS).padStart(9, "0")}`;
-    const query = `stdout=1&stderr=1&timestamps=1&follow=${isOnce ? 0 : 1}&since=${moment}`;
     const logs = new DockerLogs();
     try {
       const pieces = await this.#api.open(
-        `/containers/${encodeURIComponent(id)}/logs?${query}`,
+        `${logsPath(id, since)}&follow=${isOnce ? 0 : 1}`,
         signal,
       );
       followed.fault = "";
@@ -191,4 +216,9 @@ export class DockerSource implements Source {
 /** Promtail keeps the second, and sends its lines again after a restart. */
 function positionOf(since: bigint): Position {
   return { offset: String(since / SECOND_NS), mark: String(since) };
+}
+
+function logsPath(id: string, since: bigint): string {
+  const moment = `${since / SECOND_NS}.${String(since % SECOND_NS).padStart(9, "0")}`;
+  return `/containers/${encodeURIComponent(id)}/logs?stdout=1&stderr=1&timestamps=1&since=${moment}`;
 }
