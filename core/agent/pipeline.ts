@@ -11,7 +11,8 @@ import {
   type StageWorld,
 } from "./stage.ts";
 import { isMap, type Plain, type Shape, unknownSettings } from "./stage-config.ts";
-import { CRI_SHAPE, CriStage, dockerStage } from "./stages/cri.ts";
+import { CRI_SHAPE, CriStage } from "./stages/cri.ts";
+import { DOCKER_SHAPE, DockerStage } from "./stages/docker.ts";
 import { DROP_SHAPE, dropStage } from "./stages/drop.ts";
 import { GEOIP_SHAPE, geoipStage } from "./stages/geoip.ts";
 import { JSON_SHAPE, jsonStage } from "./stages/json.ts";
@@ -48,7 +49,7 @@ interface Kind {
 
 /** Another stage is a file in `stages/` and a line here. */
 const KINDS: Readonly<Record<string, Kind>> = {
-  docker: { make: dockerStage },
+  docker: { shape: DOCKER_SHAPE, make: (config, world) => new DockerStage(config, world) },
   cri: { shape: CRI_SHAPE, make: (config, world) => new CriStage(config, world) },
   regex: { shape: REGEX_SHAPE, make: regexStage },
   json: { shape: JSON_SHAPE, make: jsonStage },

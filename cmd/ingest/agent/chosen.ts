@@ -1,5 +1,6 @@
 /** Whether a command line of `ingest` is the agent's: it names promtail's configuration, or has flags of promtail's. */
 import { existsSync } from "node:fs";
+import { isAlloyConfig } from "../../../core/agent/config/alloy.ts";
 import { readTextFile } from "../../wire/text-file.ts";
 
 const FILE = /^--?config\.file(?:=(.*))?$/s;
@@ -15,9 +16,8 @@ export async function isForAgent(rawArgs: readonly string[]): Promise<boolean> {
   const others = rawArgs.toSpliced(at, joined === undefined ? 2 : 1);
   // Without files or labels it can be meant for nobody else, whatever is wrong with it.
   if (others.every((arg) => /^--?(config|log)\./.test(arg))) return true;
-  return isPromtailConfig(
-    await readTextFile(firstOf(joined ?? args[at + 1] ?? "")).catch(() => ""),
-  );
+  const text = await readTextFile(firstOf(joined ?? args[at + 1] ?? "")).catch(() => "");
+  return isPromtailConfig(text) || isAlloyConfig(text);
 }
 
 /** Of files by commas, the first that is there. */

@@ -1,6 +1,6 @@
 /** Pipelines with what the world gives them: a database of places, and lines that nobody meant. */
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
+import { appendFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { given } from "./testing/given.ts";
 
@@ -59,3 +59,44 @@ test("no line is too odd to come out of a pipeline", () =>
   - match: {selector: '{job="t"} | json | a > 1', stages: [structured_metadata: {a: }]}`;
     await run(() => came(...lines), { scrape });
   }));
+
+test("docker joins the parts of a split line for each stream, unless told not to", () =>
+  given(async ({ log, once, server }) => {
+    const parts = [
+      { log: "a".repeat(16_384), stream: "stdout" },
+      { log: "x\n", stream: "stderr" },
+      { log: "end\n", stream: "stdout" },
+    ];
+    for (const settings of ["{}", "{join_partial_lines: false}"]) {
+      for (const part of parts) appendFileSync(log, `${JSON.stringify(part)}\n`);
+      await once({ scrape: `pipeline_stages: [docker: ${settings}]` });
+    }
+    assert.deepEqual(
+      server.of("stdout").map(({ length }) => length),
+      [16_388, 16_384, 4],
+    );
+  }));
+
+test("replace extracts the first match, kb is 1,024 bytes, and a time must fit 64 bits", () =>
+  given(async ({ log, once, came, server }) => {
+    const kept = ["1700000000000000000 id=a id=b", "9223372036854775808", "x".repeat(1024)];
+    writeFileSync(log, [...kept, "x".repeat(1025)].join("\n"));
+    const scrape = `pipeline_stages:
+  - drop: {longer_than: 1kb}
+  - replace: {expression: "id=(?P<id>.)", replace: "{{ .Value }}"}
+  - structured_metadata: {id: }
+  - regex: {expression: "^(?P<time>[0-9]+)"}
+  - timestamp: {source: time, format: UnixNs}`;
+    await once({ scrape });
+    await came(...kept);
+    assert.deepEqual(server.lines[0]!.metadata, ["id", "a"]);
+    assert.equal(server.lines[1]!.time, 1700000000000000001n);
+  }));
+
+test("an invalid JMESPath expression is named with its job", () =>
+  given(({ once }) =>
+    assert.rejects(
+      once({ scrape: "pipeline_stages: [json: {expressions: {a: thumbs-up}}]" }),
+      /write '"thumbs-up"' \(job t\)/,
+    ),
+  ));

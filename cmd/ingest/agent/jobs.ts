@@ -29,7 +29,10 @@ export function jobsOf(
       LineCutter.of(scrape.encoding);
       return { job: jobOf(scrape, parts), scrape };
     } catch (error) {
-      throw new Error(`failed to make file target manager: ${reasonOf(error)}`, { cause: error });
+      throw new Error(
+        `failed to make file target manager: ${reasonOf(error)} (job ${scrape.jobName})`,
+        { cause: error },
+      );
     }
   });
 }

@@ -152,3 +152,13 @@ test("pages, metrics, and reloads that lose and repeat nothing", () =>
       child.kill("SIGKILL");
     }
   }));
+
+test("an Alloy configuration is named, with how to point Alloy at lokits", () =>
+  given(async ({ folder }) => {
+    const text =
+      '// logs\nlocal.file_match "app" {\n  path_targets = [{"__path__" = "app.log"}]\n}\n';
+    writeFileSync(`${folder}/config.alloy`, text);
+    const { code, stdout } = await lokits(["ingest", `-config.file=${folder}/config.alloy`]);
+    assert.equal(code, 1);
+    assert.match(stdout, /Grafana Alloy configuration.*\nAlloy can push to lokits as it is/);
+  }));

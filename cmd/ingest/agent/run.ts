@@ -1,5 +1,6 @@
 /** `lokits ingest` with promtail's configuration: its flags, its modes, its words. */
 import { watchGarbage } from "../../../adapters/bun/garbage.ts";
+import { ALLOY_ADVICE, isAlloyConfig } from "../../../core/agent/config/alloy.ts";
 import {
   type AgentConfig,
   printAgentConfig,
@@ -75,6 +76,7 @@ async function load({ layer, process: flags }: Given): Promise<AgentConfig> {
   try {
     return readAgentConfig(expands ? expandEnvironment(text, process.env) : text, layer);
   } catch (error) {
+    if (isAlloyConfig(text)) throw new Error(`${name}: ${ALLOY_ADVICE}`, { cause: error });
     const hint =
       ". Use `-config.expand-env=true` flag if you want to expand environment variables in your config file";
     throw new Error(`${name}: ${reasonOf(error)}${expands ? "" : hint}`, { cause: error });

@@ -1,11 +1,8 @@
-/** `cri` and `docker`: what container runtimes write around a line. */
+/** `cri`: what container runtimes write around a line. */
 import { rawBytes, rawText } from "../../bytes/raw-text.ts";
 import type { Entry } from "../entry.ts";
 import type { Holding, Next, StageWorld, Step } from "../stage.ts";
 import { decodeStage, type Plain } from "../stage-config.ts";
-import { jsonStage } from "./json.ts";
-import { labelsStage } from "./labels.ts";
-import { outputStage } from "./output.ts";
 import { timestampStage } from "./timestamp.ts";
 
 export const CRI_SHAPE = {
@@ -17,18 +14,6 @@ export const CRI_SHAPE = {
 const PARTIAL_LINES_MAX = 100;
 /** A line without an end goes in pieces of this. */
 const JOINED_CHARS_MAX = 4 << 20;
-
-/** `{"log":"text\n","stream":"stdout","time":"…"}`. It has no settings. */
-export function dockerStage(_: Plain, world: StageWorld): Step {
-  const expressions = { output: "log", stream: "stream", timestamp: "time" };
-  const steps = [
-    jsonStage({ expressions }, world),
-    labelsStage({ stream: null }),
-    timestampStage({ source: "timestamp", format: "RFC3339Nano" }, world),
-    outputStage({ source: "output" }),
-  ];
-  return (entry) => steps.every((step) => step(entry));
-}
 
 /** `2023-11-02T04:36:20.161238895Z stderr F text`; parts of long lines have P in place of F and are joined. */
 export class CriStage implements Holding {

@@ -67,7 +67,8 @@ function onText(source: string | undefined, test: (text: string) => boolean): Co
 }
 
 function longerThan(text: string): Condition {
-  const size = parseByteSize(text);
+  // In Promtail, `kb` is 1,024 bytes.
+  const size = parseByteSize(text.replace(/([kmgtpe])b?\s*$/i, "$1ib"));
   if (size === undefined) {
     throw new GoError(
       `drop stage failed to parse longer_than to bytes: strconv.UnmarshalText: parsing ${quote(toUpper(text))}: invalid syntax`,

@@ -19,7 +19,7 @@ export function compileSearch(expression: string): Search {
   try {
     jmespath.compile(expression);
   } catch (error) {
-    throw new GoError(`could not compile JMES expression: ${inGoWords(error)}`);
+    throw new GoError(`could not compile JMES expression: ${inGoWords(error, expression)}`);
   }
   return (object) => {
     try {
@@ -33,8 +33,10 @@ export function compileSearch(expression: string): Search {
 }
 
 /** The library for Go says the same with other names. */
-function inGoWords(error: unknown): string {
+function inGoWords(error: unknown, expression: string): string {
   const message = error instanceof Error ? error.message : String(error);
   const [, wanted, got] = /^Expected (\w+), got: (\w+)$/.exec(message) ?? [];
-  return `SyntaxError: ${got === undefined ? message : `Expected t${wanted}, received: t${got}`}`;
+  if (got !== undefined) return `SyntaxError: Expected t${wanted}, received: t${got}`;
+  const quoted = JSON.stringify(expression);
+  return `SyntaxError: ${message} in ${quoted}; for a key of that name write '${quoted}'`;
 }

@@ -19,7 +19,7 @@ export function replaceStage(config: Plain, world: StageWorld): Step {
     const text = textFrom(entry, source);
     if (text === undefined) return true;
     const data = entry.texts();
-    const named: [string, string][] = [];
+    const named = new Map<string, string>();
     let out = "";
     let at = 0;
     for (const bounds of regex.matchBounds(text)) {
@@ -32,7 +32,7 @@ export function replaceStage(config: Plain, world: StageWorld): Step {
         out += text.slice(at, start) + made;
         at = end;
         const name = regex.groupNames[group]!;
-        if (name !== "") named.push([name, made]);
+        if (name !== "" && !named.has(name)) named.set(name, made);
       }
     }
     for (const [name, value] of named) entry.find(name, value);

@@ -86,7 +86,7 @@ export function timeReader(format: string, zone: Zone, clock: Clock): ReadTime {
   if (format === "Unix") return unixSeconds;
   const unit = UNITS[format];
   if (unit !== undefined) {
-    return (text) => (/^[+-]?\d+$/.test(text) ? BigInt(text) * unit : undefined);
+    return (text) => (/^[+-]?\d+$/.test(text) ? asInt64(BigInt(text) * unit) : undefined);
   }
   const layout = LAYOUTS[format] ?? format;
   if (/2006|06/.test(layout)) {
@@ -130,7 +130,11 @@ function utcTime(text: string): bigint | undefined {
 function unixSeconds(text: string): bigint | undefined {
   const [, seconds, fraction = ""] = /^([+-]?\d+)(?:\.(\d+))?$/.exec(text) ?? [];
   if (seconds === undefined) return undefined;
-  return BigInt(seconds) * 1_000_000_000n + BigInt(fraction.slice(0, 9).padEnd(9, "0"));
+  return asInt64(BigInt(seconds) * 1_000_000_000n + BigInt(fraction.slice(0, 9).padEnd(9, "0")));
+}
+
+function asInt64(nanoseconds: bigint): bigint | undefined {
+  return BigInt.asIntN(64, nanoseconds) === nanoseconds ? nanoseconds : undefined;
 }
 
 /** A year in which there is a 29 February. */
