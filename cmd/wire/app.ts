@@ -157,10 +157,10 @@ export async function startApp(settings: AppSettings): Promise<App> {
     open: () =>
       cluster.it.serve({
         ...httpCalls(server.it.answer),
-        ...(memory && ingesterCalls(memory, { limits, memory: forQueries })),
+        ...(memory && ingesterCalls(memory, settings, forQueries)),
         ...(isA("query-frontend") && frontend.it?.handlers),
         ...(serves("query-scheduler") && scheduler.it.handlers()),
-        ...(serves("index-gateway") && serveIndex(buckets.source, { limits })),
+        ...(serves("index-gateway") && serveIndex(buckets.source, { limits, schema })),
         ...(isA("compactor") && serveCompactor(deletes.it.requests, deletes.it.isActive)),
         ...(memory && serveFlush(localFlush(memory))),
         ...(isA("ruler") && rules.it.handlers),

@@ -46,6 +46,12 @@ export function releaseOf(config: Config): string | undefined {
   return /^v?([23])(\.[\d.]*)?$/.exec(config.text("compatibility"))?.[1];
 }
 
+/** Loki hashes a sample's labels with its line since 3.6. Undefined unless `compatibility` has a minor version. */
+export function hashesSampleLabels(config: Config): boolean | undefined {
+  const [, major, minor] = /^v?([23])\.(\d+)/.exec(config.text("compatibility")) ?? [];
+  return minor === undefined ? undefined : major === "3" && Number(minor) >= 6;
+}
+
 /** What Drilldown misses because of defaults, in a sentence; undefined when it misses nothing that nobody set. */
 export function drilldownMisses(
   config: Config,

@@ -32,6 +32,8 @@ function versionProblems({ schema, row_shards: rowShards }: Item): string[] {
     return [`invalid schema version: strconv.Atoi: parsing ${shown}: invalid syntax`];
   }
   const version = Number(digits);
+  if (text === "v14")
+    return ["invalid schema version: v14 is not supported, lokits reads and writes v9 to v13"];
   if (!text.startsWith("v") || version < OLDEST || version > NEWEST)
     return ["invalid schema version"];
   if (version > OLDEST && rowShards === 0) {

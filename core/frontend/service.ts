@@ -33,10 +33,12 @@ import { LinesInPages } from "./lines-in-pages.ts";
 import { API, type Asking, type Params } from "./querier-api.ts";
 import { type JsonAnswer, readAnswer } from "./read-answer.ts";
 import { type AskQuery, ShardedQuery, type Weigh } from "./sharded-query.ts";
+import { type Schema } from "../model/schema.ts";
 
 export interface FrontendParts extends PiecesParts, IndexParts {
   /** Whether queries that read much are asked of several queriers, of each for some streams. */
   readonly isSharding?: boolean;
+  readonly schema?: Schema;
   /** Follows queries on a querier; without it there is no tail. */
   readonly tail?: QueryService["tail"];
   /** Of a querier in this process: lines as they are found have no place in a queue. */
@@ -64,7 +66,7 @@ export class Frontend implements QueryService {
     if (asked.outside) {
       return { result: nothingOf(asked), stats: joinStats([], 0), warnings: [] };
     }
-    const { api, clock, isSharding = false } = this.#parts;
+    const { api, clock, schema, isSharding = false } = this.#parts;
     const turns = new Semaphore(Math.max(1, asked.params.limits.maxQueryParallelism));
     const whole: AskQuery = (one, by) => turns.through(() => askQuery(api, one, by), by.signal);
     const weigh: Weigh = async ({ from, through, matchers }, { tenants, signal }) =>
@@ -78,7 +80,7 @@ export class Frontend implements QueryService {
         maxQueryBytesRead,
       );
     }
-    const sharded = new ShardedQuery(asked, { ask: whole, weigh, clock });
+    const sharded = new ShardedQuery(asked, { ask: whole, weigh, clock, schema });
     const ask: AskQuery = isSharding ? (one, by) => sharded.ask(one, by) : whole;
     if (request.kind === "instant") return await ask(request, asking);
     return await answerPieces(asked, request, { ask, asking }, this.#parts);

@@ -72,3 +72,8 @@ export function chunkFormatOf(period: SchemaPeriod | undefined): 3 | 4 {
 export function indexVersionOf(period: SchemaPeriod | undefined): 2 | 3 {
   return period?.schema === "v13" ? 3 : 2;
 }
+
+/** Whether any part of the time range, both ends included, is indexed by boltdb-shipper. */
+export function touchesBolt(schema: Schema, fromMs: number, throughMs: number): boolean {
+  return periodsWithin(schema, { fromMs, throughMs }).some(isBolt);
+}

@@ -11,6 +11,7 @@ import type { QueryMemory } from "./runtime/query-memory.ts";
 import type { FetchBounds } from "./scan/prefetch.ts";
 import { SourceScanner } from "./scan/scanner.ts";
 import { strictest, TenantSource } from "./tenants.ts";
+import { type Schema } from "../model/schema.ts";
 
 export interface Scope {
   /** For selects; where there are several tenants, their sources put in their own. */
@@ -24,6 +25,8 @@ export interface ScopeParts {
   /** In the order in which data moves: an ingester before its store. */
   readonly sources: readonly LogSource[];
   readonly limits: LimitsOf;
+  /** Decides what a shard means; tsdb is assumed without it. */
+  readonly schema?: Schema;
   /** What one scan may fetch ahead; FETCH_BOUNDS when left out. */
   readonly fetch?: FetchBounds;
   /** Run the tasks of a scan; without them that happens here, with the portable codecs. */

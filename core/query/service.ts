@@ -46,6 +46,7 @@ import type { QueryContext } from "./runtime/context.ts";
 import type { ScopeParts } from "./scope.ts";
 import { type Scope, scopeOf } from "./scope.ts";
 import { type Follow, tail } from "./tail.ts";
+import { resolveShards } from "../store/index/shard.ts";
 
 export interface QuerierParts extends ScopeParts {
   readonly search: ByteSearch;
@@ -260,7 +261,9 @@ export class Querier implements QueryService {
     request: QueryRequest,
     bounds: { readonly entriesMax?: number } = {},
   ): Asked {
-    return askedOf(this.#scopeOf(tenants, request.shards), request, {
+    const start = request.kind === "instant" ? request.time : request.start;
+    const shards = resolveShards(request.shards, this.#parts.schema, start);
+    return askedOf(this.#scopeOf(tenants, shards), request, {
       ...bounds,
       now: this.#parts.clock.now(),
     });

@@ -20,3 +20,7 @@ export function asTenant(tenant: string, options: CallOptions = {}): CallOptions
 export const OUR_QUERIER = "x-lokits-querier";
 /** Its value from one that puts lines in order and drops repeats itself. */
 export const MERGING = "merging";
+
+export function isOurQuerier({ metadata }: ServedCall): boolean {
+  return OUR_QUERIER in metadata;
+}

@@ -43,17 +43,7 @@ export class JoinedSource implements LogSource {
       if (found.length > 0) answers.push(found);
     }
     if (answers.length <= 1) return answers[0] ?? [];
-    const streams = answers.map((found) => found.map(({ stream }) => stream));
-    const sums: StreamVolume[] = [];
-    numbersByLabels(streams).forEach((numbers, at) => {
-      const found = answers[at]!;
-      for (let index = 0; index < found.length; index++) {
-        const number = numbers[index]!;
-        const volume = found[index]!;
-        sums[number] = number === sums.length ? volume : add(sums[number]!, volume);
-      }
-    });
-    return sums;
+    return sumVolumes(answers);
   }
 
   async #union(ask: (source: LogSource) => Promise<string[]>): Promise<string[]> {
@@ -70,4 +60,19 @@ function add(a: StreamVolume, b: StreamVolume): StreamVolume {
     entries: a.entries + b.entries,
     bytes: a.bytes + b.bytes,
   };
+}
+
+/** Adds up by stream. Each list has a stream at most once. */
+export function sumVolumes(answers: readonly (readonly StreamVolume[])[]): StreamVolume[] {
+    const streams = answers.map((found) => found.map(({ stream }) => stream));
+    const sums: StreamVolume[] = [];
+    numbersByLabels(streams).forEach((numbers, at) => {
+      const found = answers[at]!;
+      for (let index = 0; index < found.length; index++) {
+        const number = numbers[index]!;
+        const volume = found[index]!;
+        sums[number] = number === sums.length ? volume : add(sums[number]!, volume);
+      }
+    });
+    return sums;
 }

@@ -41,6 +41,7 @@ export async function openFrontend(
   const service = new Frontend({
     ...{ api: new QuerierApi({ queriers: queue.queriers, triesMax }), limits: told.limits, clock },
     ...cachesOf(config, told),
+    schema: settings.schema,
     isSharding: config.bool("query_range.parallelise_shardable_queries"),
     ...(generation && { generation }),
     ...(tailUrl !== "" && { tail: tailThrough(tailUrl, (await clusterAuth(config)).headers) }),

@@ -4,7 +4,6 @@ import { resolve } from "node:path";
 import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
 import type { Config } from "../../../core/config/config.ts";
 import type { Role } from "../../../core/config/targets.ts";
-import { Unavailable } from "../../../core/model/errors.ts";
 import { isBolt } from "../../../core/model/schema.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
 import type { Journal } from "../../../core/ports/journal.ts";
@@ -12,11 +11,9 @@ import type { Meter } from "../../../core/ports/meter.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import { FETCH_BOUNDS, type FetchBounds } from "../../../core/query/scan/prefetch.ts";
 import type { TenantLimits } from "../../../core/settings/tenant-limits.ts";
-import { takeBoltLeftovers } from "../../../core/store/index/bolt-leftovers.ts";
 import { IndexCache } from "../../../core/store/index/index-cache.ts";
 import type { IndexKeeping } from "../../../core/store/index/index-files.ts";
 import { IndexSync, type ReadyDays } from "../../../core/store/index/index-sync.ts";
-import { takeLeftovers } from "../../../core/store/index/leftovers.ts";
 import { LISTING_MS } from "../../../core/store/index/listings.ts";
 import type { Buckets } from "../../../core/store/objects/buckets.ts";
 import { PrefixedStore } from "../../../core/store/objects/prefixed.ts";
@@ -26,6 +23,8 @@ import { bucketsOf } from "./bucket.ts";
 import { behindCaches, memoryCache } from "./caches.ts";
 import { serverSegments } from "./segments.ts";
 import type { ConfiguredStore, PeriodStore } from "./store-config.ts";
+import { ActiveIndex } from "./active-index.ts";
+import { sharesRings } from "../cluster/rings.ts";
 
 export interface ServedStoreParts {
   readonly config: Config;
@@ -47,6 +46,7 @@ export class ServedStore {
   readonly buckets: Buckets;
   readonly #syncs: readonly IndexSync[];
   readonly #parts: ServedStoreParts;
+  readonly #active: ActiveIndex;
   readonly #ready: ReadyDays;
   readonly #ending = new AbortController();
   #running: Promise<unknown> = Promise.resolve();
@@ -54,6 +54,8 @@ export class ServedStore {
   constructor(parts: ServedStoreParts) {
     const { config, storage, limits, journal, meter, uploader } = parts;
     this.#parts = parts;
+ this.#active = new ActiveIndex(config, journal);
+const keepsCopies = parts.roles.includes("ingester") && sharesRings(config);
     const shipper = (store: PeriodStore) => {
       const periods = [...(store.periods ?? [])];
       const isOlder = periods.length > 0 && periods.every(isBolt);
@@ -71,6 +73,7 @@ export class ServedStore {
       const folder = cacheFolder(place, store, storage);
       const ttlMs = config.ms(`${shipper(store)}.cache_ttl`);
       return {
+...(keepsCopies && { onUpload: this.#active.keep.bind(this.#active) }),
         listingMs: Math.min(LISTING_MS, resyncMs),
         readersBytes:
           config.bytes("storage_config.tsdb_shipper.open_files_bytes") / storage.stores.length,
@@ -108,27 +111,12 @@ export class ServedStore {
 
   /** Queries that are to be ready find their tables here; the rest goes on in the background. */
   async start(): Promise<void> {
-    await this.#takeLeftovers();
+    await this.#active.takeLeftovers(this.buckets);
     if (this.#ready.most() > 0) await Promise.all(this.#syncs.map((sync) => sync.sync()));
-    this.#running = Promise.all(this.#syncs.map((sync) => sync.run(this.#ending.signal)));
-  }
-
-  /** Where nothing was left there is nothing to do; what cannot be taken now is there at the next start. */
-  async #takeLeftovers(): Promise<void> {
-    const { config, journal } = this.#parts;
-    const partsOf = (shipper: string) => {
-      const place = config.text(`storage_config.${shipper}.active_index_directory`);
-      if (place === "") return undefined;
-      return { folder: new DiskObjectStore(resolve(place)), buckets: this.buckets, journal };
-    };
-    const [left, older] = [partsOf("tsdb_shipper"), partsOf("boltdb_shipper")];
-    try {
-      if (left !== undefined) await takeLeftovers(left);
-      if (older !== undefined) await takeBoltLeftovers(older, runtime.codecs);
-    } catch (error) {
-      if (!(error instanceof Unavailable)) throw error;
-      journal.log("error", "the index that an earlier Loki left waits", { err: error });
-    }
+    const { signal } = this.#ending;
+const loops = this.#syncs.map((sync) => sync.run(signal));
+if (this.#parts.roles.includes("ingester")) loops.push(this.#active.expireUntil(signal));
+this.#running = Promise.all(loops);
   }
 
   async close(): Promise<void> {

@@ -23,6 +23,7 @@ import { windowOf } from "../prepare-query.ts";
 import { type Scope, type ScopeParts, scopeOf } from "../scope.ts";
 import { volumeAnswer } from "./volume.ts";
 import { byDay } from "./whole-days.ts";
+import { resolveShards } from "../../store/index/shard.ts";
 
 export class IndexAnswers {
   readonly #parts: ScopeParts & { readonly clock: Clock };
@@ -136,7 +137,8 @@ export class IndexAnswers {
     tenants: readonly Tenant[],
     bounds: QueryBounds & Pick<SeriesRequest, "shards">,
   ): { scope: Scope; window: QueryBounds | undefined } {
-    const scope = scopeOf(tenants, this.#parts, bounds.shards);
+    const shards = resolveShards(bounds.shards, this.#parts.schema, bounds.start);
+const scope = scopeOf(tenants, this.#parts, shards);
     return { scope, window: windowOf(scope, bounds, this.#parts.clock.now()) };
   }
 }

@@ -98,7 +98,7 @@ export class IndexGatewaysSource implements LogSource {
         for (const [name] of labels) names.add(name);
       return sortTexts([...names]);
     }
-    const request = { metricName, ...boundsOf(select), matchers: "" };
+    const request = { metricName, ...boundsOf(select), matchers: "{}" };
     const found = await this.#ask(select, (peer, options) =>
       ask(peer, INDEX_GATEWAY.labelNames, request, options),
     );

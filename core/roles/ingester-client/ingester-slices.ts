@@ -13,7 +13,7 @@ import { printLabels } from "../../labels/labels.ts";
 import type { Block, StreamBlock, StreamId } from "../../model/block.ts";
 import { TooLarge } from "../../model/errors.ts";
 import { addWarning } from "../../model/stats.ts";
-import { msCeilOf, msOf } from "../../model/time.ts";
+import { msCeilOf, msOf, nsOf } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Select, Span, StreamSpans } from "../../ports/log-source.ts";
 import type { CallOptions, RpcPeer } from "../../ports/rpc.ts";
@@ -29,6 +29,7 @@ import { selectorOf } from "../asked-of-peers.ts";
 import { cutSlices, type Slice, type SliceBounds } from "./cut-slices.ts";
 import type { KnownStreams } from "./known-streams.ts";
 import { sentStreams } from "./sent-streams.ts";
+import { type Schema, touchesBolt } from "../../model/schema.ts";
 
 /** What a slice should weigh, all copies of its lines together. */
 export const SLICE_BYTES = 8 << 20;
@@ -42,12 +43,15 @@ const ALL_ENTRIES = 2 ** 31 - 1;
 const KEPT_MS = 2 * LISTING_MS;
 const LATE =
   "the query has run for over two minutes: lines that ingesters stored meanwhile may be missing";
+/** What a stream of unknown size is assumed to weigh. */
+const GUESSED_STREAM_BYTES = 16 << 10;
 const NOT_FEW = new TooLarge("more lines pass than a slice holds");
 
 export interface SliceParts {
   readonly known: KnownStreams;
   readonly clock: Clock;
   readonly sliceBytes: number;
+  readonly schema: Schema;
   /** Ingesters of this release apply all stages of a log query. */
   readonly release: string | undefined;
   /** Bounds the slices of all queries that are on their way. */
@@ -146,8 +150,23 @@ export class Slices {
     const answers = await this.#parts.ask((peer, options) =>
       ask(peer, QUERIER.stats, request, options),
     );
-    if (answers.every(({ streams }) => streams === 0)) return undefined;
+    if (answers.every(({ streams }) => streams === 0)) return await this.#guessFlushed(request);
     return answers.reduce((sum, answer) => sum + answer.bytes, 0);
+  }
+
+  /**
+   * With boltdb-shipper, Loki's ingesters leave flushed chunks out of their statistics, although for
+   * some minutes nobody else can find them. They still list the streams.
+   */
+  async #guessFlushed({ matchers, from, through }: { matchers: string; from: number; through: number }): Promise<number | undefined> {
+    if (!touchesBolt(this.#parts.schema, from, through)) return undefined;
+    const request = { groups: [matchers], start: nsOf(from), end: nsOf(through) };
+    const answers = await this.#parts.ask((peer, options) => ask(peer, QUERIER.series, request, options));
+    const streams = answers.reduce((sum, { series }) => sum + series.length, 0);
+    if (streams === 0) return undefined;
+    // The guess must shrink with the slice, or halving it by time would not end.
+    const share = (through - from) / Math.max(through - from, msOf(this.#select.through - this.#select.from));
+    return Math.ceil(streams * GUESSED_STREAM_BYTES * share);
   }
 
   /** Throws NOT_FEW when an ingester sends more than so many bytes. */

@@ -28,11 +28,14 @@ import { KnownStreams } from "./known-streams.ts";
 import { type AskMember, askQuorum } from "./quorum.ts";
 import { SnapshotCall } from "./snapshot-call.ts";
 import { type Described, SnapshotReader, withoutSame } from "./snapshot-reader.ts";
+import { type Schema } from "../../model/schema.ts";
 
 export interface IngestersParts {
   readonly ring: Ring;
   readonly peers: PeerPool;
   readonly clock: Clock;
+  /** tsdb is assumed without it. */
+  readonly schema?: Schema;
   /** What a slice of lines should weigh, all copies together; SLICE_BYTES when left out. */
   readonly sliceBytes?: number;
   /** Ingesters of this release run the stages of queries over their lines; without it none do. */
@@ -59,6 +62,7 @@ export class IngestersSource implements LogSource {
     const quick = new Set<string>();
     const slices = new Slices(select, {
       known: this.#known,
+schema: this.#parts.schema ?? [],
       sliceBytes: this.#parts.sliceBytes ?? SLICE_BYTES,
       clock: this.#parts.clock,
       release: this.#parts.release,

@@ -6,29 +6,42 @@ import { distinctStreams } from "../../labels/stream-numbers.ts";
 import { parseSelector } from "../../logql/syntax/parse.ts";
 import type { Matcher } from "../../model/matcher.ts";
 import { nsOf } from "../../model/time.ts";
-import type { Select } from "../../ports/log-source.ts";
+import type { LogSource, Select } from "../../ports/log-source.ts";
 import type { RpcHandlers, ServedCall } from "../../ports/rpc.ts";
 import { volumeAnswer } from "../../query/metadata/volume.ts";
 import { answering } from "../../rpc/call.ts";
 import { QUERIER } from "../../rpc/methods.ts";
-import { inShards } from "../../store/index/shard.ts";
-import { OUR_QUERIER, tenantOfCall } from "../caller.ts";
+import { inShards, resolveShards } from "../../store/index/shard.ts";
+import { isOurQuerier, tenantOfCall } from "../caller.ts";
 import type { MemoryParts } from "./ingester-scope.ts";
+import { sortTexts } from "../../index/texts.ts";
+import { sumVolumes } from "../../store/joined-source.ts";
 
 export function ingesterIndex(
   ingester: Ingester,
-  { source, limits, uploaded }: MemoryParts,
+  { source, store, schema, limits, uploaded }: MemoryParts,
 ): RpcHandlers {
-  const weigh = (select: Select) => exactVolume(ingester, select);
+  // Loki's queriers see a new index file minutes later, and expect its content from the ingester until then.
+  const withUploaded = (select: Select) =>
+    sumVolumes([exactVolume(ingester, select), uploaded?.volumes(select) ?? []]);
   return {
     ...answering(QUERIER.label, async ({ name, values, query, ...bounds }, call) => {
+      const list = (from: LogSource, select: Select) => values ? from.labelValues(select, name) : from.labelNames(select);
+      const select = selectOf(query, bounds, call);
+      if (isOurQuerier(call)) return { values: await list(source, select) };
       // Loki's queriers are used to the labels of all that is in memory.
-      const select = selectOf(query, OUR_QUERIER in call.metadata ? bounds : ANY_TIME, call);
-      const found = values ? source.labelValues(select, name) : source.labelNames(select);
-      return { values: await found };
+      const found = new Set(await list(source, selectOf(query, ANY_TIME, call)));
+      for (const text of store ? await list(store, select) : []) found.add(text);
+      for (const { stream } of uploaded?.volumes(select) ?? []) {
+        for (const [label, value] of stream.labels) {
+          if (!values) found.add(label);
+          else if (label === name) found.add(value);
+        }
+      }
+      return { values: sortTexts([...found]) };
     }),
     ...answering(QUERIER.series, async ({ groups, shards, ...bounds }, call) => {
-      const part = inShards(source, shards);
+      const part = inShards(source, resolveShards(shards, schema, bounds.start ?? 0n));
       const asked = groups.length === 0 ? [""] : groups;
       const found = asked.map((group) => part.series(selectOf(group, bounds, call)));
       const streams = distinctStreams(await Promise.all(found));
@@ -48,7 +61,7 @@ export function ingesterIndex(
     }),
     ...answering(QUERIER.stats, async ({ matchers, from, through }, call) => {
       const select = selectOf(matchers, { start: nsOf(from), end: nsOf(through) }, call);
-      const volumes = exactVolume(ingester, select, { all: true });
+      const volumes = isOurQuerier(call) ? exactVolume(ingester, select, { all: true }) : withUploaded(select);
       const sum = (name: "chunks" | "bytes" | "entries") =>
         volumes.reduce((total, volume) => total + volume[name], 0);
       const [chunks, bytes, entries] = [sum("chunks"), sum("bytes"), sum("entries")];
@@ -62,7 +75,7 @@ export function ingesterIndex(
       const volume = { ...asked, limit, targetLabels };
       // How many there may be decides who asks: it puts together what several ingesters say.
       const own = { ...limits.of(select.tenant), volumeMaxSeries: 0 };
-      const found = await volumeAnswer(volume, own, async () => weigh(select));
+      const found = await volumeAnswer(volume, own, async () => isOurQuerier(call) ? exactVolume(ingester, select) : withUploaded(select));
       const samples = found.kind === "vector" ? found.samples : [];
       const volumes = samples.map(({ labels, value }) => ({
         name: aggregateBy === "labels" ? labels[0]![0] : printLabels(labels),

@@ -33,7 +33,8 @@ export async function* samplesOf(
   const context = { ...parts, scanner, stats, signal: call.signal };
   const delta = new DeltaStats(stats);
   // Ingesters of one cluster must hash alike, or who merges them counts each line twice.
-  const hashOf = request.plan.length > 0 ? hashWithLabels : hashOfLine;
+  const hasPlan = request.plan.length > 0;
+  const hashOf = (parts.hashesLabels?.(hasPlan) ?? hasPlan) ? hashWithLabels : hashOfLine;
   let batch = new Batch(hashOf);
   for await (const sample of orderedSamples(aggregation, { from, through }, context)) {
     batch.add(sample);
@@ -61,7 +62,7 @@ function hashOfLine(_: string, line: Uint8Array): bigint {
 const out = new ByteWriter(1024);
 const COLON = utf8(":");
 
-/** As Loki 3.x does it, whose requests have a plan. */
+/** The hash of Loki 3.6 and later. */
 function hashWithLabels(labels: string, line: Uint8Array): bigint {
   out.reset();
   out.text(labels);

@@ -9,9 +9,10 @@ import type { Clock } from "../../ports/clock.ts";
 import type { LogSource } from "../../ports/log-source.ts";
 import type { ServedCall } from "../../ports/rpc.ts";
 import { SourceScanner } from "../../query/scan/scanner.ts";
-import { inShards } from "../../store/index/shard.ts";
+import { inShards, resolveShards } from "../../store/index/shard.ts";
 import type { UploadedChunks } from "../../store/index/uploaded-chunks.ts";
-import { tenantOfCall } from "../caller.ts";
+import { isOurQuerier, tenantOfCall } from "../caller.ts";
+import { type Schema } from "../../model/schema.ts";
 
 export interface MemoryParts {
   /** What is in memory, each line once. */
@@ -20,10 +21,17 @@ export interface MemoryParts {
   readonly search: ByteSearch;
   readonly clock: Clock;
   /** Chunks that are in the store, where others may not see them yet. */
-  readonly uploaded?: Pick<UploadedChunks, "names">;
+  readonly uploaded?: Pick<UploadedChunks, "names" | "volumes">;
+  /** Decides what a shard means; tsdb is assumed without it. */
+  readonly schema?: Schema;
+  /** Set where Loki's queriers leave the recent part of the store to the ingesters. */
+  readonly store?: LogSource | undefined;
+  /** Whether a sample's hash covers its labels. By default it does when the request has a plan. */
+  readonly hashesLabels?: (hasPlan: boolean) => boolean;
 }
 
 interface Asked {
+  readonly start?: bigint | undefined;
   readonly shards: readonly string[];
   /** Requests that are pending, with their bounds in nanoseconds. */
   readonly deletes: readonly {
@@ -40,18 +48,21 @@ interface MemoryScope {
 }
 
 export function scopeOfRequest(
-  { shards, deletes }: Asked,
+  { shards, deletes, start = 0n }: Asked,
   call: ServedCall,
-  { source, limits, search }: MemoryParts,
+  { source, store, schema, limits, search }: MemoryParts,
 ): MemoryScope {
   const tenant = tenantOfCall(call);
-  const sharded = inShards(source, shards);
   const filter = filterOf(tenant, deletes, search);
-  const left =
-    filter === undefined
+  const restrict = (whole: LogSource) => {
+  const sharded = inShards(whole, resolveShards(shards, schema, start));
+  return filter === undefined
       ? sharded
       : new FilteredSource(sharded, { of: async () => filter, problemsOf: async () => [] });
-  return { source: left, scanner: new SourceScanner(tenant, [left]), limits: limits.of(tenant) };
+  };
+  const memory = restrict(source);
+  const sources = store && !isOurQuerier(call) ? [memory, restrict(store)] : [memory];
+  return { source: memory, scanner: new SourceScanner(tenant, sources), limits: limits.of(tenant) };
 }
 
 function filterOf(

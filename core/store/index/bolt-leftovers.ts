@@ -12,6 +12,7 @@ import { type Codecs, ENCODINGS } from "../../ports/codecs.ts";
 import type { GetOptions } from "../../ports/object-store.ts";
 import type { LeftoverParts } from "./leftovers.ts";
 import { fetchStoredIndex } from "./stored-index.ts";
+import { isUploadedCopy } from "./local-copies.ts";
 
 const LEFT = /^([^/]+)\/(\d{9,11})$/;
 
@@ -23,7 +24,7 @@ export async function takeBoltLeftovers(
   const named = await folder.get("uploader/name");
   const uploader = named === undefined ? "loki" : fromUtf8(named).trim();
   const keys: string[] = [];
-  for await (const { key } of folder.list("")) if (LEFT.test(key)) keys.push(key);
+  for await (const { key } of folder.list("")) if (LEFT.test(key) && !(await isUploadedCopy(folder, key))) keys.push(key);
   let count = 0;
   for (const key of keys) {
     const [, table = "", seconds] = LEFT.exec(key)!;
@@ -41,7 +42,7 @@ export async function takeBoltLeftovers(
       if (found === undefined) continue;
       const packed = await codecs.compress(ENCODINGS.gzip, (await folder.get(key))!);
       await bucket.files.upload(table, name, found.bytes, packed);
-      await folder.delete(key);
+      if (!(await isUploadedCopy(folder, key))) await folder.delete(key);
       count++;
     } catch (error) {
       if (!(error instanceof Corrupt)) throw error;

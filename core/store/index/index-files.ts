@@ -37,6 +37,8 @@ export interface IndexKeeping {
   readonly listingMs?: number;
   readonly readersBytes?: number;
   readonly cache?: IndexCache;
+  /** Called with the gzipped file once the bucket has it. Must not reject. */
+  readonly onUpload?: (table: string, name: string, stored: Uint8Array) => Promise<void>;
 }
 
 export interface IndexFilesOptions extends IndexKeeping {
@@ -172,6 +174,7 @@ export class IndexFiles {
     }
     count("success");
     this.#listings.add(key);
+    await this.#options.onUpload?.(table, name, stored);
     await cache?.put(this.#placeOf(key), bytes);
   }
 

@@ -16,6 +16,7 @@ import type { Journal } from "../../ports/journal.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { Buckets } from "../objects/buckets.ts";
 import { HeadLog } from "./head-log.ts";
+import { isUploadedCopy } from "./local-copies.ts";
 
 export interface LeftoverParts {
   /** The active index directory. */
@@ -27,7 +28,7 @@ export interface LeftoverParts {
 const BUILT = /^multitenant\/([^/]+)\/([^/]+\.tsdb)$/;
 const LOGGED = /^wal\/(?:[^/]+\/)?\d+\/\d+$/;
 
-/** What is damaged stays where it is and is told to the journal; what is uploaded is removed. */
+/** What is damaged stays where it is and is told to the journal; what is uploaded is removed, unless it is kept as a copy. */
 export async function takeLeftovers(parts: LeftoverParts): Promise<void> {
   const files = await takeFiles(parts);
   const chunks = await takeHeads(parts);
@@ -39,6 +40,7 @@ export async function takeLeftovers(parts: LeftoverParts): Promise<void> {
 async function takeFiles({ folder, buckets, journal }: LeftoverParts): Promise<number> {
   let count = 0;
   for (const key of await keysOf(folder, "multitenant/", BUILT)) {
+    if (await isUploadedCopy(folder, key)) continue;
     const [, table = "", name = ""] = BUILT.exec(key)!;
     const bucket = buckets.all.find((some) => some.ownsTable(table));
     const bytes = await folder.get(key);
@@ -49,7 +51,7 @@ async function takeFiles({ folder, buckets, journal }: LeftoverParts): Promise<n
       continue;
     }
     await bucket.files.upload(table, name, bytes);
-    await folder.delete(key);
+    if (!(await isUploadedCopy(folder, key))) await folder.delete(key);
     count++;
   }
   return count;

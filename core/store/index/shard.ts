@@ -1,10 +1,14 @@
 /**
  * Parts of a tenant's streams by their fingerprints, as frontends divide queries: `3_of_16`, or
- * the bounds themselves where Loki 3.x weighs parts.
+ * the bounds themselves where Loki 3.x weighs parts. In a boltdb-shipper period `3_of_16` divides
+ * by series ID instead; `resolveShards` marks such shards.
  */
 import type { StreamId } from "../../model/block.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { LogSource, Select, StreamSpans, StreamVolume } from "../../ports/log-source.ts";
+import { seriesIdOf, shardOf } from "../../boltdb/series-id.ts";
+import { isBolt, periodAt, type Schema } from "../../model/schema.ts";
+import { msOf } from "../../model/time.ts";
 
 /** First and last fingerprint. */
 export interface Shard {
@@ -16,7 +20,7 @@ const FINGERPRINTS = 2n ** 64n;
 
 /** Throws BadRequest for what is neither. */
 export function parseShard(text: string): Shard {
-  const [, number, count] = /^(\d{1,9})_of_(\d{1,9})$/.exec(text) ?? [];
+  const [, number, count] = NUMBERED.exec(text) ?? [];
   if (count !== undefined && BigInt(number!) < BigInt(count)) {
     const width = FINGERPRINTS / BigInt(count);
     const min = BigInt(number!) * width;
@@ -30,7 +34,30 @@ export function parseShard(text: string): Shard {
   return { min: BigInt(bounds[1]!), max: BigInt(bounds[2]!) };
 }
 
-/** Those streams of a source whose fingerprints are in one of the shards; all where there are none. */
+const BY_SERIES_ID = "series-id:";
+const NUMBERED = /^(\d{1,9})_of_(\d{1,9})$/;
+
+/** Call it once per query, so that all sources and all reads divide the streams in the same way. */
+export function resolveShards(shards: readonly string[] | undefined, schema: Schema | undefined, start: bigint): readonly string[] {
+  if (shards === undefined) return [];
+  if (!isBolt(periodAt(schema ?? [], msOf(start)))) return shards;
+  return shards.map((text) => (NUMBERED.test(text) ? BY_SERIES_ID + text : text));
+}
+
+type StreamTest = (stream: StreamId) => boolean;
+
+function compileShard(text: string): StreamTest {
+  if (!text.startsWith(BY_SERIES_ID)) {
+    const { min, max } = parseShard(text);
+    return ({ fingerprint }) => fingerprint >= min && fingerprint <= max;
+  }
+  const numbered = text.slice(BY_SERIES_ID.length);
+  const [, index = 0, count = 0] = NUMBERED.exec(numbered)?.map(Number) ?? [];
+  if (index >= count) throw new BadRequest(`invalid shard value: ${numbered}`);
+  return ({ labels }) => Number(shardOf(seriesIdOf(labels), count)) === index;
+}
+
+/** Those streams of a source that are in one of the shards; all where there are none. */
 export function inShards(source: LogSource, texts: readonly string[]): LogSource {
   return texts.length === 0 ? source : new ShardedSource(source, texts);
 }
@@ -38,12 +65,12 @@ export function inShards(source: LogSource, texts: readonly string[]): LogSource
 class ShardedSource implements LogSource {
   readonly #source: LogSource;
   readonly #texts: readonly string[];
-  readonly #shards: readonly Shard[];
+  readonly #shards: readonly StreamTest[];
 
   constructor(source: LogSource, texts: readonly string[]) {
     this.#source = source;
     this.#texts = texts;
-    this.#shards = texts.map(parseShard);
+    this.#shards = texts.map(compileShard);
   }
 
   async streams(select: Select): Promise<StreamSpans[]> {
@@ -69,7 +96,7 @@ class ShardedSource implements LogSource {
     return (await this.#source.volume(select)).filter(({ stream }) => this.#has(stream));
   }
 
-  #has({ fingerprint }: StreamId): boolean {
-    return this.#shards.some(({ min, max }) => fingerprint >= min && fingerprint <= max);
+  #has(stream: StreamId): boolean {
+    return this.#shards.some((contains) => contains(stream));
   }
 }

@@ -8,8 +8,10 @@ import { type Labels, METRIC_NAME } from "../../model/labels.ts";
 import { periodAt, type Schema } from "../../model/schema.ts";
 import { msOf } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { Select } from "../../ports/log-source.ts";
+import type { Select, StreamVolume } from "../../ports/log-source.ts";
 import type { ChunkSink, StoredChunk } from "../sink.ts";
+import { printLabels } from "../../labels/labels.ts";
+import { weigh } from "./weigh.ts";
 
 export interface UploadedParts {
   readonly clock: Clock;
@@ -28,7 +30,7 @@ interface Upload {
 }
 
 /** Loki's queriers and index gateways may need so long: an index cache of 5 minutes, and three tries of as much. */
-const SEEN_MS = 20 * 60_000;
+export const SEEN_MS = 20 * 60_000;
 
 /** A sink that knows what went through it. */
 export class UploadedChunks implements ChunkSink {
@@ -72,24 +74,36 @@ export class UploadedChunks implements ChunkSink {
   }
 
   /** Keys of those that match and have a part in the time asked for. */
-  names({ tenant, matchers, from, through }: Select): string[] {
+  names(select: Select): string[] {
+    return Array.from(this.#matching(select), ({ tenant, fingerprint, ref }) =>
+      chunkKey(periodAt(this.#parts.schema, ref.fromMs)!.schema, tenant, fingerprint, ref));
+  }
+
+  /** The same chunks by stream, with the sizes that the index has for them. */
+  volumes(select: Select): StreamVolume[] {
+    const window = { fromMs: msOf(select.from), throughMs: msOf(select.through), wholeKb: true };
+    const streams = Map.groupBy(this.#matching(select), ({ labels }) => printLabels(labels));
+    return Array.from(streams.values(), (chunks) => ({
+      stream: { labels: chunks[0]!.labels, fingerprint: chunks[0]!.fingerprint },
+      ...weigh(chunks.map(({ ref }) => ref), window),
+    }));
+  }
+
+  *#matching({ tenant, matchers, from, through }: Select): Generator<Stored> {
     const compiled = matchers.filter(({ name }) => name !== METRIC_NAME).map(compileMatcher);
     const [fromMs, throughMs] = [msOf(from), msOf(through)];
     const tested = new Map<Labels, boolean>();
-    const names: string[] = [];
     const seenMs = this.#parts.clock.nowMs() - SEEN_MS;
     for (const { chunks, doneMs = seenMs } of this.#uploads) {
       // The compactor may have replaced these chunks; naming them would bring deleted lines back.
       if (doneMs < seenMs) continue;
-      for (const { tenant: owner, fingerprint, ref, labels } of chunks) {
+      for (const chunk of chunks) {
+const { tenant: owner, ref, labels } = chunk;
         if (owner !== tenant || ref.fromMs > throughMs || ref.throughMs < fromMs) continue;
         let isWanted = tested.get(labels);
         if (isWanted === undefined) tested.set(labels, (isWanted = matchesAll(compiled, labels)));
-        if (!isWanted) continue;
-        const schema = periodAt(this.#parts.schema, ref.fromMs)!.schema;
-        names.push(chunkKey(schema, tenant, fingerprint, ref));
+        if (isWanted) yield chunk;
       }
     }
-    return names;
   }
 }

@@ -1,0 +1,43 @@
+/**
+ * Copies of recently uploaded index files in `active_index_directory`. A Loki ingester that takes over
+ * the disk names their chunks to queriers, which would not see them until their next listing.
+ *
+ * Each copy has a receipt, `lokits/uploaded/<key>`, with the upload time and a hash. It tells the copy
+ * from a file that Loki has yet to upload: a second upload could bring back chunks deleted since.
+ */
+import { fromUtf8, utf8 } from "../../bytes/text.ts";
+import { xxhash64 } from "../../bytes/xxhash64.ts";
+import { type Clock } from "../../ports/clock.ts";
+import { type ObjectStore } from "../../ports/object-store.ts";
+import { SEEN_MS } from "./uploaded-chunks.ts";
+
+const RECEIPTS = "lokits/uploaded/";
+
+export async function keepCopy(folder: ObjectStore, key: string, bytes: Uint8Array, clock: Clock): Promise<void> {
+  await folder.put(RECEIPTS + key, utf8(`${clock.nowMs()} ${xxhash64(bytes)}`));
+  await folder.put(key, bytes);
+}
+
+/** False when Loki has written to the file since. */
+export async function isUploadedCopy(folder: ObjectStore, key: string): Promise<boolean> {
+  const receipt = await readReceipt(folder, key);
+  const bytes = receipt && (await folder.get(key));
+  return bytes !== undefined && String(xxhash64(bytes)) === receipt?.hash;
+}
+
+export async function expireCopies(folder: ObjectStore, clock: Clock): Promise<void> {
+  for (const listed of await Array.fromAsync(folder.list(RECEIPTS))) {
+    const key = listed.key.slice(RECEIPTS.length);
+    const receipt = await readReceipt(folder, key);
+    if (receipt && receipt.uploadedMs + SEEN_MS > clock.nowMs()) continue;
+    if (await isUploadedCopy(folder, key)) await folder.delete(key);
+    await folder.delete(listed.key);
+  }
+}
+
+async function readReceipt(folder: ObjectStore, key: string) {
+  const bytes = await folder.get(RECEIPTS + key);
+  if (bytes === undefined) return undefined;
+  const [time, hash] = fromUtf8(bytes).split(" ");
+  return { uploadedMs: Number(time), hash };
+}
