@@ -20,6 +20,7 @@ import { rangeParameter, vectorParameter } from "./check.ts";
 import { foldOperators, type Operator } from "./fold.ts";
 import { items, optional, type Parsed, part, parts, ruleOf, textOf } from "./node.ts";
 import { readDuration, readNumber } from "./values.ts";
+import { ParseError } from "./errors.ts";
 
 export function buildQuery(query: Parsed): Expr {
   const chosen = part(query, 0);
@@ -51,6 +52,8 @@ function buildOperand(operand: Parsed): Expr {
       return buildRangeAggregation(chosen);
     case "vectorAggregation":
       return buildVectorAggregation(part(chosen, 0));
+    case "distinctCount":
+      return buildDistinctCount(chosen);
     case "labelReplace":
       return buildLabelReplace(chosen);
     case "vector":
@@ -111,6 +114,23 @@ function buildVectorAggregation(call: Parsed): MetricExpr {
     ...vectorParameter(op, parameterText(parameter!)),
     ...someGrouping(groupingOf(grouping)),
   };
+}
+
+/** `approx_count_distinct(user, … [1h]) by (zone)` is short for counting one series per user and zone. */
+function buildDistinctCount(call: Parsed): MetricExpr {
+  const name = textOf(part(call, 2));
+  const range = buildRange(part(call, 4));
+  const { grouping } = groupingOf(optional(part(call, 6)));
+  if (range.unwrap) throw new ParseError("approx_count_distinct counts the values of a label and takes no unwrap");
+  if (grouping?.without) throw new ParseError("approx_count_distinct of a label takes by, not without");
+  const hasValue = { kind: "label-filter", filter: { kind: "string", matcher: { name, op: "!=", value: "" } } } as const;
+  const log = { ...range.log, stages: [...range.log.stages, hasValue] };
+  const lines: MetricExpr = { kind: "range", op: "count_over_time", range: { ...range, log } };
+  const count = { kind: "vector-aggregation", op: "count" } as const;
+  if (grouping === undefined) return { ...count, inner: lines, grouping: { without: true, names: [name] } };
+  const perValue = { without: false, names: [...new Set([...grouping.names, name])] };
+  const inner: MetricExpr = { kind: "vector-aggregation", op: "sum", inner: lines, grouping: perValue };
+  return { ...count, inner, ...someGrouping({ grouping }) };
 }
 
 function parameterText(parameter: Parsed): string | undefined {
