@@ -1,7 +1,7 @@
 /** The one composition root of a server: settings and this machine's adapters in, a running process out. */
 
 import { watchGarbage, watchLimit, watchSpares } from "../../adapters/bun/garbage.ts";
-import { type Role, rolesOf } from "../../core/config/targets.ts";
+import type { Role } from "../../core/config/targets.ts";
 import { serveCompactor } from "../../core/roles/compactor/compactor-service.ts";
 import { serveFlush } from "../../core/roles/compactor/flush-barrier.ts";
 import { httpCalls } from "../../core/roles/http-service.ts";
@@ -18,6 +18,7 @@ import { openCluster, placesOf } from "./cluster/cluster.ts";
 import { ingesterCalls } from "./cluster/ingester-calls.ts";
 import { ringPages } from "./cluster/ring-pages.ts";
 import { sharesRings } from "./cluster/rings.ts";
+import { startedRoles } from "./cluster/roles.ts";
 import { startCompactor } from "./compactor/compactor.ts";
 import { openDeletes } from "./compactor/deletes.ts";
 import { openDeletesElsewhere } from "./compactor/deletes-elsewhere.ts";
@@ -30,11 +31,10 @@ import { ingesterPart, instanceOf, isKept, openIngester } from "./ingest/ingeste
 import { isPrepared } from "./ingest/shutdown-marker.ts";
 import { lockWalFolder } from "./ingest/wal-folder.ts";
 import { memoryLimit } from "./memory.ts";
-import { openPatterns } from "./query/patterns.ts";
+import { Patterns } from "./query/patterns.ts";
 import { queryMemory } from "./query/query-memory.ts";
 import { workerPart } from "./query/query-queue.ts";
 import { readingParts } from "./query/reading-parts.ts";
-import { withRulerIfPlaced } from "./ruler/ruler.ts";
 import { runtime } from "./runtime.ts";
 import { openServer, type Served } from "./server.ts";
 import { namesOf } from "./service-names.ts";
@@ -42,6 +42,8 @@ import { makeChunkFolder } from "./storage/chunk-folder.ts";
 import { ServedStore } from "./storage/served-store.ts";
 import { throughCalls } from "./storage/store-config.ts";
 import { openMetrics } from "./telemetry/metrics.ts";
+import { exportOverrides } from "./telemetry/overrides-exporter.ts";
+import { meteredBucket } from "./telemetry/request-metrics.ts";
 import { openJournal } from "./telemetry/server-journal.ts";
 import { openTracer } from "./telemetry/tracing.ts";
 
@@ -59,10 +61,10 @@ export async function startApp(settings: AppSettings): Promise<App> {
   const { clock } = runtime;
   const { schema, limits, loaded } = settings;
   const { config } = loaded;
-  const legacy = config.bool("legacy_read_target");
-  const roles = withRulerIfPlaced(rolesOf(settings.target, { legacy }), config);
+  const roles = startedRoles(settings);
   const isA = (role: Role) => roles.includes(role);
   const metrics = openMetrics(config);
+  if (settings.target.includes("overrides-exporter")) exportOverrides(settings, metrics);
   const journal = openJournal(settings, metrics);
   if (settings.isNewFolder) await beginFolder(settings.dataDir);
   if (isA("ingester")) await makeChunkFolder(config, schema);
@@ -70,15 +72,23 @@ export async function startApp(settings: AppSettings): Promise<App> {
 
   const told = { journal, meter: metrics };
   const calls = new StoreCalls({ clock, journal });
-  const storage = throughCalls(settings.storage, calls);
+  const storage = throughCalls(settings.storage, {
+    through: (objects) => calls.through(meteredBucket(objects, metrics)),
+  });
   const uploader = `${instanceOf(settings)}-${clock.now()}`;
   const store = new ServedStore({ config, storage, limits, uploader, roles, ...told });
   const { buckets } = store;
-  const patterns = openPatterns(config, clock);
+  const patterns = config.bool("pattern_ingester.enabled")
+    ? new Patterns(config, roles, () => cluster.it)
+    : undefined;
   const ingesters = () => cluster.it.rings.ring("ingester").instances().length;
   const memory = isA("ingester")
     ? openIngester(settings, {
-        ...{ ...told, patterns, buckets, ingesters },
+        ...told,
+        buckets,
+        ingesters,
+        patterns: patterns?.store,
+        hasPatternIngesters: () => patterns?.hasPatternIngesters() === true,
         place: () => cluster.it.rings.place("ingester"),
       })
     : undefined;
@@ -136,7 +146,9 @@ export async function startApp(settings: AppSettings): Promise<App> {
       const way = { ingester: memory?.ingester, rings, peers, meter: metrics };
       const served: Served = {
         ...{ admin: makeAdmin(settings, { target, journal }), journal, metrics, askToStop },
-        ...{ ingester: memory, patterns, tracer: tracing.it },
+        ingester: memory,
+        tracer: tracing.it,
+        patterns: patterns?.source(isA("query-frontend") ? frontend.it?.patterns : undefined),
         routes: isA("ruler") ? [...routes, ...rules.it.routes] : routes,
         distributor: isA("distributor") ? openWay(settings, way) : undefined,
         querier: isA("querier") ? querier.it : undefined,
@@ -163,6 +175,7 @@ export async function startApp(settings: AppSettings): Promise<App> {
         ...(serves("index-gateway") && serveIndex(buckets.source, { limits, schema })),
         ...(isA("compactor") && serveCompactor(deletes.it.requests, deletes.it.isActive)),
         ...(memory && serveFlush(localFlush(memory))),
+        ...patterns?.handlers(),
         ...(isA("ruler") && rules.it.handlers),
       }),
     close: (it) => it?.stop(GRPC_STOP_MS),
@@ -202,11 +215,7 @@ export async function startApp(settings: AppSettings): Promise<App> {
       journal,
     }),
     { name: "store", needs: [], start: () => store.start(), stop: () => store.close() },
-    {
-      name: "pattern-ingester",
-      needs: memory ? ["deletes"] : [],
-      start: () => memory?.patterns?.hideDeleted(deletes.it.filters),
-    },
+    ...(patterns ? [patterns.part(deletes)] : []),
     { name: "runtime-config", needs: ["limits"] },
     ...(memory === undefined
       ? []

@@ -4,6 +4,7 @@ import type { Config } from "../../core/config/config.ts";
 import { type LoadedConfig, loadConfig } from "../../core/config/load.ts";
 import type { PrintMode } from "../../core/config/print.ts";
 import { flagsPage } from "../../core/config/reference.ts";
+import { targetWarnings } from "../../core/config/targets.ts";
 import { DEFAULT_INGESTER, type IngesterSettings } from "../../core/ingester/settings.ts";
 import type { Schema } from "../../core/model/schema.ts";
 import { ENCODINGS, type EncodingName } from "../../core/ports/codecs.ts";
@@ -129,10 +130,15 @@ export function checkedSettings(loaded: LoadedConfig): CheckedSettings {
   const advice = moveAdvice(config, runtime.clock.nowMs());
   const isStoreSet = loaded.isSet("ingester.lifecycler.ring.kvstore.store");
   const store = isStoreSet ? storeProblem(config) : undefined;
+  const target = loaded.target.split(",").map((name) => name.trim());
   return {
     loaded,
     warnings: [
       ...loaded.warnings,
+      ...targetWarnings(target),
+      ...(target.includes("pattern-ingester") && !config.bool("pattern_ingester.enabled")
+        ? ["-target=pattern-ingester has no effect without pattern_ingester.enabled"]
+        : []),
       ...(store === undefined ? [] : [store]),
       ...over.map(
         (period) => `${describeUnread(period)}; \`lokits compact rebuild\` makes one that can`,
@@ -143,7 +149,7 @@ export function checkedSettings(loaded: LoadedConfig): CheckedSettings {
           `the object store ${name} is asked by its S3 API; storage_config.aws can say the same`,
       ),
     ],
-    target: loaded.target.split(",").map((name) => name.trim()),
+    target,
     zeroConfig: loaded.isDefaultServer,
     isNewFolder: false,
     dataDir: config.text("common.path_prefix"),

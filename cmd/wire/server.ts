@@ -6,9 +6,9 @@ import type { Fetch } from "../../core/frontend/http-messages.ts";
 import { makeApp } from "../../core/http/app.ts";
 import type { Route } from "../../core/http/route.ts";
 import type { Admin, Services } from "../../core/http/services.ts";
-import type { PatternStore } from "../../core/patterns/pattern-store.ts";
 import { upgrade } from "../../core/ports/http-server.ts";
 import type { Journal } from "../../core/ports/journal.ts";
+import type { PatternSource } from "../../core/ports/patterns.ts";
 import type { QueryService } from "../../core/ports/query-service.ts";
 import type { ServedCall } from "../../core/ports/rpc.ts";
 import type { Tracer } from "../../core/ports/tracer.ts";
@@ -40,7 +40,7 @@ export interface Served {
   /** Of parts that have their own. */
   readonly routes: readonly Route[];
   readonly retention: readonly Route[];
-  readonly patterns: PatternStore | undefined;
+  readonly patterns: PatternSource | undefined;
   readonly metrics: Metrics;
   readonly tracer: Tracer | undefined;
   /** Called when a request wants the process to end. */

@@ -16,7 +16,9 @@ export function namesOf({ loaded, limitsReloadMs }: AppSettings, roles: readonly
       config.bool("query_scheduler.use_scheduler_ring"));
   return [
     ...["server", ...(isShared ? ["ring"] : []), ...(usesStore(roles) ? ["store"] : [])],
-    ...(config.bool("pattern_ingester.enabled") ? ["pattern-ingester"] : []),
+    ...(config.bool("pattern_ingester.enabled") && !roles.includes("pattern-ingester")
+      ? ["pattern-ingester"]
+      : []),
     ...roles,
     ...(roles.includes("querier") && (hasQueue || !roles.includes("ingester"))
       ? ["querier-worker"]

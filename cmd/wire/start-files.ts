@@ -3,12 +3,17 @@
 import { readFile } from "node:fs/promises";
 import { assertTls } from "../../adapters/bun/tls-front.ts";
 import type { Config } from "../../core/config/config.ts";
-import { targetProblem, unknownTarget } from "../../core/config/targets.ts";
+import type { Role } from "../../core/config/targets.ts";
 import { signsIn } from "../../core/config/validate-auth.ts";
 import { SILENT } from "../../core/ports/journal.ts";
+import { ringHome } from "../../core/settings/ring-settings.ts";
 import { clusterAuth } from "./auth/cluster-auth.ts";
 import { readTls, speaksTls, tlsKeys } from "./auth/listener-tls.ts";
 import { SignInFiles } from "./auth/sign-in.ts";
+import { clientTls, serverTls } from "./cluster/grpc.ts";
+import { readMemberTls } from "./cluster/member-tls.ts";
+import { sharesRings } from "./cluster/rings.ts";
+import { startedRoles } from "./cluster/roles.ts";
 import { type CheckedSettings, readOverrides } from "./config.ts";
 import { runtime } from "./runtime.ts";
 import { checkFolders } from "./start-folders.ts";
@@ -20,7 +25,7 @@ import { withKeysInError } from "./telemetry/error-keys.ts";
 export interface StartProblems {
   readonly wrong: readonly string[];
   /**
-   * What is not here, and may be where the server runs: files of another machine, roles of a cluster. Loki's own check
+   * What is not here, and may be where the server runs: files of another machine. Loki's own check
    * does not look at them.
    */
   readonly missing: readonly string[];
@@ -29,13 +34,15 @@ export interface StartProblems {
 export async function startProblems(settings: CheckedSettings): Promise<StartProblems> {
   const { config } = settings.loaded;
   const [wrong, missing]: [string[], string[]] = [[], []];
-  const target = targetProblem(settings.target);
-  if (target !== undefined)
-    (target === unknownTarget(settings.target) ? wrong : missing).push(target);
+  let roles: readonly Role[] = [];
   for (const check of [
+    async () => {
+      roles = startedRoles(settings);
+    },
     () => openConfigured(config),
     () => checkDeleteStore(config),
-    () => checkFolders(settings),
+    () => checkFolders(settings, roles),
+    () => checkMemberTls(config, roles),
     () => readOverrides(settings),
     () => checkTls(config),
     () => signIn(config),
@@ -52,6 +59,16 @@ export async function startProblems(settings: CheckedSettings): Promise<StartPro
 async function checkDeleteStore(config: Config): Promise<void> {
   const name = config.text("compactor.delete_request_store");
   if (config.bool("compactor.retention_enabled") && name !== "") await openNamed(config, name);
+}
+
+async function checkMemberTls(config: Config, roles: readonly Role[]): Promise<void> {
+  if (roles.length === 0 || !sharesRings(config)) return;
+  const client = "ingester_client.grpc_client_config";
+  await withKeysInError(client, () => clientTls(config, client));
+  if (ringHome(config, "ingester")?.store === "memberlist")
+    await withKeysInError("memberlist", () => readMemberTls(config));
+  if (roles.every((role) => role === "distributor")) return;
+  await withKeysInError("server.grpc_tls_config", () => serverTls(config));
 }
 
 async function checkTls(config: Config): Promise<void> {

@@ -2,20 +2,26 @@
 import { constants } from "node:fs";
 import { access, stat } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
+import type { Role } from "../../core/config/targets.ts";
 import type { CheckedSettings } from "./config.ts";
 import { withKeysInError } from "./telemetry/error-keys.ts";
 
 /** Throws, naming the key, for the first that could not be made or written to. */
-export async function checkFolders({ loaded, ingester, schema, walDir }: CheckedSettings) {
+export async function checkFolders(
+  { loaded, ingester, schema, walDir }: CheckedSettings,
+  roles: readonly Role[],
+) {
+  const ingests = roles.includes("ingester");
   const { config } = loaded;
   const folders: [key: string, folder: string][] = [];
-  if (ingester.wal.enabled) folders.push(["ingester.wal.dir", walDir]);
+  if (ingests && ingester.wal.enabled) folders.push(["ingester.wal.dir", walDir]);
   const chunks = "storage_config.filesystem.directory";
-  if (schema.some(({ objectStore }) => objectStore === "filesystem")) {
+  if (ingests && schema.some(({ objectStore }) => objectStore === "filesystem")) {
     folders.push([chunks, config.text(chunks)]);
   }
   const compactor = "compactor.working_directory";
-  if (config.bool("compactor.retention_enabled")) folders.push([compactor, config.text(compactor)]);
+  if (roles.includes("compactor") && config.bool("compactor.retention_enabled"))
+    folders.push([compactor, config.text(compactor)]);
   for (const [key, folder] of folders) {
     if (folder !== "")
       await withKeysInError(`${key} ${folder}`, () => assertWritable(resolve(folder)));

@@ -28,7 +28,7 @@ const TARGETS: Readonly<Record<string, readonly string[]>> = {
 const NEWER = /^(bloom-|ingest-limits|query-engine|dataobj-|ui$|partition-ring$)/;
 
 /** Names that no release of Loki has, in its words; undefined when there are none. */
-export function unknownTarget(targets: readonly string[]): string | undefined {
+function unknownTarget(targets: readonly string[]): string | undefined {
   const stranger = targets.find((name) => !Object.hasOwn(TARGETS, name) && !NEWER.test(name));
   return stranger && `error running loki: unrecognised module name: ${stranger}`;
 }
@@ -42,7 +42,8 @@ export type Role =
   | "query-scheduler"
   | "index-gateway"
   | "compactor"
-  | "ruler";
+  | "ruler"
+  | "pattern-ingester";
 
 const BACKEND: readonly Role[] = ["query-scheduler", "index-gateway", "compactor", "ruler"];
 
@@ -60,6 +61,8 @@ const ROLES: Readonly<Record<string, readonly Role[]>> = {
   "index-gateway": ["index-gateway"],
   compactor: ["compactor"],
   ruler: ["ruler"],
+  "pattern-ingester": ["pattern-ingester"],
+  "overrides-exporter": [],
   // Passes requests on to the others, and is none of them.
   gateway: [],
 };
@@ -67,12 +70,40 @@ const ROLES: Readonly<Record<string, readonly Role[]>> = {
 /** The targets that this release starts. */
 export const STARTED: readonly string[] = Object.keys(ROLES);
 
-const IN_ORDER = [...new Set([...ROLES["all"]!, ...BACKEND])];
+const IN_ORDER = [...new Set([...ROLES["all"]!, ...BACKEND, "pattern-ingester" as const])];
+
+const NO_BLOOMS = "index segments take the place of bloom filters";
+
+/** Targets with nothing to do, and why. They start all the same, so that a chart's rollout completes. */
+const UNNEEDED: ReadonlyMap<string, string> = new Map([
+  ["ui", "the web UI is built in"],
+  [
+    "table-manager",
+    "tables need no setup, and retention is the compactor's (compactor.retention_enabled)",
+  ],
+  ["bloom-builder", NO_BLOOMS],
+  ["bloom-compactor", NO_BLOOMS],
+  ["bloom-gateway", NO_BLOOMS],
+  ["bloom-planner", NO_BLOOMS],
+  ["ingester-querier", "it is part of the querier"],
+  ["cache-generation-loader", "it is part of the querier and the query frontend"],
+]);
+
+export function targetWarnings(targets: readonly string[]): string[] {
+  const unneeded = targets.filter((target) => UNNEEDED.has(target));
+  const effect =
+    unneeded.length < targets.length ? "it is skipped" : "this process is idle and can be removed";
+  return unneeded.map(
+    (target) => `-target=${target} is not needed: ${UNNEEDED.get(target)}; ${effect}`,
+  );
+}
 
 /** The roles of these targets together, each once, in the order in which they start. `legacy` as for `targetsPage`. */
 export function rolesOf(targets: readonly string[], { legacy = false } = {}): readonly Role[] {
   const wanted = new Set(targets.flatMap((target) => ROLES[target] ?? []));
   if (legacy && targets.includes("read")) for (const role of BACKEND) wanted.add(role);
+  // An ingester finds the patterns of its own lines.
+  if (wanted.has("ingester")) wanted.delete("pattern-ingester");
   return IN_ORDER.filter((role) => wanted.has(role));
 }
 
@@ -80,7 +111,9 @@ export function rolesOf(targets: readonly string[], { legacy = false } = {}): re
 export function targetProblem(targets: readonly string[]): string | undefined {
   const stranger = unknownTarget(targets);
   if (stranger !== undefined) return stranger;
-  const missing = targets.filter((target) => !Object.hasOwn(ROLES, target));
+  const missing = targets.filter(
+    (target) => !Object.hasOwn(ROLES, target) && !UNNEEDED.has(target),
+  );
   if (missing.length === 0) {
     if (!targets.includes("gateway") || targets.length === 1) return undefined;
     return "-target=gateway is a process by itself: start the others beside it";

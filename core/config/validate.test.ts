@@ -35,7 +35,10 @@ const BLOCK = "invalid schema config: ";
 refused("an old schema", period("chunks: {}").replace("v12", "v8"), [
   `${BLOCK}invalid schema version`,
 ]);
-refused("a future schema", period("chunks: {}").replace("v12", "v14"), [
+refused("schema v14, by name", period("chunks: {}").replace("v12", "v14"), [
+  `${BLOCK}invalid schema version: v14 is not supported, lokits reads and writes v9 to v13`,
+]);
+refused("a future schema", period("chunks: {}").replace("v12", "v15"), [
   `${BLOCK}invalid schema version`,
 ]);
 refused("a schema that is none", period("chunks: {}").replace("v12", "abc"), [

@@ -5,6 +5,7 @@
 import { Semaphore } from "../concurrency/semaphore.ts";
 import { printMatchers } from "../labels/matcher.ts";
 import { BadRequest } from "../model/errors.ts";
+import type { Schema } from "../model/schema.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type {
   ContextRequest,
@@ -33,7 +34,6 @@ import { LinesInPages } from "./lines-in-pages.ts";
 import { API, type Asking, type Params } from "./querier-api.ts";
 import { type JsonAnswer, readAnswer } from "./read-answer.ts";
 import { type AskQuery, ShardedQuery, type Weigh } from "./sharded-query.ts";
-import { type Schema } from "../model/schema.ts";
 
 export interface FrontendParts extends PiecesParts, IndexParts {
   /** Whether queries that read much are asked of several queriers, of each for some streams. */

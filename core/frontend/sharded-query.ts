@@ -6,6 +6,7 @@
 import { Pacer } from "../concurrency/pacer.ts";
 import { BadRequest } from "../model/errors.ts";
 import type { Matcher } from "../model/matcher.ts";
+import { type Schema, touchesBolt } from "../model/schema.ts";
 import { addWarning, newScanStats } from "../model/stats.ts";
 import { msOf, nsOf } from "../model/time.ts";
 import type { Clock } from "../ports/clock.ts";
@@ -20,7 +21,6 @@ import { Budget } from "../query/runtime/budget.ts";
 import { joinLines, joinStats } from "./join-answers.ts";
 import { type LeafQuery, leafQueries, leafSeries } from "./leaf-queries.ts";
 import type { Asking } from "./querier-api.ts";
-import { type Schema, touchesBolt } from "../model/schema.ts";
 
 export type AskQuery = (request: QueryRequest, asking: Asking) => Promise<QueryAnswer>;
 
@@ -102,7 +102,10 @@ export class ShardedQuery {
     const { shardBytes } = params.limits;
     // For boltdb-shipper, Loki's queriers miss streams unless the count is the period's row_shards.
     const { schema = [] } = this.#parts;
-    if (readingsOf(plan).some(({ from, through }) => touchesBolt(schema, msOf(from), msOf(through)))) return 1;
+    if (
+      readingsOf(plan).some(({ from, through }) => touchesBolt(schema, msOf(from), msOf(through)))
+    )
+      return 1;
     // Mostly it is little, and one question tells that of all pieces.
     this.#bytes ??= this.#bytesOf(makePlan(expr, params), asking);
     if ((await this.#bytes) <= shardBytes) return 1;

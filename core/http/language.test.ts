@@ -92,9 +92,14 @@ test("json --arrays descends into arrays, plain json leaves them out", async () 
 
 test("approx_count_distinct of a label counts its values", async () => {
   for (const served of await given()) {
-    const ask = (rest: string) => served.get("query", { query: `approx_count_distinct${rest}`, time: AT });
-    const counts = async (rest: string) => (await bodyOf(await ask(rest))).result.map(({ metric, value }) => [metric, value[1]]);
-    const byApp = [[{ app: "shop" }, "3"], [{ app: "till" }, "1"]];
+    const ask = (rest: string) =>
+      served.get("query", { query: `approx_count_distinct${rest}`, time: AT });
+    const counts = async (rest: string) =>
+      (await bodyOf(await ask(rest))).result.map(({ metric, value }) => [metric, value[1]]);
+    const byApp = [
+      [{ app: "shop" }, "3"],
+      [{ app: "till" }, "1"],
+    ];
     assert.deepEqual(await counts('(user, {app=~".+"} | json [1m]) by (app)'), byApp);
     assert.deepEqual(await counts('(user, {app=~".+"} | json | keep app, user [1m])'), byApp);
     assert.deepEqual(await counts('(app, {app=~".+"}[1m]) by ()'), [[{}, "2"]]);

@@ -17,9 +17,10 @@ export function patternsRoutes(context: AskContext, source: PatternSource | unde
     const asking = await ask(context, call);
     if (source === undefined) throw new BadRequest("not found", { status: 404 });
     const request = requestOf(asking);
-    const found = await asking.behind(async () => {
+    const found = await asking.behind(async (signal) => {
       const all: PatternSeries[] = [];
-      for (const tenant of asking.tenants) all.push(...(await source.patterns(tenant, request)));
+      for (const tenant of asking.tenants)
+        all.push(...(await source.patterns(tenant, request, signal)));
       return all;
     });
     const data = found.map(jsonSeries).join(",");
@@ -53,5 +54,5 @@ function requestOf({ form, now }: Asking): PatternRequest {
 
 function jsonSeries({ pattern, level, times, counts }: PatternSeries): string {
   const samples = times.map((time, index) => `[${Math.floor(time / 1000)},${counts[index]}]`);
-  return `{"pattern":${jsonText(pattern)},"level":"${level}","samples":[${samples.join(",")}]}`;
+  return `{"pattern":${jsonText(pattern)},"level":${jsonText(level)},"samples":[${samples.join(",")}]}`;
 }

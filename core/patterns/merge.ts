@@ -25,23 +25,25 @@ const WIDE_MAX = 40;
 type StepTimes = Pick<PatternRequest, "startMs" | "endMs" | "stepMs">;
 
 /** Lines of one pattern, by the start of each step. */
-interface Sum {
+export interface Sum {
   readonly pattern: string;
   readonly level: string;
   readonly steps: Map<number, number>;
   total: number;
 }
 
-export function mergePatterns(
-  clusters: Iterable<LevelCluster>,
-  bounds: StepTimes,
-): PatternSeries[] {
-  const groups = new Groups();
+/** Of the clusters that have lines within the bounds. */
+export function* sumClusters(clusters: Iterable<LevelCluster>, bounds: StepTimes): Generator<Sum> {
   for (const { level, cluster } of clusters) {
     const steps = new Map<number, number>();
     const total = cluster.counts.sum(bounds, steps);
-    if (total > 0) addTo(groups.of(level, cluster.pattern), { steps, total });
+    if (total > 0) yield { level, pattern: cluster.pattern, steps, total };
   }
+}
+
+export function mergePatterns(found: Iterable<Sum>, stepMs: number): PatternSeries[] {
+  const groups = new Groups();
+  for (const sum of found) addTo(groups.of(sum.level, sum.pattern), sum);
   const sums = new Map<string, Sum>();
   for (const { level, pattern, ...own } of groups.all()) {
     const key = `${level} ${pattern}`;
@@ -51,7 +53,7 @@ export function mergePatterns(
   }
   return widest([...sums.values()])
     .sort(compareSums)
-    .map((sum) => seriesOf(sum, bounds.stepMs));
+    .map((sum) => seriesOf(sum, stepMs));
 }
 
 type Total = Pick<Sum, "steps" | "total">;

@@ -7,7 +7,7 @@
 import { lanesOf } from "../bytes/lanes.ts";
 import type { DeleteFilter } from "../deletes/filter.ts";
 import type { DeleteFilters } from "../deletes/filtered-source.ts";
-import { type CompiledMatcher, compileMatcher, matchesAll } from "../labels/matcher.ts";
+import { compileMatcher, matchesAll } from "../labels/matcher.ts";
 import type { Block, StreamId } from "../model/block.ts";
 import type { Tenant } from "../model/tenant.ts";
 import { nsOf } from "../model/time.ts";
@@ -16,7 +16,7 @@ import type { PatternRequest, PatternSeries, PatternSource } from "../ports/patt
 import type { Cluster } from "./cluster.ts";
 import { BUCKET_MS } from "./counts.ts";
 import { Drain } from "./drain.ts";
-import { type LevelCluster, mergePatterns } from "./merge.ts";
+import { type LevelCluster, mergePatterns, type Sum, sumClusters } from "./merge.ts";
 import { LevelReader } from "./row-level.ts";
 import { Tokens } from "./tokens.ts";
 
@@ -47,6 +47,12 @@ interface StreamPatterns {
   readonly stream: StreamId;
   readonly byLevel: Map<string, Drain>;
   clusters: number;
+}
+
+interface StreamSums {
+  readonly stream: StreamId;
+  /** Computed as it is read, once. */
+  readonly sums: Iterable<Sum>;
 }
 
 export class PatternStore implements PatternSource {
@@ -100,10 +106,24 @@ export class PatternStore implements PatternSource {
   }
 
   async patterns(tenant: Tenant, request: PatternRequest): Promise<readonly PatternSeries[]> {
+    const streams = await this.byStream(tenant, request);
+    function* all() {
+      for (const { sums } of streams) yield* sums;
+    }
+    return mergePatterns(all(), Math.max(BUCKET_MS, request.stepMs));
+  }
+
+  /** Not merged, so that a querier can drop replicas. A stream that left memory and came back is there twice. */
+  async byStream(tenant: Tenant, request: PatternRequest): Promise<StreamSums[]> {
     const matchers = request.matchers.map(compileMatcher);
     const stepMs = Math.max(BUCKET_MS, request.stepMs);
     const filter = await this.#deletes?.of(tenant);
-    return mergePatterns(this.#matching(tenant, matchers, filter), { ...request, stepMs });
+    return [...(this.#tenants.get(tenant)?.values() ?? [])]
+      .filter(({ stream }) => matchesAll(matchers, stream.labels))
+      .map((own) => ({
+        stream: own.stream,
+        sums: sumClusters(visibleClusters(own, filter), { ...request, stepMs }),
+      }));
   }
 
   /** From now on, answers leave out the patterns that may quote lines of active delete requests. */
@@ -117,21 +137,6 @@ export class PatternStore implements PatternSource {
       this.#remove([own], (cluster) => mayQuoteDeleted(cluster, own.stream, filter));
     }
     this.#dropEmpty();
-  }
-
-  *#matching(
-    tenant: Tenant,
-    matchers: readonly CompiledMatcher[],
-    filter: DeleteFilter | undefined,
-  ): Generator<LevelCluster> {
-    for (const { stream, byLevel } of this.#tenants.get(tenant)?.values() ?? []) {
-      if (!matchesAll(matchers, stream.labels)) continue;
-      for (const [level, drain] of byLevel) {
-        for (const cluster of drain.clusters()) {
-          if (!filter || !mayQuoteDeleted(cluster, stream, filter)) yield { level, cluster };
-        }
-      }
-    }
   }
 
   get #bucketsMax(): number {
@@ -211,6 +216,17 @@ export class PatternStore implements PatternSource {
         this.#bytes -= STREAM_BYTES;
       }
       if (known.size === 0) this.#tenants.delete(tenant);
+    }
+  }
+}
+
+function* visibleClusters(
+  { stream, byLevel }: StreamPatterns,
+  filter: DeleteFilter | undefined,
+): Generator<LevelCluster> {
+  for (const [level, drain] of byLevel) {
+    for (const cluster of drain.clusters()) {
+      if (!filter || !mayQuoteDeleted(cluster, stream, filter)) yield { level, cluster };
     }
   }
 }

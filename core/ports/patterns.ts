@@ -24,5 +24,9 @@ export interface PatternSeries {
 
 export interface PatternSource {
   /** The patterns of matching streams in that time, the most frequent first. */
-  patterns(tenant: Tenant, request: PatternRequest): Promise<readonly PatternSeries[]>;
+  patterns(
+    tenant: Tenant,
+    request: PatternRequest,
+    signal?: AbortSignal,
+  ): Promise<readonly PatternSeries[]>;
 }

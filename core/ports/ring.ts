@@ -13,6 +13,7 @@ export const RING_KEYS = {
   "index-gateway": "index-gateway",
   compactor: "compactor",
   ruler: "rulers",
+  "pattern-ingester": "pattern-ring",
 } as const;
 
 export type RingName = keyof typeof RING_KEYS;

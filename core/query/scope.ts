@@ -1,6 +1,7 @@
 /** The tenants of a query, with their sources and limits. */
 import { BadRequest } from "../model/errors.ts";
 import type { Limits, LimitsOf } from "../model/limits.ts";
+import type { Schema } from "../model/schema.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type { LogSource } from "../ports/log-source.ts";
 import { inShards } from "../store/index/shard.ts";
@@ -11,7 +12,6 @@ import type { QueryMemory } from "./runtime/query-memory.ts";
 import type { FetchBounds } from "./scan/prefetch.ts";
 import { SourceScanner } from "./scan/scanner.ts";
 import { strictest, TenantSource } from "./tenants.ts";
-import { type Schema } from "../model/schema.ts";
 
 export interface Scope {
   /** For selects; where there are several tenants, their sources put in their own. */

@@ -26,6 +26,7 @@ import type {
   QueryService,
 } from "../ports/query-service.ts";
 import type { TailBatch, TailRequest } from "../ports/tail.ts";
+import { resolveShards } from "../store/index/shard.ts";
 import { answerOf } from "./answer.ts";
 import { parseCursor } from "./cursor.ts";
 import { runPlan } from "./execute.ts";
@@ -46,7 +47,6 @@ import type { QueryContext } from "./runtime/context.ts";
 import type { ScopeParts } from "./scope.ts";
 import { type Scope, scopeOf } from "./scope.ts";
 import { type Follow, tail } from "./tail.ts";
-import { resolveShards } from "../store/index/shard.ts";
 
 export interface QuerierParts extends ScopeParts {
   readonly search: ByteSearch;

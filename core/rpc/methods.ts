@@ -9,6 +9,7 @@ import { HTTP_REQUEST, HTTP_RESPONSE } from "./httpgrpc.ts";
 import * as index from "./index-gateway.ts";
 import * as logs from "./logproto.ts";
 import { type MessageKind, message } from "./message.ts";
+import { PATTERNS, PATTERNS_REQUEST, STREAM_PATTERNS } from "./query-range.ts";
 import * as queue from "./queue.ts";
 import { RULES_REQUEST, RULES_RESPONSE } from "./ruler.ts";
 import { string, uint } from "./scalars.ts";
@@ -143,3 +144,16 @@ export const FLUSH_FOR_DELETES = method(
 );
 
 export const RULER = { rules: method("/base.Ruler/Rules", RULES_REQUEST, RULES_RESPONSE) };
+
+/** `query` answers with a stream of messages. */
+export const PATTERN_INGESTER = {
+  push: method("/logproto.Pattern/Push", logs.PUSH_REQUEST, EMPTY),
+  query: method("/logproto.Pattern/Query", PATTERNS_REQUEST, PATTERNS),
+};
+
+/** Answers with a stream of messages. Loki's ingesters do not have it. */
+export const INGESTER_PATTERNS = method(
+  "/lokits.Ingester/Patterns",
+  PATTERNS_REQUEST,
+  STREAM_PATTERNS,
+);

@@ -73,7 +73,7 @@ const DETECTED_FIELDS_REQUEST = message({
   name: [8, string],
 });
 
-const PATTERNS_REQUEST = message({
+export const PATTERNS_REQUEST = message({
   query: [1, string],
   start: [2, nanoseconds],
   end: [3, nanoseconds],
@@ -161,7 +161,8 @@ const PATTERN = message({
   samples: [2, repeated(message({ timestamp: [1, int], value: [2, int] }))],
   level: [3, string],
 });
-const PATTERNS = message({ series: [1, repeated(PATTERN)] });
+export const PATTERNS = message({ series: [1, repeated(PATTERN)] });
+export const STREAM_PATTERNS = message({ series: [1, repeated(PATTERN)], labels: [2, string] });
 
 export const STATUS = message({
   code: [1, int],

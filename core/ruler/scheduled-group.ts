@@ -64,7 +64,7 @@ export class ScheduledGroup {
     for (const { account } of this.state.rules) account?.close();
     this.#ending.abort();
     this.#waking.abort();
-    this.#parts.meter.gauge("loki_prometheus_rule_group_rules", 0, this.#labels());
+    for (const name of RULE_COUNTS) this.#parts.meter.gauge(name, 0, this.#labels());
   }
 
   /** For whoever goes on with it. */
@@ -167,7 +167,7 @@ export class ScheduledGroup {
     );
     meter.count("loki_prometheus_rule_group_iterations_total", 1 + missed, labels);
     meter.count("loki_prometheus_rule_group_iterations_missed_total", missed, labels);
-    meter.gauge("loki_prometheus_rule_group_rules", rules.length, labels);
+    for (const name of RULE_COUNTS) meter.gauge(name, rules.length, labels);
     meter.gauge("loki_prometheus_rule_group_interval_seconds", intervalMs / 1000, labels);
     meter.gauge("loki_prometheus_rule_group_last_duration_seconds", tookMs / 1000, labels);
     meter.gauge(
@@ -182,3 +182,6 @@ export class ScheduledGroup {
     return { ...(this.#parts.namesGroups && { rule_group: `${namespace};${name}` }), user: tenant };
   }
 }
+
+/** The dashboards of Loki 3 still select the older name. */
+const RULE_COUNTS = ["loki_prometheus_rule_group_rules", "cortex_prometheus_rule_group_rules"];

@@ -13,6 +13,7 @@ const PATHS: Readonly<Record<RingName, string>> = {
   "index-gateway": "index_gateway.ring",
   compactor: "compactor.compactor_ring",
   ruler: "ruler.ring",
+  "pattern-ingester": "ingester.lifecycler",
 };
 
 /** After how many heartbeat timeouts the others take a silent member out; ingesters are only asked to. */
@@ -22,6 +23,7 @@ const FORGET_TIMEOUTS: Readonly<Record<Exclude<RingName, "ingester">, number>> =
   "index-gateway": 10,
   compactor: 10,
   ruler: 2,
+  "pattern-ingester": 2,
 };
 
 export interface RingConfig {
@@ -73,7 +75,7 @@ export function ringKey(config: Config, name: RingName): string {
 }
 
 function kvstoreOf(name: RingName): string {
-  return `${PATHS[name]}${name === "ingester" ? ".ring" : ""}.kvstore`;
+  return `${PATHS[name]}${PATHS[name] === PATHS.ingester ? ".ring" : ""}.kvstore`;
 }
 
 /** Whether a process with these roles needs no other. */
@@ -92,7 +94,33 @@ export function storeProblem(config: Config): string | undefined {
 }
 
 export function ringConfig(config: Config, name: RingName): RingConfig {
+  if (name === "pattern-ingester") return patternRing(config);
   return name === "ingester" ? ingesterRing(config) : plainRing(config, name);
+}
+
+/** Store, name and address are those that an ingester would have. Members keep nothing over a restart. */
+function patternRing(config: Config): RingConfig {
+  const name = "pattern-ingester";
+  const {
+    store,
+    self,
+    life,
+    lookup: { heartbeatTimeoutMs },
+  } = ingesterRing(config);
+  return {
+    name,
+    store,
+    self,
+    key: ringKey(config, name),
+    lookup: { ...DEFAULT_RING, replicationFactor: 1, heartbeatTimeoutMs, quorum: "one" },
+    life: {
+      ...DEFAULT_LIFECYCLER,
+      tokenCount: life.tokenCount,
+      heartbeatPeriodMs: life.heartbeatPeriodMs,
+      forgetAfterMs: heartbeatTimeoutMs * FORGET_TIMEOUTS[name] || undefined,
+    },
+    tokensFile: "",
+  };
 }
 
 function ingesterRing(config: Config): RingConfig {

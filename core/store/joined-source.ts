@@ -64,15 +64,15 @@ function add(a: StreamVolume, b: StreamVolume): StreamVolume {
 
 /** Adds up by stream. Each list has a stream at most once. */
 export function sumVolumes(answers: readonly (readonly StreamVolume[])[]): StreamVolume[] {
-    const streams = answers.map((found) => found.map(({ stream }) => stream));
-    const sums: StreamVolume[] = [];
-    numbersByLabels(streams).forEach((numbers, at) => {
-      const found = answers[at]!;
-      for (let index = 0; index < found.length; index++) {
-        const number = numbers[index]!;
-        const volume = found[index]!;
-        sums[number] = number === sums.length ? volume : add(sums[number]!, volume);
-      }
-    });
-    return sums;
+  const streams = answers.map((found) => found.map(({ stream }) => stream));
+  const sums: StreamVolume[] = [];
+  numbersByLabels(streams).forEach((numbers, at) => {
+    const found = answers[at]!;
+    for (let index = 0; index < found.length; index++) {
+      const number = numbers[index]!;
+      const volume = found[index]!;
+      sums[number] = number === sums.length ? volume : add(sums[number]!, volume);
+    }
+  });
+  return sums;
 }

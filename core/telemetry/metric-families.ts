@@ -9,7 +9,12 @@ import { each, type FamilyInfo, ONE, type Row } from "./metric-family.ts";
 const LEVELS = each("level", ["debug", "info", "warn", "error"]);
 
 const SERVER: readonly Row[] = [
-  ["loki_request_duration_seconds", "histogram", "Time spent on HTTP requests."],
+  ["loki_request_duration_seconds", "histogram", "Time spent on HTTP and gRPC requests."],
+  ["loki_memcache_request_duration_seconds", "histogram", "Time of requests to memcached."],
+  ["loki_consul_request_duration_seconds", "histogram", "Time of requests to Consul."],
+  ["loki_objstore_bucket_operations_total", "counter", "Operations on the object store."],
+  ["loki_objstore_bucket_operation_failures_total", "counter", "Operations that failed."],
+  ["loki_objstore_bucket_operation_duration_seconds", "histogram", "Time of operations."],
   ["loki_inflight_requests", "gauge", "Requests under way."],
   ["loki_request_message_bytes", "histogram", "Size of requests' bodies as they came."],
   ["loki_response_message_bytes", "histogram", "Size of answers' bodies as they went."],
@@ -48,6 +53,8 @@ const SERVER: readonly Row[] = [
     "gauge",
     "Whether the overrides of tenants were of use when they were read last.",
   ],
+  ["loki_overrides_defaults", "gauge", "Limits of tenants without overrides."],
+  ["loki_overrides", "gauge", "Limits of a tenant that differ from the defaults."],
   ["loki_runtime_config_hash", "gauge", "The overrides that hold, 1, and those before them, 0."],
   ["lokits_metrics_series_dropped_total", "counter", "Series beyond what one metric may have."],
 ];
@@ -68,6 +75,11 @@ const DISTRIBUTOR: readonly Row[] = [
     "Time that the distributor waited for its ingester.",
   ],
   ["loki_distributor_replication_factor", "gauge", "Ingesters that each stream goes to."],
+  [
+    "lokits_pattern_lines_dropped_total",
+    "counter",
+    "Stored lines that reached no pattern ingester.",
+  ],
   ["loki_stream_sharding_count", "counter", "Times a stream was divided into shards.", ONE],
   ["loki_rate_store_streams", "gauge", "Streams whose rate is known.", ONE],
   ["loki_rate_store_max_stream_shards", "gauge", "Most shards of one stream.", ONE],

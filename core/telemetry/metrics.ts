@@ -43,6 +43,11 @@ export class Metrics implements Meter {
     series.value += value * times;
   }
 
+  /** Drops all series of a family, for gauges whose label values can go away. */
+  reset(name: string): void {
+    this.#families.delete(name);
+  }
+
   /** Calls `collector` before each print: for gauges that somebody else knows, such as memory in use. */
   onPrint(collector: (meter: Meter) => void): void {
     this.#collectors.push(collector);

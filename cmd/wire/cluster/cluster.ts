@@ -11,7 +11,7 @@ import type { RpcDialer, RpcHandlers, RpcListener } from "../../../core/ports/rp
 import { gaugeRing } from "../../../core/ring/meters.ts";
 import { PeerPool } from "../../../core/rpc/peer-pool.ts";
 import { usesSchedulerRing } from "../../../core/settings/queue-config.ts";
-import { isWhole, NO_RING_HOME, storeProblem } from "../../../core/settings/ring-settings.ts";
+import { isWhole } from "../../../core/settings/ring-settings.ts";
 import type { Metrics } from "../../../core/telemetry/metrics.ts";
 import { closedWhileSingle, clusterAuth } from "../auth/cluster-auth.ts";
 import { memberPortsWarning } from "../auth/open-ports.ts";
@@ -24,7 +24,7 @@ import { openRings, type Rings, sharesRings } from "./rings.ts";
 
 export interface Cluster {
   readonly rings: Rings;
-  /** Ingesters by their addresses. */
+  /** Ingesters and pattern ingesters by their addresses. */
   readonly peers: PeerPool;
   readonly routes: readonly Route[];
   /** Undefined where nobody else can know of this process. */
@@ -48,9 +48,7 @@ const NO_CALLS: RpcDialer = {
 export async function openCluster(settings: AppSettings, told: ClusterTold): Promise<Cluster> {
   const { config } = settings.loaded;
   const { journal, roles } = told;
-  const isShared = sharesRings(config);
-  const problem = isWhole(roles) ? undefined : problemOf(settings);
-  if (problem !== undefined) throw new Error(problem);
+  const isShared = roles.length > 0 && sharesRings(config);
   const auth = await clusterAuth(config);
   const peersFound = () => {
     const warning = auth.peersFound() && memberPortsWarning(config);
@@ -87,11 +85,13 @@ export async function openCluster(settings: AppSettings, told: ClusterTold): Pro
   // The ingester joins by itself, when it has read its log.
   const places = placesOf(settings, roles).map((name) => rings.place(name));
   await Promise.all(places.map((place) => place.join()));
+  const called: RingName[] = config.bool("pattern_ingester.enabled")
+    ? ["ingester", "pattern-ingester"]
+    : ["ingester"];
   const addresses = () =>
-    rings
-      .ring("ingester")
-      .instances()
-      .map(({ address }) => address);
+    called.flatMap((name) => rings.ring(name).instances()).map(({ address }) => address);
+  // A ring in Consul or etcd is followed from its first read, which finds it empty.
+  for (const name of called) rings.members(name);
   const peers = new PeerPool({
     dialer: isShared ? await grpcDialer(config, "ingester_client.grpc_client_config") : NO_CALLS,
     clock: runtime.clock,
@@ -128,13 +128,6 @@ function watchForPeers(rings: Rings, found: () => void): void {
   };
   ring.watch(check);
   check();
-}
-
-/** Consul is the default, and is not looked for unless somebody has named it. */
-function problemOf({ loaded: { config, isSet } }: AppSettings): string | undefined {
-  const blocks = ["ingester.lifecycler.ring.kvstore", "common.ring.kvstore"];
-  const isNamed = blocks.some((block) => isSet(`${block}.store`) || !config.isDefaultBelow(block));
-  return isNamed ? storeProblem(config) : NO_RING_HOME;
 }
 
 function gaugeCluster(meter: Meter, rings: Rings, gossip: Gossip | undefined): void {

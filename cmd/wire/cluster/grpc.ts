@@ -14,6 +14,7 @@ import { trustSystemAuthorities } from "../../common/authorities.ts";
 import { clusterAuth, hasGrpcMtls } from "../auth/cluster-auth.ts";
 import { runtime } from "../runtime.ts";
 import { withKeysInError } from "../telemetry/error-keys.ts";
+import { meteredHandlers } from "../telemetry/request-metrics.ts";
 import { wildcardHost } from "./wildcard-host.ts";
 
 /** Whoever asks for the health of a process that answers hears that it serves. */
@@ -35,18 +36,15 @@ export async function serveGrpc(
   const hostname = config.text("server.grpc_listen_address") || (await wildcardHost());
   const authenticate = await memberCheck(config, telemetry);
   return await withKeysInError("server.grpc_listen_port", () =>
-    listenGrpc(
-      { ...SERVING, ...handlers },
-      {
-        hostname,
-        port: number("grpc_listen_port"),
-        receiveBytesMax: number("grpc_server_max_recv_msg_size"),
-        sendBytesMax: number("grpc_server_max_send_msg_size"),
-        concurrentStreamsMax: number("grpc_server_max_concurrent_streams"),
-        tls,
-        authenticate,
-      },
-    ),
+    listenGrpc(meteredHandlers({ ...SERVING, ...handlers }, telemetry.meter), {
+      hostname,
+      port: number("grpc_listen_port"),
+      receiveBytesMax: number("grpc_server_max_recv_msg_size"),
+      sendBytesMax: number("grpc_server_max_send_msg_size"),
+      concurrentStreamsMax: number("grpc_server_max_concurrent_streams"),
+      tls,
+      authenticate,
+    }),
   );
 }
 
@@ -66,7 +64,7 @@ async function memberCheck(config: Config, { journal, meter }: Telemetry): Promi
   };
 }
 
-async function serverTls(config: Config) {
+export async function serverTls(config: Config) {
   const block = "server.grpc_tls_config";
   const read = async (name: string) => {
     const file = config.text(`${block}.${name}_file`);

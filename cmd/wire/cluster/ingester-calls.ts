@@ -1,4 +1,9 @@
 /** The ingester of this process as other processes call it, and those of others as this one reads them. */
+
+import { hashesSampleLabels } from "../../../core/config/compatibility.ts";
+import type { Config } from "../../../core/config/config.ts";
+import type { Schema } from "../../../core/model/schema.ts";
+import type { Journal } from "../../../core/ports/journal.ts";
 import type { LogSource } from "../../../core/ports/log-source.ts";
 import type { RpcHandlers } from "../../../core/ports/rpc.ts";
 import { PLAN_VERSION } from "../../../core/query/plan/message.ts";
@@ -11,26 +16,27 @@ import { serveIngester } from "../../../core/roles/ingester-server/ingester-serv
 import type { ReadFrom } from "../../../core/settings/querier-sources.ts";
 import { NamedChunks } from "../../../core/store/chunks/named-chunks.ts";
 import type { Buckets } from "../../../core/store/objects/buckets.ts";
+import type { AppSettings } from "../config.ts";
 import type { IngesterParts } from "../ingest/ingester.ts";
 import { runtime } from "../runtime.ts";
 import type { Cluster } from "./cluster.ts";
-import { type Schema } from "../../../core/model/schema.ts";
-import { hashesSampleLabels } from "../../../core/config/compatibility.ts";
-import { type Config } from "../../../core/config/config.ts";
-import { type Journal } from "../../../core/ports/journal.ts";
-import { type AppSettings } from "../config.ts";
 
 export function ingesterCalls(
   { ingester, source, uploaded, buckets, journal }: IngesterParts,
   { limits, schema, target, loaded: { config } }: AppSettings,
- memory: QueryMemory,
+  memory: QueryMemory,
 ): RpcHandlers {
   const { search, clock, codecs, workers } = runtime;
   const snapshots = { release: PLAN_VERSION, codecs, workers, memory };
-  const readsStore = target.includes("all") || config.ms("ingester.query_store_max_look_back_period") !== 0;
+  const readsStore =
+    target.includes("all") || config.ms("ingester.query_store_max_look_back_period") !== 0;
   const store = readsStore ? buckets.source : undefined;
   const hashesLabels = sampleHashChoice(config, journal);
-  return serveIngester(ingester, { source, store, schema, limits, search, clock, uploaded, hashesLabels }, snapshots);
+  return serveIngester(
+    ingester,
+    { source, store, schema, limits, search, clock, uploaded, hashesLabels },
+    snapshots,
+  );
 }
 
 /** A plan shows that the caller is Loki 3, but not which release. */
@@ -41,9 +47,13 @@ function sampleHashChoice(config: Config, journal: Journal): (hasPlan: boolean) 
   return (hasPlan) => {
     if (hasPlan && !hasWarned) {
       hasWarned = true;
-      journal.log("warn", "a Loki 3 querier is assumed to be 3.6 or later; 3.0 to 3.5 would count lines twice", {
-        hint: "name the release, for example -compatibility=3.5",
-      });
+      journal.log(
+        "warn",
+        "a Loki 3 querier is assumed to be 3.6 or later; 3.0 to 3.5 would count lines twice",
+        {
+          hint: "name the release, for example -compatibility=3.5",
+        },
+      );
     }
     return hasPlan;
   };
@@ -68,7 +78,13 @@ export function sourcesOf(
 ): ReadFrom {
   const store = index;
   const ring = rings.ring("ingester");
-  const asked = new IngestersSource({ ring, peers, schema, clock: runtime.clock, release: PLAN_VERSION });
+  const asked = new IngestersSource({
+    ring,
+    peers,
+    schema,
+    clock: runtime.clock,
+    release: PLAN_VERSION,
+  });
   const all = new IngestersWithin(asked, { withinMs, clock: runtime.clock });
   const named = new NamedChunks({ buckets, index, names: (select) => all.chunkNames(select) });
   if (memory === undefined) return { ingester: all, store, named };

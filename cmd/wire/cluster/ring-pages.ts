@@ -14,6 +14,7 @@ const PATHS: Readonly<Record<RingName, string>> = {
   "index-gateway": "/indexgateway/ring",
   compactor: "/compactor/ring",
   ruler: "/ruler/ring",
+  "pattern-ingester": "/pattern/ring",
 };
 
 const NO_DISTRIBUTOR_RING =
@@ -29,7 +30,11 @@ export function ringPages(config: Config, rings: Rings): NonNullable<Services["r
   return {
     ...Object.fromEntries(pages),
     ...(!names.has("distributor") && { [PATHS.distributor]: NO_DISTRIBUTOR_RING }),
-    ...(config.bool("pattern_ingester.enabled") && { "/pattern/ring": NO_PATTERN_RING }),
+    ...(config.bool("pattern_ingester.enabled") && {
+      [PATHS["pattern-ingester"]]: rings.isShared
+        ? viewOf(rings, "pattern-ingester")
+        : NO_PATTERN_RING,
+    }),
   };
 }
 

@@ -4,7 +4,9 @@ import { test } from "node:test";
 import { Config } from "../../../core/config/config.ts";
 import { startTokenServer } from "../../../scripts/services/token-server.ts";
 import { inFolder } from "../../testing/process.ts";
-import { openKeyValue } from "./ring-stores.ts";
+import { openKeyValue, openRingStores } from "./ring-stores.ts";
+import { Metrics } from "../../../core/telemetry/metrics.ts";
+import { SILENT } from "../../../core/ports/journal.ts";
 
 const BLOCK = "common.ring.kvstore";
 
@@ -47,4 +49,13 @@ test("Consul is read without a leader, and a proxy's 404 is no empty ring", asyn
   assert.equal((await read(consul.url)).version, 7n);
   await using proxy = await startTokenServer(() => new Response("page not found", { status: 404 }));
   await assert.rejects(read(proxy.url), /404 page not found/);
+});
+
+test("requests to Consul are timed", async () => {
+  await using consul = await startTokenServer(() => []);
+  const config = new Config([new Map([["ingester.lifecycler.ring.kvstore.consul.host", consul.url]])]);
+  const meter = new Metrics();
+  const stores = await openRingStores(config, { meter, journal: SILENT, signal: AbortSignal.abort(), peersFound() {} });
+  await stores.close();
+  assert.match(meter.print(), /^loki_consul_request_duration_seconds_count.*"Get",status_code="200"\} 1$/m);
 });

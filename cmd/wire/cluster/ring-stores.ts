@@ -12,6 +12,7 @@ import { ringHome, ringKey } from "../../../core/settings/ring-settings.ts";
 import { trustSystemAuthorities } from "../../common/authorities.ts";
 import { systemFetch } from "../../common/network.ts";
 import { runtime } from "../runtime.ts";
+import { meteredConsul } from "../telemetry/request-metrics.ts";
 import { type Gossip, type GossipTold, openGossip } from "./gossip.ts";
 import { clientTls } from "./grpc.ts";
 
@@ -41,7 +42,8 @@ export async function openRingStores(
       gossip ??= await openGossip(config, told);
       stores.set(ringKey(config, name), gossip.rings);
     } else {
-      const server = await openKeyValue(config, block, ending.signal, store);
+      const client = await openKeyValue(config, block, ending.signal, store);
+      const server = store === "consul" ? meteredConsul(client, name, told.meter) : client;
       stores.set(ringKey(config, name), new ServerRingStore({ ...told, server, clock, random }));
     }
   }

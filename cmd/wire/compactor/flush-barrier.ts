@@ -48,6 +48,11 @@ export function serverBarrier(
     for (const { id, address } of rings.ring("ingester").instances()) {
       if (!all.has(id)) all.set(id, remoteFlush(peers.at(address)));
     }
+    // Pattern ingesters must forget the lines too, but their word alone does not say that lines are stored.
+    if (all.size > 0 && settings.loaded.config.bool("pattern_ingester.enabled")) {
+      for (const { id, address } of rings.ring("pattern-ingester").instances())
+        all.set(`pattern ingester ${id}`, remoteFlush(peers.at(address)));
+    }
     return all;
   };
   return flushBarrier({

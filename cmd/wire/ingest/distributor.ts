@@ -6,6 +6,7 @@ import type { Pusher } from "../../../core/ports/pusher.ts";
 import type { StreamRateSource } from "../../../core/ports/stream-rates.ts";
 import { remotePusher } from "../../../core/roles/ingester-client/push-client.ts";
 import { remoteRates } from "../../../core/roles/ingester-client/rates-client.ts";
+import { teePatterns } from "../../../core/roles/patterns/tee.ts";
 import { ask } from "../../../core/rpc/call.ts";
 import { HEALTH } from "../../../core/rpc/methods.ts";
 import type { PeerPool } from "../../../core/rpc/peer-pool.ts";
@@ -54,14 +55,17 @@ export function openWay(settings: AppSettings, parts: DistributorParts): WayToIn
   greet();
   const ratesMs = config.ms("distributor.rate_store.ingester_request_timeout");
   const distributors = rings.ring("distributor");
+  const pusher: Pusher = {
+    // A monolith that nobody has joined yet keeps each line once rather than none.
+    push: (tenant, streams) =>
+      local !== undefined && rings.history?.isStandalone
+        ? local.push(tenant, streams)
+        : replicated.push(tenant, streams),
+  };
   return {
-    pusher: {
-      // A monolith that nobody has joined yet keeps each line once rather than none.
-      push: (tenant, streams) =>
-        local !== undefined && rings.history?.isStandalone
-          ? local.push(tenant, streams)
-          : replicated.push(tenant, streams),
-    },
+    pusher: config.bool("pattern_ingester.enabled")
+      ? teePatterns(pusher, { ring: rings.ring("pattern-ingester"), peers, meter, timeoutMs })
+      : pusher,
     rates: () =>
       settings.limits.someShardStreams
         ? ring.healthy("read").map(({ address }) => remoteRates(peers.at(address), ratesMs))

@@ -63,6 +63,8 @@ export interface IngesterTold {
   readonly buckets: Buckets;
   /** How many ingesters there are now, where others may be. */
   readonly ingesters: () => number;
+  /** While there are any, distributors send them the lines. */
+  readonly hasPatternIngesters: () => boolean;
 }
 
 export function openIngester(settings: AppSettings, told: IngesterTold): IngesterParts {
@@ -73,7 +75,11 @@ export function openIngester(settings: AppSettings, told: IngesterTold): Ingeste
   const ingesters = remembered(told.ingesters);
   const replicationFactor = loaded.config.number(`${RING}.replication_factor`);
   const ingester = new Ingester({
-    observe: patterns?.observe.bind(patterns),
+    observe:
+      patterns &&
+      ((...rows) => {
+        if (!told.hasPatternIngesters()) patterns.observe(...rows);
+      }),
     ...{ settings: own, schema, limits, codecs, clock, journal, meter },
     ring: () => {
       const count = ingesters();

@@ -1,10 +1,12 @@
 /** The query frontend as the configuration wants it: its queue, its caches, its way to tails. */
 
 import type { Config } from "../../../core/config/config.ts";
+import { queuedPatterns } from "../../../core/frontend/patterns.ts";
 import { QuerierApi } from "../../../core/frontend/querier-api.ts";
 import { ResultsCache } from "../../../core/frontend/results-cache.ts";
 import { Frontend } from "../../../core/frontend/service.ts";
 import type { LimitsOf } from "../../../core/model/limits.ts";
+import type { PatternSource } from "../../../core/ports/patterns.ts";
 import type { QueryService } from "../../../core/ports/query-service.ts";
 import { clusterAuth } from "../auth/cluster-auth.ts";
 import type { Cluster } from "../cluster/cluster.ts";
@@ -17,6 +19,7 @@ import { tailThrough } from "./tail-through.ts";
 
 export interface OpenedFrontend extends FrontendQueue {
   readonly service: QueryService;
+  readonly patterns: PatternSource;
   /** For when its last query is answered. */
   close(): void;
 }
@@ -38,8 +41,11 @@ export async function openFrontend(
   const { querier } = told;
   const generation = await cacheGeneration(settings, told);
   const tailUrl = config.text("frontend.tail_proxy_url");
+  const api = new QuerierApi({ queriers: queue.queriers, triesMax });
   const service = new Frontend({
-    ...{ api: new QuerierApi({ queriers: queue.queriers, triesMax }), limits: told.limits, clock },
+    api,
+    limits: told.limits,
+    clock,
     ...cachesOf(config, told),
     schema: settings.schema,
     isSharding: config.bool("query_range.parallelise_shardable_queries"),
@@ -47,7 +53,7 @@ export async function openFrontend(
     ...(tailUrl !== "" && { tail: tailThrough(tailUrl, (await clusterAuth(config)).headers) }),
     ...(querier && { tail: querier.tail.bind(querier), lines: querier.lines.bind(querier) }),
   });
-  return { ...queue, service, close: () => ending.abort() };
+  return { ...queue, service, patterns: queuedPatterns(api), close: () => ending.abort() };
 }
 
 /** A kind of answers without a cache of its own is kept with results, where those are. */

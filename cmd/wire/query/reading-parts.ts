@@ -53,7 +53,12 @@ export function readingParts(
         ? buckets.source
         : await openIndex(settings, cluster.it, { buckets, journal, signal });
       const withinMs = config.ms("querier.query_ingesters_within");
-      const from = sourcesOf(memory, cluster.it, { buckets, index, withinMs, schema: settings.schema });
+      const from = sourcesOf(memory, cluster.it, {
+        buckets,
+        index,
+        withinMs,
+        schema: settings.schema,
+      });
       return new Querier({
         sources: querierSources(config, from).map(deletes.it.through),
         schema: settings.schema,

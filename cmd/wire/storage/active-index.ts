@@ -3,15 +3,15 @@ import { resolve } from "node:path";
 import { promisify } from "node:util";
 import { gunzip } from "node:zlib";
 import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
-import { type Config } from "../../../core/config/config.ts";
+import type { Config } from "../../../core/config/config.ts";
 import { parseFileName } from "../../../core/index/table.ts";
 import { Unavailable } from "../../../core/model/errors.ts";
-import { type Journal } from "../../../core/ports/journal.ts";
-import { type ObjectStore } from "../../../core/ports/object-store.ts";
+import type { Journal } from "../../../core/ports/journal.ts";
+import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import { takeBoltLeftovers } from "../../../core/store/index/bolt-leftovers.ts";
 import { takeLeftovers } from "../../../core/store/index/leftovers.ts";
 import { expireCopies, keepCopy } from "../../../core/store/index/local-copies.ts";
-import { type Buckets } from "../../../core/store/objects/buckets.ts";
+import type { Buckets } from "../../../core/store/objects/buckets.ts";
 import { runtime } from "../runtime.ts";
 
 const EXPIRY_PERIOD_MS = 60_000;
@@ -36,7 +36,8 @@ export class ActiveIndex {
     const journal = this.#journal;
     try {
       if (this.#tsdb) await takeLeftovers({ folder: this.#tsdb, buckets, journal });
-      if (this.#bolt) await takeBoltLeftovers({ folder: this.#bolt, buckets, journal }, runtime.codecs);
+      if (this.#bolt)
+        await takeBoltLeftovers({ folder: this.#bolt, buckets, journal }, runtime.codecs);
     } catch (error) {
       if (!(error instanceof Unavailable)) throw error;
       journal.log("error", "the index that an earlier Loki left waits", { err: error });
@@ -49,7 +50,9 @@ export class ActiveIndex {
     const isTsdb = name.endsWith(".tsdb");
     const folder = isTsdb ? this.#tsdb : this.#bolt;
     if (folder === undefined || file === undefined || file.kind === "compacted") return;
-    const key = isTsdb ? `multitenant/${table}/${name}` : `${table}/${Math.floor(file.timeMs / 1000)}`;
+    const key = isTsdb
+      ? `multitenant/${table}/${name}`
+      : `${table}/${Math.floor(file.timeMs / 1000)}`;
     try {
       await keepCopy(folder, key, await promisify(gunzip)(gzipped), runtime.clock);
     } catch (err) {

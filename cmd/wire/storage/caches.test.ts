@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { TestCertificates, WITHOUT_OPENSSL } from "../../../adapters/bun/testing/certificates.ts";
 import { Config } from "../../../core/config/config.ts";
 import { SILENT } from "../../../core/ports/journal.ts";
-import { UNMETERED } from "../../../core/ports/meter.ts";
+import { Metrics } from "../../../core/telemetry/metrics.ts";
 import { startMemcached } from "../../../scripts/services/daemon.ts";
 import { freePort } from "../../../scripts/services/free-port.ts";
 import { inFolder } from "../../testing/process.ts";
@@ -39,16 +39,18 @@ test("a memcached that requires TLS and a client certificate is used", { skip },
       ),
     ]);
     const stop = new AbortController();
+    const meter = new Metrics();
     try {
       const cache = openCache(config, BLOCK, {
         journal: SILENT,
-        meter: UNMETERED,
+        meter,
         signal: stop.signal,
       });
       await eventually(async () => {
         await cache.put("key", Uint8Array.of(7));
         assert.equal((await cache.get(["key"]))[0]?.[0], 7);
       });
+assert.match(meter.print(), /^loki_memcache_request_duration_seconds_count\{method="Memcache.Put"/m);
     } finally {
       stop.abort();
       await server.stop();

@@ -13,6 +13,7 @@ import { trustSystemAuthorities } from "../../common/authorities.ts";
 import { memoryLimit } from "../memory.ts";
 import { addressLookup } from "../names.ts";
 import { runtime } from "../runtime.ts";
+import { meteredMemcached } from "../telemetry/request-metrics.ts";
 import { type ConfiguredStore, throughCalls } from "./store-config.ts";
 
 export const MEMCACHED_PORT = 11211;
@@ -98,7 +99,7 @@ export function openCache(config: Config, block: string, told: CacheTold): Cache
   };
 }
 
-function cacheOf(config: Config, block: string, { journal, signal }: CacheTold): Cache {
+function cacheOf(config: Config, block: string, { journal, meter, signal }: CacheTold): Cache {
   const client = `${block}.memcached_client`;
   const number = (key: string) => config.number(`${client}.${key}`);
   const ms = (key: string) => config.ms(`${client}.${key}`);
@@ -143,7 +144,7 @@ function cacheOf(config: Config, block: string, { journal, signal }: CacheTold):
     waitingBytesMax: WAITING_BYTES_MAX,
   });
   signal.addEventListener("abort", () => cache.close(), { once: true });
-  return cache;
+  return meteredMemcached(cache, block, meter);
 }
 
 /** Addresses, or the service of a host. */

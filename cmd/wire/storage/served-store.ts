@@ -17,14 +17,14 @@ import { IndexSync, type ReadyDays } from "../../../core/store/index/index-sync.
 import { LISTING_MS } from "../../../core/store/index/listings.ts";
 import type { Buckets } from "../../../core/store/objects/buckets.ts";
 import { PrefixedStore } from "../../../core/store/objects/prefixed.ts";
+import { sharesRings } from "../cluster/rings.ts";
 import { memoryLimit } from "../memory.ts";
 import { runtime } from "../runtime.ts";
+import { ActiveIndex } from "./active-index.ts";
 import { bucketsOf } from "./bucket.ts";
 import { behindCaches, memoryCache } from "./caches.ts";
 import { serverSegments } from "./segments.ts";
 import type { ConfiguredStore, PeriodStore } from "./store-config.ts";
-import { ActiveIndex } from "./active-index.ts";
-import { sharesRings } from "../cluster/rings.ts";
 
 export interface ServedStoreParts {
   readonly config: Config;
@@ -54,8 +54,8 @@ export class ServedStore {
   constructor(parts: ServedStoreParts) {
     const { config, storage, limits, journal, meter, uploader } = parts;
     this.#parts = parts;
- this.#active = new ActiveIndex(config, journal);
-const keepsCopies = parts.roles.includes("ingester") && sharesRings(config);
+    this.#active = new ActiveIndex(config, journal);
+    const keepsCopies = parts.roles.includes("ingester") && sharesRings(config);
     const shipper = (store: PeriodStore) => {
       const periods = [...(store.periods ?? [])];
       const isOlder = periods.length > 0 && periods.every(isBolt);
@@ -73,7 +73,7 @@ const keepsCopies = parts.roles.includes("ingester") && sharesRings(config);
       const folder = cacheFolder(place, store, storage);
       const ttlMs = config.ms(`${shipper(store)}.cache_ttl`);
       return {
-...(keepsCopies && { onUpload: this.#active.keep.bind(this.#active) }),
+        ...(keepsCopies && { onUpload: this.#active.keep.bind(this.#active) }),
         listingMs: Math.min(LISTING_MS, resyncMs),
         readersBytes:
           config.bytes("storage_config.tsdb_shipper.open_files_bytes") / storage.stores.length,
@@ -114,9 +114,9 @@ const keepsCopies = parts.roles.includes("ingester") && sharesRings(config);
     await this.#active.takeLeftovers(this.buckets);
     if (this.#ready.most() > 0) await Promise.all(this.#syncs.map((sync) => sync.sync()));
     const { signal } = this.#ending;
-const loops = this.#syncs.map((sync) => sync.run(signal));
-if (this.#parts.roles.includes("ingester")) loops.push(this.#active.expireUntil(signal));
-this.#running = Promise.all(loops);
+    const loops = this.#syncs.map((sync) => sync.run(signal));
+    if (this.#parts.roles.includes("ingester")) loops.push(this.#active.expireUntil(signal));
+    this.#running = Promise.all(loops);
   }
 
   async close(): Promise<void> {

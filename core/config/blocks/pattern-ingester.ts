@@ -1,7 +1,8 @@
 /** `pattern_ingester` of Loki 3.x: patterns of the lines that came in. */
 import { ignored, type Row } from "../row.ts";
 
-const WHY = "patterns are found in the ingester itself and kept in memory";
+const WHY =
+  "patterns are kept in memory only, and their ring takes the settings of ingester.lifecycler";
 
 export const PATTERN_INGESTER: readonly Row[] = [
   ["enabled", "bool", "false", "pattern-ingester.enabled", { added: true }],

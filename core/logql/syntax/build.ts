@@ -17,10 +17,10 @@ import type {
 import { buildFilter, buildNumber, buildSelector } from "./build-filter.ts";
 import { buildLog, buildStages } from "./build-log.ts";
 import { rangeParameter, vectorParameter } from "./check.ts";
+import { ParseError } from "./errors.ts";
 import { foldOperators, type Operator } from "./fold.ts";
 import { items, optional, type Parsed, part, parts, ruleOf, textOf } from "./node.ts";
 import { readDuration, readNumber } from "./values.ts";
-import { ParseError } from "./errors.ts";
 
 export function buildQuery(query: Parsed): Expr {
   const chosen = part(query, 0);
@@ -121,15 +121,26 @@ function buildDistinctCount(call: Parsed): MetricExpr {
   const name = textOf(part(call, 2));
   const range = buildRange(part(call, 4));
   const { grouping } = groupingOf(optional(part(call, 6)));
-  if (range.unwrap) throw new ParseError("approx_count_distinct counts the values of a label and takes no unwrap");
-  if (grouping?.without) throw new ParseError("approx_count_distinct of a label takes by, not without");
-  const hasValue = { kind: "label-filter", filter: { kind: "string", matcher: { name, op: "!=", value: "" } } } as const;
+  if (range.unwrap)
+    throw new ParseError("approx_count_distinct counts the values of a label and takes no unwrap");
+  if (grouping?.without)
+    throw new ParseError("approx_count_distinct of a label takes by, not without");
+  const hasValue = {
+    kind: "label-filter",
+    filter: { kind: "string", matcher: { name, op: "!=", value: "" } },
+  } as const;
   const log = { ...range.log, stages: [...range.log.stages, hasValue] };
   const lines: MetricExpr = { kind: "range", op: "count_over_time", range: { ...range, log } };
   const count = { kind: "vector-aggregation", op: "count" } as const;
-  if (grouping === undefined) return { ...count, inner: lines, grouping: { without: true, names: [name] } };
+  if (grouping === undefined)
+    return { ...count, inner: lines, grouping: { without: true, names: [name] } };
   const perValue = { without: false, names: [...new Set([...grouping.names, name])] };
-  const inner: MetricExpr = { kind: "vector-aggregation", op: "sum", inner: lines, grouping: perValue };
+  const inner: MetricExpr = {
+    kind: "vector-aggregation",
+    op: "sum",
+    inner: lines,
+    grouping: perValue,
+  };
   return { ...count, inner, ...someGrouping({ grouping }) };
 }
 

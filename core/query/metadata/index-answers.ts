@@ -16,6 +16,7 @@ import type {
   VolumeRequest,
   Warn,
 } from "../../ports/query-service.ts";
+import { resolveShards } from "../../store/index/shard.ts";
 import { answerOf } from "../answer.ts";
 import { estimate } from "../limits/estimate.ts";
 import type { QueryBounds } from "../limits/frontend-limits.ts";
@@ -23,7 +24,6 @@ import { windowOf } from "../prepare-query.ts";
 import { type Scope, type ScopeParts, scopeOf } from "../scope.ts";
 import { volumeAnswer } from "./volume.ts";
 import { byDay } from "./whole-days.ts";
-import { resolveShards } from "../../store/index/shard.ts";
 
 export class IndexAnswers {
   readonly #parts: ScopeParts & { readonly clock: Clock };
@@ -138,7 +138,7 @@ export class IndexAnswers {
     bounds: QueryBounds & Pick<SeriesRequest, "shards">,
   ): { scope: Scope; window: QueryBounds | undefined } {
     const shards = resolveShards(bounds.shards, this.#parts.schema, bounds.start);
-const scope = scopeOf(tenants, this.#parts, shards);
+    const scope = scopeOf(tenants, this.#parts, shards);
     return { scope, window: windowOf(scope, bounds, this.#parts.clock.now()) };
   }
 }

@@ -8,6 +8,7 @@ import { selectorsOf } from "../../logql/syntax/visit.ts";
 import { METRIC_NAME } from "../../model/labels.ts";
 import type { LimitsOf } from "../../model/limits.ts";
 import type { Matcher } from "../../model/matcher.ts";
+import type { Schema } from "../../model/schema.ts";
 import { nsOf } from "../../model/time.ts";
 import type { LogSource, Select, StreamVolume } from "../../ports/log-source.ts";
 import type { RpcHandlers, ServedCall } from "../../ports/rpc.ts";
@@ -18,7 +19,6 @@ import { inShards, resolveShards } from "../../store/index/shard.ts";
 import { shareOf } from "../../store/index/weigh.ts";
 import { tenantOfCall } from "../caller.ts";
 import { shardsByWeight } from "./index-shards.ts";
-import { type Schema } from "../../model/schema.ts";
 
 /** The matcher by which queriers ask for a part of the streams. */
 const SHARD = "__cortex_shard__";
@@ -33,13 +33,19 @@ interface Asked extends Bounds {
   readonly matchers: string;
 }
 
-export function serveIndex(all: LogSource, { limits, schema }: { readonly limits: LimitsOf; readonly schema?: Schema }): RpcHandlers {
+export function serveIndex(
+  all: LogSource,
+  { limits, schema }: { readonly limits: LimitsOf; readonly schema?: Schema },
+): RpcHandlers {
   /** What of the index a request is about: the part of the streams, and what is selected in it. */
   const ask = (asked: Asked, call: ServedCall): [source: LogSource, select: Select] => {
     const matchers = matchersOf(asked.matchers);
     const shards = matchers.filter(({ name }) => name === SHARD).map(({ value }) => value);
     const wanted = matchers.filter(({ name }) => name !== SHARD && name !== METRIC_NAME);
-    return [inShards(all, resolveShards(shards, schema, nsOf(asked.from))), selectOf(wanted, asked, call)];
+    return [
+      inShards(all, resolveShards(shards, schema, nsOf(asked.from))),
+      selectOf(wanted, asked, call),
+    ];
   };
   return {
     ...answering(INDEX_GATEWAY.chunkRefs, async (request, call) => {

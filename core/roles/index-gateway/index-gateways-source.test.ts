@@ -11,7 +11,7 @@ import type { Matcher } from "../../model/matcher.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { SILENT } from "../../ports/journal.ts";
 import type { LogSource } from "../../ports/log-source.ts";
-import { PUSHER } from "../../rpc/methods.ts";
+import { INDEX_GATEWAY, PUSHER } from "../../rpc/methods.ts";
 import { PeerPool } from "../../rpc/peer-pool.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
 import { Bucket } from "../../store/bucket.ts";
@@ -21,6 +21,7 @@ import { KnownStreams } from "../ingester-client/known-streams.ts";
 import { SCHEMA_V13, TestIngesters } from "../testing/ingesters.ts";
 import { serveIndex } from "./index-gateway.ts";
 import { IndexGatewaysSource } from "./index-gateways-source.ts";
+import { answering } from "../../rpc/call.ts";
 
 const [START, END] = [1_698_807_600_000_000_000n, 1_698_809_420_000_000_000n];
 
@@ -58,7 +59,7 @@ async function given() {
     checkTimeoutMs: 0,
   });
   const parts = { gateways: () => names, peers, buckets, clock, journal: SILENT };
-  return { clock, links, own: buckets.source, asked: new IndexGatewaysSource(parts) };
+  return { net, names, clock, links, own: buckets.source, asked: new IndexGatewaysSource(parts) };
 }
 
 /** All that a source says of some streams, in an order of its own. */
@@ -106,4 +107,11 @@ test("a gateway that hangs costs two seconds, and without any the index is read 
   assert.deepEqual(await saidBy(asked, SOME), wanted);
   links.set("gateway-1", "refused");
   assert.deepEqual(await saidBy(asked, SOME), wanted);
+});
+
+test("label names are asked for with {}, since Loki 3 cannot parse an empty selector", async () => {
+  const { net, names, asked } = await given();
+  net.listen("echo", answering(INDEX_GATEWAY.labelNames, async ({ matchers }) => ({ values: [matchers] })));
+  names.unshift("echo");
+  assert.deepEqual(await asked.labelNames({ tenant: SINGLE_TENANT, matchers: ALL, from: START, through: END }), ["{}"]);
 });

@@ -12,6 +12,7 @@ import { quote } from "../../golang/quote.ts";
 import { printLabels } from "../../labels/labels.ts";
 import type { Block, StreamBlock, StreamId } from "../../model/block.ts";
 import { TooLarge } from "../../model/errors.ts";
+import { type Schema, touchesBolt } from "../../model/schema.ts";
 import { addWarning } from "../../model/stats.ts";
 import { msCeilOf, msOf, nsOf } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -29,7 +30,6 @@ import { selectorOf } from "../asked-of-peers.ts";
 import { cutSlices, type Slice, type SliceBounds } from "./cut-slices.ts";
 import type { KnownStreams } from "./known-streams.ts";
 import { sentStreams } from "./sent-streams.ts";
-import { type Schema, touchesBolt } from "../../model/schema.ts";
 
 /** What a slice should weigh, all copies of its lines together. */
 export const SLICE_BYTES = 8 << 20;
@@ -158,14 +158,25 @@ export class Slices {
    * With boltdb-shipper, Loki's ingesters leave flushed chunks out of their statistics, although for
    * some minutes nobody else can find them. They still list the streams.
    */
-  async #guessFlushed({ matchers, from, through }: { matchers: string; from: number; through: number }): Promise<number | undefined> {
+  async #guessFlushed({
+    matchers,
+    from,
+    through,
+  }: {
+    matchers: string;
+    from: number;
+    through: number;
+  }): Promise<number | undefined> {
     if (!touchesBolt(this.#parts.schema, from, through)) return undefined;
     const request = { groups: [matchers], start: nsOf(from), end: nsOf(through) };
-    const answers = await this.#parts.ask((peer, options) => ask(peer, QUERIER.series, request, options));
+    const answers = await this.#parts.ask((peer, options) =>
+      ask(peer, QUERIER.series, request, options),
+    );
     const streams = answers.reduce((sum, { series }) => sum + series.length, 0);
     if (streams === 0) return undefined;
     // The guess must shrink with the slice, or halving it by time would not end.
-    const share = (through - from) / Math.max(through - from, msOf(this.#select.through - this.#select.from));
+    const share =
+      (through - from) / Math.max(through - from, msOf(this.#select.through - this.#select.from));
     return Math.ceil(streams * GUESSED_STREAM_BYTES * share);
   }
 

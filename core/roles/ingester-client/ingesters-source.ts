@@ -10,6 +10,7 @@ import { labelsOf } from "../../labels/labels.ts";
 import { distinctStreams, numbersByLabels } from "../../labels/stream-numbers.ts";
 import type { StreamId } from "../../model/block.ts";
 import { BadRequest } from "../../model/errors.ts";
+import type { Schema } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { msOf } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -28,7 +29,6 @@ import { KnownStreams } from "./known-streams.ts";
 import { type AskMember, askQuorum } from "./quorum.ts";
 import { SnapshotCall } from "./snapshot-call.ts";
 import { type Described, SnapshotReader, withoutSame } from "./snapshot-reader.ts";
-import { type Schema } from "../../model/schema.ts";
 
 export interface IngestersParts {
   readonly ring: Ring;
@@ -62,7 +62,7 @@ export class IngestersSource implements LogSource {
     const quick = new Set<string>();
     const slices = new Slices(select, {
       known: this.#known,
-schema: this.#parts.schema ?? [],
+      schema: this.#parts.schema ?? [],
       sliceBytes: this.#parts.sliceBytes ?? SLICE_BYTES,
       clock: this.#parts.clock,
       release: this.#parts.release,

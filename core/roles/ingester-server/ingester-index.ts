@@ -1,4 +1,6 @@
 /** What an ingester's memory has, without its lines: label names and values, series, how much there is. */
+
+import { sortTexts } from "../../index/texts.ts";
 import { exactVolume } from "../../ingester/exact-volume.ts";
 import type { Ingester } from "../../ingester/ingester.ts";
 import { printLabels, toObject } from "../../labels/labels.ts";
@@ -12,10 +14,9 @@ import { volumeAnswer } from "../../query/metadata/volume.ts";
 import { answering } from "../../rpc/call.ts";
 import { QUERIER } from "../../rpc/methods.ts";
 import { inShards, resolveShards } from "../../store/index/shard.ts";
+import { sumVolumes } from "../../store/joined-source.ts";
 import { isOurQuerier, tenantOfCall } from "../caller.ts";
 import type { MemoryParts } from "./ingester-scope.ts";
-import { sortTexts } from "../../index/texts.ts";
-import { sumVolumes } from "../../store/joined-source.ts";
 
 export function ingesterIndex(
   ingester: Ingester,
@@ -26,7 +27,8 @@ export function ingesterIndex(
     sumVolumes([exactVolume(ingester, select), uploaded?.volumes(select) ?? []]);
   return {
     ...answering(QUERIER.label, async ({ name, values, query, ...bounds }, call) => {
-      const list = (from: LogSource, select: Select) => values ? from.labelValues(select, name) : from.labelNames(select);
+      const list = (from: LogSource, select: Select) =>
+        values ? from.labelValues(select, name) : from.labelNames(select);
       const select = selectOf(query, bounds, call);
       if (isOurQuerier(call)) return { values: await list(source, select) };
       // Loki's queriers are used to the labels of all that is in memory.
@@ -61,7 +63,9 @@ export function ingesterIndex(
     }),
     ...answering(QUERIER.stats, async ({ matchers, from, through }, call) => {
       const select = selectOf(matchers, { start: nsOf(from), end: nsOf(through) }, call);
-      const volumes = isOurQuerier(call) ? exactVolume(ingester, select, { all: true }) : withUploaded(select);
+      const volumes = isOurQuerier(call)
+        ? exactVolume(ingester, select, { all: true })
+        : withUploaded(select);
       const sum = (name: "chunks" | "bytes" | "entries") =>
         volumes.reduce((total, volume) => total + volume[name], 0);
       const [chunks, bytes, entries] = [sum("chunks"), sum("bytes"), sum("entries")];
@@ -75,7 +79,9 @@ export function ingesterIndex(
       const volume = { ...asked, limit, targetLabels };
       // How many there may be decides who asks: it puts together what several ingesters say.
       const own = { ...limits.of(select.tenant), volumeMaxSeries: 0 };
-      const found = await volumeAnswer(volume, own, async () => isOurQuerier(call) ? exactVolume(ingester, select) : withUploaded(select));
+      const found = await volumeAnswer(volume, own, async () =>
+        isOurQuerier(call) ? exactVolume(ingester, select) : withUploaded(select),
+      );
       const samples = found.kind === "vector" ? found.samples : [];
       const volumes = samples.map(({ labels, value }) => ({
         name: aggregateBy === "labels" ? labels[0]![0] : printLabels(labels),

@@ -2,6 +2,7 @@
 import { DeleteFilter } from "../../deletes/filter.ts";
 import { FilteredSource } from "../../deletes/filtered-source.ts";
 import type { Limits, LimitsOf } from "../../model/limits.ts";
+import type { Schema } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { msOf } from "../../model/time.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
@@ -12,7 +13,6 @@ import { SourceScanner } from "../../query/scan/scanner.ts";
 import { inShards, resolveShards } from "../../store/index/shard.ts";
 import type { UploadedChunks } from "../../store/index/uploaded-chunks.ts";
 import { isOurQuerier, tenantOfCall } from "../caller.ts";
-import { type Schema } from "../../model/schema.ts";
 
 export interface MemoryParts {
   /** What is in memory, each line once. */
@@ -55,8 +55,8 @@ export function scopeOfRequest(
   const tenant = tenantOfCall(call);
   const filter = filterOf(tenant, deletes, search);
   const restrict = (whole: LogSource) => {
-  const sharded = inShards(whole, resolveShards(shards, schema, start));
-  return filter === undefined
+    const sharded = inShards(whole, resolveShards(shards, schema, start));
+    return filter === undefined
       ? sharded
       : new FilteredSource(sharded, { of: async () => filter, problemsOf: async () => [] });
   };

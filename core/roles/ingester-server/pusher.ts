@@ -10,10 +10,10 @@ import { tenantOfCall } from "../caller.ts";
 const NOTHING = new Uint8Array(0);
 
 /** Rows are views of the message: they go into memory without a copy between. */
-export function servePusher(pusher: Pusher): RpcHandlers {
+export function servePusher(pusher: Pusher, path = PUSHER.push.path): RpcHandlers {
   const labels = new LabelCache();
   return {
-    [PUSHER.push.path]: {
+    [path]: {
       unary: async (bytes, call) => {
         try {
           const streams = decodeProto(bytes).map(({ labelText, rows }) => {

@@ -40,6 +40,8 @@ export interface TestOptions {
   readonly sliceBytes?: number;
   /** They send lines one by one, as Loki's do. */
   readonly asLoki?: boolean;
+  /** The querier has a boltdb-shipper schema, and their statistics are zero, as Loki's after a flush. */
+  readonly flushedToBolt?: boolean;
   readonly settings?: Partial<IngesterSettings>;
   /** Of a member, by its name; the querier's is RELEASE. */
   readonly releaseOf?: (name: string) => string;
@@ -103,6 +105,7 @@ export class TestIngesters {
     const peers = new PeerPool({ dialer, clock, checkMs: 0, checkTimeoutMs: 0 });
     this.source = new IngestersSource({
       ...{ ring: this.ring, peers, clock, release: RELEASE },
+...(options.flushedToBolt && { schema: [{ ...SCHEMA_V13[0]!, store: "boltdb-shipper" }] }),
       ...(sliceBytes !== undefined && { sliceBytes }),
     });
   }
@@ -146,6 +149,7 @@ export class TestIngesters {
     this.net.listen(name, {
       ...answering(HEALTH.check, async () => ({ status: 1 })),
       ...serveIngester(ingester, parts, asLoki ? undefined : snapshots),
+...(options.flushedToBolt && answering(QUERIER.stats, async () => ({}))),
       ...(asLoki && streaming(QUERIER.query, (request, call) => linesOf(request, call, parts))),
     });
     return { name, ingester, stored };

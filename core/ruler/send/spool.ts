@@ -28,6 +28,7 @@ export class Spool {
   /** The oldest first. */
   readonly waiting = new Set<Spooled>();
   size = 0;
+  samples = 0;
   readonly #disk: ObjectStore;
   readonly #folder: string;
   #lastMs = 0;
@@ -35,6 +36,10 @@ export class Spool {
   constructor(disk: ObjectStore, { user, client }: { user: string; client: string }) {
     this.#disk = disk;
     this.#folder = `${user}/${toHex(utf8(client))}/`;
+  }
+
+  get newestMs(): number {
+    return this.#lastMs;
   }
 
   /** Finds what an earlier process has left. */
@@ -70,13 +75,17 @@ export class Spool {
   }
 
   async remove(spooled: Spooled): Promise<void> {
-    if (this.waiting.delete(spooled)) this.size -= spooled.size;
+    if (this.waiting.delete(spooled)) {
+      this.size -= spooled.size;
+      this.samples -= spooled.samples;
+    }
     if (spooled.body === undefined) await this.#disk.delete(spooled.key);
   }
 
   #add(spooled: Spooled): void {
     this.waiting.add(spooled);
     this.size += spooled.size;
+    this.samples += spooled.samples;
     this.#lastMs = spooled.atMs;
   }
 }

@@ -86,3 +86,21 @@ test("samples wait while the receiver refuses the credentials", async () => {
   }
   assert.deepEqual(times(world), [1, 2, 3]);
 });
+
+test("backlog and lag are reported while the receiver is down", async () => {
+  const world = new World().rules(RECORD);
+  const state = () => ({
+    ready: world.counted("appender_ready"),
+    pending: world.counted("samples_pending"),
+    lag: Math.round(world.counted("highest_timestamp_in_seconds") - world.counted("highest_sent_timestamp_seconds")),
+  });
+  await world.start({ ruler });
+  await world.until(1.5);
+  world.answer = () => "down";
+  await world.until(3.5);
+  assert.deepEqual(state(), { ready: 1, pending: 2, lag: 2 });
+  world.answer = () => 200;
+  await world.until(3.9);
+  assert.deepEqual(state(), { ready: 1, pending: 0, lag: 0 });
+  assert.equal(world.counted("cortex_prometheus_rule_group_rules"), 1);
+});

@@ -16,7 +16,8 @@ export interface WriteParts extends SendParts {
 
 /** Of more the oldest goes. */
 const SPOOL_BYTES_MAX = 256 * 1024 * 1024;
-const METRIC = "loki_ruler_wal_prometheus_remote_storage_samples";
+const STORAGE = "loki_ruler_wal_prometheus_remote_storage";
+const METRIC = `${STORAGE}_samples`;
 
 export class WriteQueue {
   /** May be changed, but for its name. */
@@ -35,6 +36,7 @@ export class WriteQueue {
     this.#parts = parts;
     this.#labels = { remote_name: target.name, tenant: user };
     this.#spool = new Spool(parts.disk, { user, client: target.name });
+    parts.meter.count(`${METRIC}_total`, 0, this.#labels);
     this.#onDisk(() => this.#spool.open());
   }
 
@@ -76,9 +78,28 @@ export class WriteQueue {
 
   #onDisk(work: () => Promise<void>): void {
     this.#writing = this.#writing.then(async () => {
-      await work().catch((err) => this.#diskFailed(err));
+      const isReady = await work().then(
+        () => true,
+        (err) => this.#diskFailed(err),
+      );
+      this.#parts.meter.gauge("loki_ruler_wal_appender_ready", isReady ? 1 : 0, {
+        tenant: this.#labels.tenant,
+      });
+      this.#reportBacklog();
       if (this.#spool.waiting.size > 0) this.#sending ??= this.#send();
     });
+  }
+
+  /** Times are those at which batches were queued: dashboards show the newest minus the last sent as lag. */
+  #reportBacklog(): void {
+    const { meter } = this.#parts;
+    const { size, samples, newestMs } = this.#spool;
+    meter.gauge("loki_ruler_wal_disk_size", size, this.#labels);
+    meter.gauge(`${METRIC}_pending`, samples, this.#labels);
+    if (newestMs > 0)
+      meter.gauge(`${STORAGE}_highest_timestamp_in_seconds`, newestMs / 1000, {
+        tenant: this.#labels.tenant,
+      });
   }
 
   #diskFailed(err: unknown): void {
@@ -107,6 +128,12 @@ export class WriteQueue {
         await clock.sleep(backoffMs, this.#closing.signal);
       } else {
         if (failure !== undefined) journal.log("error", "samples are dropped", about);
+        else
+          meter.gauge(
+            `${STORAGE}_queue_highest_sent_timestamp_seconds`,
+            first.atMs / 1000,
+            this.#labels,
+          );
         meter.count(
           `${METRIC}${failure === undefined ? "" : "_failed"}_total`,
           first.samples,
@@ -115,7 +142,7 @@ export class WriteQueue {
         if (failure?.status !== 0) backoffMs = 0;
         await this.#spool.remove(first).catch((err) => this.#diskFailed(err));
       }
-      meter.gauge("loki_ruler_wal_disk_size", this.#spool.size, this.#labels);
+      this.#reportBacklog();
     }
     this.#sending = undefined;
   }

@@ -11,8 +11,8 @@ import { Corrupt } from "../../model/errors.ts";
 import { type Codecs, ENCODINGS } from "../../ports/codecs.ts";
 import type { GetOptions } from "../../ports/object-store.ts";
 import type { LeftoverParts } from "./leftovers.ts";
-import { fetchStoredIndex } from "./stored-index.ts";
 import { isUploadedCopy } from "./local-copies.ts";
+import { fetchStoredIndex } from "./stored-index.ts";
 
 const LEFT = /^([^/]+)\/(\d{9,11})$/;
 
@@ -24,7 +24,8 @@ export async function takeBoltLeftovers(
   const named = await folder.get("uploader/name");
   const uploader = named === undefined ? "loki" : fromUtf8(named).trim();
   const keys: string[] = [];
-  for await (const { key } of folder.list("")) if (LEFT.test(key) && !(await isUploadedCopy(folder, key))) keys.push(key);
+  for await (const { key } of folder.list(""))
+    if (LEFT.test(key) && !(await isUploadedCopy(folder, key))) keys.push(key);
   let count = 0;
   for (const key of keys) {
     const [, table = "", seconds] = LEFT.exec(key)!;

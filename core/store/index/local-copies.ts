@@ -7,13 +7,18 @@
  */
 import { fromUtf8, utf8 } from "../../bytes/text.ts";
 import { xxhash64 } from "../../bytes/xxhash64.ts";
-import { type Clock } from "../../ports/clock.ts";
-import { type ObjectStore } from "../../ports/object-store.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { ObjectStore } from "../../ports/object-store.ts";
 import { SEEN_MS } from "./uploaded-chunks.ts";
 
 const RECEIPTS = "lokits/uploaded/";
 
-export async function keepCopy(folder: ObjectStore, key: string, bytes: Uint8Array, clock: Clock): Promise<void> {
+export async function keepCopy(
+  folder: ObjectStore,
+  key: string,
+  bytes: Uint8Array,
+  clock: Clock,
+): Promise<void> {
   await folder.put(RECEIPTS + key, utf8(`${clock.nowMs()} ${xxhash64(bytes)}`));
   await folder.put(key, bytes);
 }

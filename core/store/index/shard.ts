@@ -3,12 +3,13 @@
  * the bounds themselves where Loki 3.x weighs parts. In a boltdb-shipper period `3_of_16` divides
  * by series ID instead; `resolveShards` marks such shards.
  */
+
+import { seriesIdOf, shardOf } from "../../boltdb/series-id.ts";
 import type { StreamId } from "../../model/block.ts";
 import { BadRequest } from "../../model/errors.ts";
-import type { LogSource, Select, StreamSpans, StreamVolume } from "../../ports/log-source.ts";
-import { seriesIdOf, shardOf } from "../../boltdb/series-id.ts";
 import { isBolt, periodAt, type Schema } from "../../model/schema.ts";
 import { msOf } from "../../model/time.ts";
+import type { LogSource, Select, StreamSpans, StreamVolume } from "../../ports/log-source.ts";
 
 /** First and last fingerprint. */
 export interface Shard {
@@ -38,7 +39,11 @@ const BY_SERIES_ID = "series-id:";
 const NUMBERED = /^(\d{1,9})_of_(\d{1,9})$/;
 
 /** Call it once per query, so that all sources and all reads divide the streams in the same way. */
-export function resolveShards(shards: readonly string[] | undefined, schema: Schema | undefined, start: bigint): readonly string[] {
+export function resolveShards(
+  shards: readonly string[] | undefined,
+  schema: Schema | undefined,
+  start: bigint,
+): readonly string[] {
   if (shards === undefined) return [];
   if (!isBolt(periodAt(schema ?? [], msOf(start)))) return shards;
   return shards.map((text) => (NUMBERED.test(text) ? BY_SERIES_ID + text : text));

@@ -3,14 +3,16 @@
  * ingesters for the names of such chunks and read them from the store.
  */
 import { chunkKey } from "../../chunk/keys.ts";
+import { printLabels } from "../../labels/labels.ts";
 import { compileMatcher, matchesAll } from "../../labels/matcher.ts";
+import type { StreamId } from "../../model/block.ts";
+import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { type Labels, METRIC_NAME } from "../../model/labels.ts";
 import { periodAt, type Schema } from "../../model/schema.ts";
 import { msOf } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Select, StreamVolume } from "../../ports/log-source.ts";
 import type { ChunkSink, StoredChunk } from "../sink.ts";
-import { printLabels } from "../../labels/labels.ts";
 import { weigh } from "./weigh.ts";
 
 export interface UploadedParts {
@@ -76,17 +78,20 @@ export class UploadedChunks implements ChunkSink {
   /** Keys of those that match and have a part in the time asked for. */
   names(select: Select): string[] {
     return Array.from(this.#matching(select), ({ tenant, fingerprint, ref }) =>
-      chunkKey(periodAt(this.#parts.schema, ref.fromMs)!.schema, tenant, fingerprint, ref));
+      chunkKey(periodAt(this.#parts.schema, ref.fromMs)!.schema, tenant, fingerprint, ref),
+    );
   }
 
   /** The same chunks by stream, with the sizes that the index has for them. */
   volumes(select: Select): StreamVolume[] {
     const window = { fromMs: msOf(select.from), throughMs: msOf(select.through), wholeKb: true };
-    const streams = Map.groupBy(this.#matching(select), ({ labels }) => printLabels(labels));
-    return Array.from(streams.values(), (chunks) => ({
-      stream: { labels: chunks[0]!.labels, fingerprint: chunks[0]!.fingerprint },
-      ...weigh(chunks.map(({ ref }) => ref), window),
-    }));
+    const streams = new Map<string, { stream: StreamId; refs: ChunkRef[] }>();
+    for (const { labels, fingerprint, ref } of this.#matching(select)) {
+      const key = printLabels(labels);
+      if (!streams.has(key)) streams.set(key, { stream: { labels, fingerprint }, refs: [] });
+      streams.get(key)!.refs.push(ref);
+    }
+    return Array.from(streams.values(), ({ stream, refs }) => ({ stream, ...weigh(refs, window) }));
   }
 
   *#matching({ tenant, matchers, from, through }: Select): Generator<Stored> {
@@ -98,7 +103,7 @@ export class UploadedChunks implements ChunkSink {
       // The compactor may have replaced these chunks; naming them would bring deleted lines back.
       if (doneMs < seenMs) continue;
       for (const chunk of chunks) {
-const { tenant: owner, ref, labels } = chunk;
+        const { tenant: owner, ref, labels } = chunk;
         if (owner !== tenant || ref.fromMs > throughMs || ref.throughMs < fromMs) continue;
         let isWanted = tested.get(labels);
         if (isWanted === undefined) tested.set(labels, (isWanted = matchesAll(compiled, labels)));

@@ -1,0 +1,63 @@
+/** Members of a cluster in the test's own process: production wiring and real ports, without the cost of processes. */
+import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { GrpcDialer } from "../../adapters/grpc/dialer.ts";
+import type { RpcPeer } from "../../core/ports/rpc.ts";
+import { freePorts } from "../../scripts/services/free-port.ts";
+import { type App, startApp } from "../wire/app.ts";
+import { type AppSettings, loadSettings } from "../wire/config.ts";
+import { memberSettings, merged, type Settings } from "./member-settings.ts";
+
+const QUIET = {
+  server: { log_level: "error", graceful_shutdown_timeout: "5s" },
+  memberlist: { gossip_interval: "50ms", leave_timeout: "100ms" },
+};
+const MESSAGE_BYTES = 4 << 20;
+
+/** A member's target is its name without the number. Start the first one first: the others join it. */
+export async function inProcessCluster(roles: readonly string[], settings: Settings = {}) {
+  const folder = await mkdtemp(join(tmpdir(), "lokits-members-"));
+  await mkdir(join(folder, "store"));
+  const firstPort = await freePorts(3 * roles.length);
+  const placeOf = (name: string) => ({
+    host: "127.0.0.1",
+    port: firstPort + 3 * roles.indexOf(name),
+  });
+  const running = new Map<string, App>();
+  const peers: RpcPeer[] = [];
+  const load = async (name: string, own: Settings = {}) => {
+    const file = join(folder, `${name}.yaml`);
+    const layers = [memberSettings(name, { folder, roles, placeOf }), QUIET, settings, own];
+    await writeFile(file, JSON.stringify(layers.reduce(merged)));
+    return (await loadSettings([`-config.file=${file}`])) as AppSettings;
+  };
+  const stop = async (name: string) => {
+    await running.get(name)?.stop();
+    running.delete(name);
+  };
+  return {
+    folder,
+    load,
+    stop,
+    /** Gives the member's URL. */
+    async start(name: string, own?: Settings): Promise<string> {
+      const app = await startApp(await load(name, own));
+      running.set(name, app);
+      return app.url;
+    },
+    dial(name: string): RpcPeer {
+      const dialer = new GrpcDialer({
+        receiveBytesMax: MESSAGE_BYTES,
+        sendBytesMax: MESSAGE_BYTES,
+      });
+      peers.push(dialer.connect(`127.0.0.1:${placeOf(name).port + 1}`));
+      return peers.at(-1)!;
+    },
+    async [Symbol.asyncDispose]() {
+      for (const peer of peers) peer.close();
+      await Promise.all([...running.keys()].map(stop));
+      await rm(folder, { recursive: true, force: true });
+    },
+  };
+}

@@ -1,0 +1,75 @@
+/** The patterns of this process, as distributors and queriers call for them. */
+import { Pacer } from "../../concurrency/pacer.ts";
+import { observeAll } from "../../ingester/observe.ts";
+import { printLabels } from "../../labels/labels.ts";
+import { parseSelector } from "../../logql/syntax/parse.ts";
+import { msOf } from "../../model/time.ts";
+import type { PatternStore } from "../../patterns/pattern-store.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { PatternRequest } from "../../ports/patterns.ts";
+import type { Pusher } from "../../ports/pusher.ts";
+import type { RpcHandlers } from "../../ports/rpc.ts";
+import { streaming } from "../../rpc/call.ts";
+import type { MessageOf } from "../../rpc/message.ts";
+import { INGESTER_PATTERNS, PATTERN_INGESTER } from "../../rpc/methods.ts";
+import type { PATTERNS_REQUEST } from "../../rpc/query-range.ts";
+import { tenantOfCall } from "../caller.ts";
+import { KnownStreams } from "../ingester-client/known-streams.ts";
+import { servePusher } from "../ingester-server/pusher.ts";
+
+/** Keeps a message below the default gRPC limit of 4 MB. */
+const PATTERNS_PER_MESSAGE = 64;
+
+export function serveIngesterPatterns(store: PatternStore, clock: Clock): RpcHandlers {
+  return streaming(INGESTER_PATTERNS, async function* (message, call) {
+    const pacer = new Pacer(clock, call.signal);
+    for (const { stream, sums } of await store.byStream(
+      tenantOfCall(call),
+      parseRequest(message),
+    )) {
+      const series = Array.from(sums, ({ pattern, level, steps }) => ({
+        pattern,
+        level,
+        samples: Array.from(steps, ([timestamp, value]) => ({ timestamp, value })),
+      }));
+      while (series.length > 0)
+        yield {
+          labels: printLabels(stream.labels),
+          series: series.splice(0, PATTERNS_PER_MESSAGE),
+        };
+      await pacer.step();
+    }
+  });
+}
+
+export function servePatternIngester(store: PatternStore, clock: Clock): RpcHandlers {
+  const known = new KnownStreams();
+  const observer: Pusher = {
+    push: (tenant, streams) => {
+      const logged = streams.map(({ labelText }) => known.named(labelText));
+      const groups = streams.map(({ rows }) => ({ rows }));
+      return observeAll(store.observe.bind(store), { tenant, logged, groups }, clock);
+    },
+  };
+  return {
+    ...servePusher(observer, PATTERN_INGESTER.push.path),
+    ...streaming(PATTERN_INGESTER.query, async function* (message, call) {
+      const found = await store.patterns(tenantOfCall(call), parseRequest(message));
+      const series = found.map(({ pattern, level, times, counts }) => ({
+        pattern,
+        level,
+        samples: times.map((timestamp, index) => ({ timestamp, value: counts[index]! })),
+      }));
+      while (series.length > 0) yield { series: series.splice(0, PATTERNS_PER_MESSAGE) };
+    }),
+  };
+}
+
+function parseRequest({
+  query,
+  start = 0n,
+  end = 0n,
+  step,
+}: MessageOf<typeof PATTERNS_REQUEST>): PatternRequest {
+  return { matchers: parseSelector(query), startMs: msOf(start), endMs: msOf(end), stepMs: step };
+}
