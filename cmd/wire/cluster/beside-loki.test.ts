@@ -193,11 +193,17 @@ test("Loki's queriers get labels and sizes of chunks just stored, and from targe
 });
 
 test("a frontend shards tsdb periods only, since it cannot choose the count for boltdb-shipper", async () => {
-  for (const [settings, isSharded] of [[SINGLE, true], [BOLT, false]] as const) {
+  for (const [settings, isSharded] of [
+    [SINGLE, true],
+    [BOLT, false],
+  ] as const) {
     await using cluster = await inProcessCluster(["all", "query-frontend"], settings);
     const querier = await cluster.start("all", { frontend_worker: { frontend_address: "" } });
     await pushTen(querier, "a", 1000);
-    const url = await cluster.start("query-frontend", { frontend: { downstream_url: querier }, limits_config: { tsdb_max_bytes_per_shard: "4KB" } });
+    const url = await cluster.start("query-frontend", {
+      frontend: { downstream_url: querier },
+      limits_config: { tsdb_max_bytes_per_shard: "4KB" },
+    });
     const query = new URLSearchParams({ query: `sum(count_over_time(${ALL}[5m]))` });
     const { data } = JSON.parse(await (await fetch(`${url}/loki/api/v1/query?${query}`)).text());
     assert.deepEqual([data.result[0].value[1], data.stats.summary.shards > 0], ["10", isSharded]);

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { Config } from "../../../core/config/config.ts";
+import { SILENT } from "../../../core/ports/journal.ts";
+import { Metrics } from "../../../core/telemetry/metrics.ts";
 import { startTokenServer } from "../../../scripts/services/token-server.ts";
 import { inFolder } from "../../testing/process.ts";
 import { openKeyValue, openRingStores } from "./ring-stores.ts";
-import { Metrics } from "../../../core/telemetry/metrics.ts";
-import { SILENT } from "../../../core/ports/journal.ts";
 
 const BLOCK = "common.ring.kvstore";
 
@@ -53,9 +53,19 @@ test("Consul is read without a leader, and a proxy's 404 is no empty ring", asyn
 
 test("requests to Consul are timed", async () => {
   await using consul = await startTokenServer(() => []);
-  const config = new Config([new Map([["ingester.lifecycler.ring.kvstore.consul.host", consul.url]])]);
+  const config = new Config([
+    new Map([["ingester.lifecycler.ring.kvstore.consul.host", consul.url]]),
+  ]);
   const meter = new Metrics();
-  const stores = await openRingStores(config, { meter, journal: SILENT, signal: AbortSignal.abort(), peersFound() {} });
+  const stores = await openRingStores(config, {
+    meter,
+    journal: SILENT,
+    signal: AbortSignal.abort(),
+    peersFound() {},
+  });
   await stores.close();
-  assert.match(meter.print(), /^loki_consul_request_duration_seconds_count.*"Get",status_code="200"\} 1$/m);
+  assert.match(
+    meter.print(),
+    /^loki_consul_request_duration_seconds_count.*"Get",status_code="200"\} 1$/m,
+  );
 });

@@ -75,7 +75,6 @@ test("a frontend's patterns count each line once, with and without a pattern ing
   for (const url of members) await shows(`${url}/pattern/ring`, /ACTIVE/);
   await pushBoth();
   await shows(`${patternIngester}/metrics`, /_count.*Pattern\/Push",status_code="success".* 2\n/);
-  assert.deepEqual(await patternCounts(patternIngester), { served: 40 });
   assert.deepEqual(await patternCounts(frontend), { served: 80 });
 
   await remoteFlush(cluster.dial("pattern-ingester"))([

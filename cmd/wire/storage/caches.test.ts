@@ -50,7 +50,10 @@ test("a memcached that requires TLS and a client certificate is used", { skip },
         await cache.put("key", Uint8Array.of(7));
         assert.equal((await cache.get(["key"]))[0]?.[0], 7);
       });
-assert.match(meter.print(), /^loki_memcache_request_duration_seconds_count\{method="Memcache.Put"/m);
+      assert.match(
+        meter.print(),
+        /^loki_memcache_request_duration_seconds_count\{method="Memcache.Put"/m,
+      );
     } finally {
       stop.abort();
       await server.stop();

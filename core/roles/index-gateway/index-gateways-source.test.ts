@@ -11,6 +11,7 @@ import type { Matcher } from "../../model/matcher.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { SILENT } from "../../ports/journal.ts";
 import type { LogSource } from "../../ports/log-source.ts";
+import { answering } from "../../rpc/call.ts";
 import { INDEX_GATEWAY, PUSHER } from "../../rpc/methods.ts";
 import { PeerPool } from "../../rpc/peer-pool.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
@@ -21,7 +22,6 @@ import { KnownStreams } from "../ingester-client/known-streams.ts";
 import { SCHEMA_V13, TestIngesters } from "../testing/ingesters.ts";
 import { serveIndex } from "./index-gateway.ts";
 import { IndexGatewaysSource } from "./index-gateways-source.ts";
-import { answering } from "../../rpc/call.ts";
 
 const [START, END] = [1_698_807_600_000_000_000n, 1_698_809_420_000_000_000n];
 
@@ -111,7 +111,13 @@ test("a gateway that hangs costs two seconds, and without any the index is read 
 
 test("label names are asked for with {}, since Loki 3 cannot parse an empty selector", async () => {
   const { net, names, asked } = await given();
-  net.listen("echo", answering(INDEX_GATEWAY.labelNames, async ({ matchers }) => ({ values: [matchers] })));
+  net.listen(
+    "echo",
+    answering(INDEX_GATEWAY.labelNames, async ({ matchers }) => ({ values: [matchers] })),
+  );
   names.unshift("echo");
-  assert.deepEqual(await asked.labelNames({ tenant: SINGLE_TENANT, matchers: ALL, from: START, through: END }), ["{}"]);
+  assert.deepEqual(
+    await asked.labelNames({ tenant: SINGLE_TENANT, matchers: ALL, from: START, through: END }),
+    ["{}"],
+  );
 });

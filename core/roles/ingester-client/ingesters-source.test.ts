@@ -228,9 +228,14 @@ test("ingesters are spared what ended long ago, unless they have lines of that t
 
 test("lines that Loki's ingesters have flushed to boltdb-shipper are fetched, whole or in slices", async () => {
   for (const sliceBytes of [8 << 20, 50_000]) {
-    const { cluster, process } = await given(QUORUMS, { asLoki: true, flushedToBolt: true, sliceBytes });
+    const { cluster, process } = await given(QUORUMS, {
+      asLoki: true,
+      flushedToBolt: true,
+      sliceBytes,
+    });
     for (const query of ['{app="auth"}', 'sum(count_over_time({app=~".+"}[5m]))']) {
-      const answer = async (querier: Querier) => (await querier.prepare(TENANTS, asked(query)).run(signal)).result;
+      const answer = async (querier: Querier) =>
+        (await querier.prepare(TENANTS, asked(query)).run(signal)).result;
       assert.deepEqual(await answer(cluster), await answer(process));
     }
   }

@@ -105,7 +105,7 @@ export class TestIngesters {
     const peers = new PeerPool({ dialer, clock, checkMs: 0, checkTimeoutMs: 0 });
     this.source = new IngestersSource({
       ...{ ring: this.ring, peers, clock, release: RELEASE },
-...(options.flushedToBolt && { schema: [{ ...SCHEMA_V13[0]!, store: "boltdb-shipper" }] }),
+      ...(options.flushedToBolt && { schema: [{ ...SCHEMA_V13[0]!, store: "boltdb-shipper" }] }),
       ...(sliceBytes !== undefined && { sliceBytes }),
     });
   }
@@ -149,7 +149,7 @@ export class TestIngesters {
     this.net.listen(name, {
       ...answering(HEALTH.check, async () => ({ status: 1 })),
       ...serveIngester(ingester, parts, asLoki ? undefined : snapshots),
-...(options.flushedToBolt && answering(QUERIER.stats, async () => ({}))),
+      ...(options.flushedToBolt && answering(QUERIER.stats, async () => ({}))),
       ...(asLoki && streaming(QUERIER.query, (request, call) => linesOf(request, call, parts))),
     });
     return { name, ingester, stored };

@@ -92,7 +92,10 @@ test("backlog and lag are reported while the receiver is down", async () => {
   const state = () => ({
     ready: world.counted("appender_ready"),
     pending: world.counted("samples_pending"),
-    lag: Math.round(world.counted("highest_timestamp_in_seconds") - world.counted("highest_sent_timestamp_seconds")),
+    lag: Math.round(
+      world.counted("highest_timestamp_in_seconds") -
+        world.counted("highest_sent_timestamp_seconds"),
+    ),
   });
   await world.start({ ruler });
   await world.until(1.5);
