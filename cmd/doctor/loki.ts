@@ -1,5 +1,5 @@
 /** Settings that are unsafe while a given release of Loki shares the cluster or the bucket. */
-import { releaseOf } from "../../core/config/compatibility.ts";
+import { hashesSampleLabels, releaseOf } from "../../core/config/compatibility.ts";
 import type { Config } from "../../core/config/config.ts";
 import { hasClusterSecret } from "../../core/config/validate-auth.ts";
 import { isBolt, type Schema } from "../../core/model/schema.ts";
@@ -57,11 +57,15 @@ function* sharedBucket(config: Config, schema: Schema, release: LokiRelease): Ge
   if (releaseOf(config) !== wanted)
     yield warning(
       `the defaults are not those of Loki ${wanted}, so labels such as service_name and limits may change`,
-      `start lokits with -compatibility=${wanted}`,
+      `start lokits with -compatibility=${release.major}.${release.minor}`,
     );
 }
 
-function* sharedCluster(config: Config, schema: Schema, release: LokiRelease): Generator<Result> {
+export function* sharedCluster(
+  config: Config,
+  schema: Schema,
+  release: LokiRelease,
+): Generator<Result> {
   if (isBefore(release, 2, 9))
     yield failure(
       "releases before 2.9 are not supported in one cluster",
@@ -72,11 +76,27 @@ function* sharedCluster(config: Config, schema: Schema, release: LokiRelease): G
       "Loki's members cannot use the cluster secret",
       "set cluster_auth.mode: accept until the last Loki has left",
     );
-  if (release.major === 3 && release.minor < 6)
+  if ((hashesSampleLabels(config) ?? release.major >= 3) === isBefore(release, 3, 6))
     yield failure(
       "this release's queriers count samples twice when they come from ingesters of both programs",
-      "replace all queriers and rulers before the first ingester",
+      `start lokits with -compatibility=${release.major}.${release.minor}`,
     );
-  if (schema.some(isBolt))
-    yield failure("the two programs shard boltdb-shipper periods differently", STOP_FIRST);
+  if (config.text("query_range.shard_aggregations") !== "")
+    yield failure(
+      "Loki's frontend asks for sketches, which lokits' queriers do not give",
+      "remove query_range.shard_aggregations before the first querier moves",
+    );
+  const hasGateway =
+    config.text("storage_config.boltdb_shipper.index_gateway_client.server_address") !== "" ||
+    config.text("index_gateway.mode") === "ring";
+  if (schema.some(isBolt) && hasGateway)
+    yield warning(
+      "Loki cannot use lokits' index gateway for boltdb-shipper periods",
+      "replace all queriers and rulers before the index gateway",
+    );
+  if (config.ms("ingester.query_store_max_look_back_period") !== 0)
+    yield warning(
+      "lokits' queriers read the store themselves and miss chunks that only an ingester's disk has",
+      "give all members the same chunk directory, or move to an object store",
+    );
 }

@@ -201,12 +201,16 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
       ),
     ),
   },
+  "cmd/wire/storage/active-index.ts": {
+    "storage_config.tsdb_shipper": "active_index_directory",
+    "storage_config.boltdb_shipper": "active_index_directory",
+  },
   "cmd/wire/storage/served-store.ts": {
     storage_config: "max_bytes_in_flight max_parallel_get_chunk chunk_cache_bytes",
     "storage_config.tsdb_shipper":
-      "active_index_directory cache_location cache_ttl open_files_bytes query_ready_num_days resync_interval",
+      "cache_location cache_ttl open_files_bytes query_ready_num_days resync_interval",
     "storage_config.boltdb_shipper":
-      "active_index_directory cache_location cache_ttl query_ready_num_days resync_interval",
+      "cache_location cache_ttl query_ready_num_days resync_interval",
   },
   "cmd/wire/storage/remote-types.ts": {
     "storage_config.named_stores": "azure bos gcs alibabacloud cos",

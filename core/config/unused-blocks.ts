@@ -81,7 +81,7 @@ export const UNUSED: readonly UnusedBlock[] = [
   },
   {
     paths: ["ingester.query_store_max_look_back_period", "ingester.delegate_stream_limits_enabled"],
-    why: "the querier asks the store itself, and limits are the distributor's and ingester's of one process",
+    why: "the querier asks the store itself (ingesters read it only for Loki's queriers), and limits are the distributor's and ingester's of one process",
   },
   {
     paths: ["ingester.index_shards", "ingester.max_transfer_retries"],

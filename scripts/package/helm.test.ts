@@ -25,3 +25,12 @@ test("their variables give Loki 3's defaults and open the route of the chart's h
   assert.equal(config.bool("limits_config.discover_log_levels"), true);
   assert.equal(config.text("server.admin_routes"), "open");
 });
+
+test("the values turn off the workloads that lokits does not need", () => {
+  const values = parse(read("helm/loki.yaml"));
+  for (const role of ["bloomBuilder", "bloomGateway", "bloomPlanner"])
+    assert.equal(values[role].replicas, 0);
+  const older = parse(read("helm/loki-distributed.yaml"));
+  for (const block of [values.loki.ui, values.tableManager, older.tableManager])
+    assert.equal(block.enabled, false);
+});

@@ -5,3 +5,6 @@ loki:
     registry: registry.example
     repository: lokits
     tag: 0.1.0
+
+# lokits does not need it. Retention is the compactor's.
+tableManager: {enabled: false}

@@ -6,12 +6,21 @@ loki:
     tag: 0.1.0
     # A digest of Loki's image would win over the tag.
     digest: null
+  ui:
+    enabled: false
+
+# lokits needs none of these.
+bloomBuilder: {replicas: 0}
+bloomGateway: {replicas: 0}
+bloomPlanner: {replicas: 0}
+tableManager: {enabled: false}
 
 # Loki refuses keys that it does not know, and takes no notice of variables: so both can run on one configuration.
 # Helm replaces lists: where a role has an extraEnv already, add these to it instead.
 singleBinary: &lokits
   extraEnv:
     # Loki 3's defaults, such as service_name and detected_level.
+    # Coming from 3.0 to 3.5, write that release, such as "3.5", or Loki counts lines twice during the rollout.
     - {name: LOKITS_COMPATIBILITY, value: "3"}
     # As open as Loki has them: a preStop hook asks /ingester/shutdown from the node.
     - {name: LOKITS_SERVER_ADMIN_ROUTES, value: open}
@@ -26,3 +35,5 @@ queryScheduler: *lokits
 indexGateway: *lokits
 compactor: *lokits
 ruler: *lokits
+patternIngester: *lokits
+overridesExporter: *lokits
