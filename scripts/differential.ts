@@ -13,6 +13,7 @@ Usage: bun scripts/differential.ts [options]
   --per-seed N      queries before the next seed's dataset (default: 5000)
   --setups A,B      setups to compare (default: all)
   --fanout N        send each query to only N of the setups, in rotation
+  --always A        and to this setup
   --reference DIR   run the plain scan with another checkout
   --request JSON    send this one request, as printed with a failure
   --max-failures N  stop after so many (default: 10)
@@ -35,6 +36,7 @@ function readOptions() {
       "per-seed": text,
       setups: text,
       fanout: text,
+      always: text,
       reference: text,
       request: text,
       "max-failures": text,
@@ -51,12 +53,15 @@ function readOptions() {
   const setups = values.setups?.split(",") ?? Object.keys(SETUPS);
   for (const name of setups)
     if (!Object.hasOwn(SETUPS, name)) throw new Error(`unknown setup "${name}"`);
+  if (values.always !== undefined && !setups.includes(values.always))
+    throw new Error("--always must name one of the setups");
   return {
     help: values.help,
     seed: number("seed") ?? 1 + Math.floor(Math.random() * 1e8),
     count: number("count") ?? (values.request === undefined ? 2000 : 1),
     perSeed: number("per-seed") ?? 5000,
     setups,
+    always: values.always,
     fanout: number("fanout"),
     reference: values.reference && resolve(values.reference),
     request: values.request && JSON.parse(values.request),

@@ -6,8 +6,9 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { program } from "../cmd/testing/process.ts";
 
 export interface KillOptions {
   readonly rounds: number;
@@ -30,7 +31,6 @@ const SMALL_STREAMS = 5;
 const FLUSH_MS = 100;
 /** How long a round lives before it is killed, milliseconds. */
 const LIFE_MS = { least: 30, most: 700 };
-const root = resolve(import.meta.dirname, "..");
 
 export async function killTest({ rounds, seed, port, say }: KillOptions): Promise<KillReport> {
   const random = generator(seed);
@@ -173,8 +173,8 @@ schema_config:
 }
 
 async function start(config: string, url: string): Promise<ChildProcess> {
-  const args = [join(root, "cmd/lokits.ts"), "serve", `-config.file=${config}`, "-log.level=error"];
-  const server = spawn(join(root, "node_modules/.bin/bun"), args, {
+  const [command, ...args] = [...program(), "serve", `-config.file=${config}`, "-log.level=error"];
+  const server = spawn(command!, args, {
     stdio: ["ignore", "inherit", "inherit"],
   });
   for (let tries = 0; tries < 400; tries++) {

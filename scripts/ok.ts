@@ -106,6 +106,17 @@ async function tests(title: string, run: Run, count: (output: string) => Counts)
   console.log(
     `${title}: ${counts.passed} pass, ${counts.failed} fail, ${counts.skipped} skip (${seconds} s)`,
   );
+  printSlowest(output);
+}
+
+/** From Bun's output: where to look when the suite nears its time limit. */
+function printSlowest(output: string): void {
+  const timed = Array.from(output.matchAll(/^\(pass\) (.*) \[([\d.]+)ms\]$/gm), ([, name, ms]) => ({
+    name,
+    seconds: Number(ms) / 1000,
+  }));
+  for (const { name, seconds } of timed.sort((a, b) => b.seconds - a.seconds).slice(0, 10))
+    console.log(`${seconds.toFixed(1).padStart(7)} s  ${name}`);
 }
 
 /** What there is to read when something failed. */

@@ -1,7 +1,7 @@
 /** Runs generated queries on one dataset against the reference and the setups, and shrinks those whose answers differ. */
 import { type Answer, askServer, difference, type Request } from "./answers.ts";
 import { generateData } from "./data.ts";
-import { type GeneratedQuery, generateQuery } from "./queries.ts";
+import { type GeneratedQuery, generateQuery, probeRequests } from "./queries.ts";
 import { print, simplifications } from "./query-tree.ts";
 import { type Observed, SETUPS, type Subject, startReference } from "./setups.ts";
 import { Testbed } from "./testbed.ts";
@@ -12,6 +12,8 @@ export interface RunOptions {
   readonly setups: readonly string[];
   /** How many of the setups get each query, in rotation; all by default. */
   readonly fanout?: number | undefined;
+  /** A setup that gets every query, beside those in rotation. */
+  readonly always?: string | undefined;
   /** Another checkout to run as the reference. */
   readonly reference?: string | undefined;
   /** Asked in place of generated queries. */
@@ -43,8 +45,7 @@ interface RunningSetup {
 }
 
 const CONCURRENT_QUERIES = 4;
-/** A shorter run may miss a path by chance. */
-const EVIDENCE_MIN_QUERIES = 200;
+const PROBE_ATTEMPTS = 30;
 
 export async function runDifferential(options: RunOptions): Promise<Report> {
   const testbed = new Testbed(generateData(options.seed), options.seed, options.clusterPort);
@@ -69,7 +70,9 @@ async function compareAll(
   options: RunOptions,
 ): Promise<Report> {
   const { count, maxFailures, request: given } = options;
-  const fanout = Math.min(options.fanout ?? setups.length, setups.length);
+  const fixed = setups.filter(({ name }) => name === options.always);
+  const rotating = setups.filter(({ name }) => name !== options.always);
+  const fanout = Math.min(options.fanout ?? rotating.length, rotating.length);
   const report: Report = {
     failures: [],
     outcomes: { results: 0, empty: 0, errors: 0 },
@@ -87,10 +90,10 @@ async function compareAll(
     report.outcomes[expected.error ? "errors" : expected.rows.length > 0 ? "results" : "empty"]++;
     const chosen = Array.from(
       { length: fanout },
-      (_, offset) => setups[(index * fanout + offset) % setups.length]!,
+      (_, offset) => rotating[(index * fanout + offset) % rotating.length]!,
     );
     const differing: { setup: RunningSetup; found: string }[] = [];
-    for (const setup of chosen) {
+    for (const setup of [...fixed, ...chosen]) {
       const found = await check(setup, generated.request, expected);
       if (found !== undefined) differing.push({ setup, found });
     }
@@ -104,6 +107,14 @@ async function compareAll(
       `query ${index} differs in ${names}\n${shrunk.request.query}\n${shrunk.found}\n${reproduction(options, setup.name, shrunk.request)}`,
     );
   };
+  const probes = await Promise.all(
+    probeRequests(data).map(async (request) => ({
+      request,
+      expected: await askServer(reference, request),
+    })),
+  );
+  for (const problem of await Promise.all(setups.map((setup) => probe(setup, probes, options))))
+    if (problem !== undefined) fail(problem);
   let next = 0;
   const lane = async () => {
     while (next < count && report.failures.length < maxFailures) {
@@ -115,11 +126,28 @@ async function compareAll(
   for (const { name, subject, observed, compared, ms } of setups) {
     const evidence = (await subject.evidence?.(observed)) ?? {};
     report.setups.push({ name, compared, ms, evidence });
-    if (given || (next * fanout) / setups.length < EVIDENCE_MIN_QUERIES) continue;
-    for (const [what, times] of Object.entries(evidence))
-      if (times === 0) fail(`${name} did not take the path that it tests: "${what}" is 0`);
   }
   return report;
+}
+
+/** Waits until a setup takes the paths that it tests: a server may still be indexing. Describes what is wrong otherwise. */
+async function probe(
+  setup: RunningSetup,
+  probes: readonly { request: Request; expected: Answer }[],
+  options: RunOptions,
+): Promise<string | undefined> {
+  for (let attempt = 1; ; attempt++) {
+    for (const { request, expected } of probes) {
+      const found = await check(setup, request, expected);
+      if (found !== undefined)
+        return `a probe differs in ${setup.name}\n${found}\n${reproduction(options, setup.name, request)}`;
+    }
+    const evidence = (await setup.subject.evidence?.(setup.observed)) ?? {};
+    if (!Object.values(evidence).includes(0)) return undefined;
+    if (attempt === PROBE_ATTEMPTS)
+      return `${setup.name} does not take the paths that it tests: ${JSON.stringify(evidence)}`;
+    await Bun.sleep(1000);
+  }
 }
 
 async function check(
