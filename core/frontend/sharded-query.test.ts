@@ -1,11 +1,12 @@
 /** A query that is asked of several queriers, of each for some streams, has the answer that one querier gives. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { rounds } from "../../fixtures/rounds.ts";
 import { END, given, range, resultOf, START } from "../../fixtures/http/frontend.ts";
 import type { QueryResult } from "../model/result.ts";
 import { Random } from "../sim/random.ts";
 
-const SEEDS = 30;
+const SEEDS = rounds(30);
 const SELECTORS = ['{cluster="myeks"}', '{namespace="shop"}', '{app=~"auth|checkout|gateway"}'];
 const STAGES = [
   ...["", '|= "a"', '!= "info"', "| logfmt", "| json", '| logfmt | level="info"'],

@@ -9,6 +9,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { rounds } from "../../fixtures/rounds.ts";
 import {
   bucketOver,
   copyOf,
@@ -27,7 +28,7 @@ import type { MemoryObjectStore } from "../sim/store.ts";
 import type { Finding } from "./finding.ts";
 import { verifyBucket } from "./verify.ts";
 
-const ROUNDS = Number(globalThis.process?.env["LOKITS_FLIPS"] ?? 30);
+const ROUNDS = Number(globalThis.process?.env["LOKITS_FLIPS"] ?? rounds(30));
 const SEED = 20231028;
 const TENANTS = ["team-a", "team-b"];
 const BUCKETS: readonly [SchemaVersion, EncodingName][] = [

@@ -138,6 +138,7 @@ async function probe(
 ): Promise<string | undefined> {
   for (let attempt = 1; ; attempt++) {
     for (const { request, expected } of probes) {
+      if (expected.rows.length === 0) return `the reference has no result for ${request.query}`;
       const found = await check(setup, request, expected);
       if (found !== undefined)
         return `a probe differs in ${setup.name}\n${found}\n${reproduction(options, setup.name, request)}`;
