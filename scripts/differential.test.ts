@@ -4,14 +4,16 @@ import { test } from "node:test";
 import { rounds } from "../fixtures/rounds.ts";
 import { type Answer, difference } from "./differential/answers.ts";
 import { runDifferential } from "./differential/run.ts";
-import { SETUPS } from "./differential/setups.ts";
 
-test("every setup gives the answers of a plain scan", { timeout: 900_000 }, async () => {
+/** Those that need a bucket of their own take longer to prepare; `.ci/run` runs them. */
+const SETUPS = ["indexed", "threads", "unflushed", "damaged", "cluster", "frontend", "library"];
+
+test("every read path gives the answers of a plain scan", { timeout: 900_000 }, async () => {
   const count = rounds(400);
   const { failures, outcomes } = await runDifferential({
     seed: 1,
     count,
-    setups: Object.keys(SETUPS),
+    setups: SETUPS,
     always: "indexed",
     fanout: 1,
     maxFailures: 3,

@@ -88,9 +88,11 @@ async function compareAll(
       : generateQuery(data, seed, index);
     const expected = await askServer(reference, generated.request);
     report.outcomes[expected.error ? "errors" : expected.rows.length > 0 ? "results" : "empty"]++;
+    // The kind of a query follows from its index, so the rotation shifts each round to give every setup all kinds.
+    const first = index * fanout + Math.floor(index / (4 * rotating.length));
     const chosen = Array.from(
       { length: fanout },
-      (_, offset) => rotating[(index * fanout + offset) % rotating.length]!,
+      (_, offset) => rotating[(first + offset) % rotating.length]!,
     );
     const differing: { setup: RunningSetup; found: string }[] = [];
     for (const setup of [...fixed, ...chosen]) {

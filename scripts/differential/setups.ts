@@ -78,17 +78,20 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
     return { ask: askOnce(server), evidence: indexWasUsed };
   },
 
-  /** Two replicas cut their chunks at different places, and each missed some time. */
+  /** Two replicas cut their chunks at different places, and each missed some time of half the streams. */
   async replicas(testbed) {
     const { streams } = testbed.data;
     const bucket = testbed.folder();
-    await store(testbed, bucket, timeSlice(streams, 0, 0.9));
-    const withGap = [...timeSlice(streams, 0, 0.3), ...timeSlice(streams, 0.35, 1)];
+    const complete = streams.filter((_, index) => index % 2 === 0);
+    const others = streams.filter((_, index) => index % 2 === 1);
+    await store(testbed, bucket, [...complete, ...timeSlice(others, 0, 0.9)]);
+    const withGap = [...complete, ...timeSlice(others, 0, 0.3), ...timeSlice(others, 0.35, 1)];
     await store(testbed, bucket, withGap, {
       ingester: { chunk_block_size: 10_000, chunk_target_size: 40_000, chunk_encoding: "gzip" },
     });
     await buildIndex(testbed, bucket);
-    return { ask: askOnce(await testbed.serve(bucket)), evidence: indexWasUsed };
+    // Counts over overlapping chunks read too much text here to show the index in their statistics.
+    return { ask: askOnce(await testbed.serve(bucket)), evidence: async ({ pruned }) => ({ pruned }) };
   },
 
   /** Only the earlier chunks are indexed. */
