@@ -17,7 +17,7 @@ import { consulKeyValue } from "./consul.ts";
 
 const key = "collectors/ring";
 const timeoutMs = 60_000;
-/** A ring with `ingester-0`, as Loki encodes it (spec wire §9). */
+/** A ring with `ingester-0`, as Loki encodes it. */
 const LOKIS = Buffer.from(
   "39500a370a0a696e6765737465722d3012290a0d31302e01027c313a393039351080e2cfaa06320801ac02ffffffff0f3a027a3140ffe1cfaa06",
   "hex",

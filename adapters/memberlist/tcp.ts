@@ -1,5 +1,5 @@
 /**
- * The transport of dskit, which Loki's members speak: TCP alone, a connection for each packet (spec wire §7).
+ * The transport of dskit, which Loki's members speak: TCP alone, a connection for each packet.
  *
  *   packet   01 | size u8, address of the sender | packet | MD5 of it, 16
  *   stream   02 | both ways

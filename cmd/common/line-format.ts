@@ -1,5 +1,5 @@
 /**
- * Formats log lines for printing (spec logcli §3): what labels all lines of a batch share is left out of each
+ * Formats log lines for printing: what labels all lines of a batch share is left out of each
  * and said once, the rest is padded to one width. Raw and JSON lines are for programs: these have a
  * line's labels whole, whatever lines stand beside it.
  */

@@ -1,6 +1,6 @@
 /**
  * Reads a line's time from one of its fields: `--timestamp-field` and `--timestamp-format`. Lines are
- * JSON objects or logfmt; formats have the names that promtail gives them (spec promtail §6), or are Go
+ * JSON objects or logfmt; formats have the names that promtail gives them, or are Go
  * layouts such as `2006-01-02 15:04:05.000`.
  */
 import { parseRfc3339 } from "../../core/golang/rfc3339.ts";

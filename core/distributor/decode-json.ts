@@ -1,6 +1,5 @@
 /**
- * Reads a push in JSON into columns: `{"streams":[{"stream":{…},"values":[["<ns>","line",{…}],…]}]}`
- * (spec http-api §3.1), and the older `{"labels":"{…}","entries":[{"ts":"…","line":"…"}]}`. Lines stay in
+ * Reads a push in JSON into columns: `{"streams":[{"stream":{…},"values":[["<ns>","line",{…}],…]}]}`, and the older `{"labels":"{…}","entries":[{"ts":"…","line":"…"}]}`. Lines stay in
  * the body, unescaped in place. What Loki's decoders let pass, passes: unknown members, a fourth
  * element, a missing line, values of labels that are no strings.
  */

@@ -1,6 +1,6 @@
 /**
  * Loki 3's `detected_level`: structured metadata that says how bad a line is, from the labels, the
- * metadata or the line itself (spec logql §15).
+ * metadata or the line itself.
  */
 import type { Steps } from "../concurrency/steps.ts";
 import { labelValue } from "../labels/labels.ts";

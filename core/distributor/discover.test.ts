@@ -1,4 +1,4 @@
-/** What Loki 3 adds to a push: `service_name` and `detected_level` (spec logql §15). */
+/** What Loki 3 adds to a push: `service_name` and `detected_level`. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

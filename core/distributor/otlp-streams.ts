@@ -1,6 +1,6 @@
 /**
  * Builds streams of what an OTLP body has: resource, scope, record, in this order. Attributes go where
- * the tenant's rules send them (spec http-api §3.6); lines are copied into one text. Of a name that stands in
+ * the tenant's rules send them; lines are copied into one text. Of a name that stands in
  * several places queries of Loki find the scope's value, else the resource's, else the record's: so here.
  */
 

@@ -1,6 +1,6 @@
 /**
  * LZW as memberlist packs messages: codes from the lowest bit on, 9 to 12 bits wide, 256 starts the dictionary anew and
- * 257 ends the text (spec wire §8.3). The algorithm is that of GIF; the same input gives the same bytes as Go's.
+ * 257 ends the text. The algorithm is that of GIF; the same input gives the same bytes as Go's.
  */
 import { ByteWriter } from "../bytes/writer.ts";
 import { Corrupt, TooLarge } from "../model/errors.ts";

@@ -1,6 +1,6 @@
 /**
  * MessagePack as memberlist writes it: maps whose keys stand in order, texts and bytes alike in the old `raw`
- * form, numbers as short as they go (spec wire §8.2). What newer writers use is read too.
+ * form, numbers as short as they go. What newer writers use is read too.
  */
 import { compareText, fromUtf8, utf8 } from "../bytes/text.ts";
 import type { ByteWriter } from "../bytes/writer.ts";

@@ -1,5 +1,5 @@
 /**
- * Messages on their way, from the inside out (spec wire §8.3):
+ * Messages on their way, from the inside out:
  *
  *   message, or compound 07 count sizes bodies
  *     compress 09 {Algo, Buf}      when that is shorter

@@ -1,6 +1,6 @@
 /**
  * The message in which two members tell each other all they know: a head, the members, and the state of whatever is
- * built on memberlist (spec wire §8.4).
+ * built on memberlist.
  */
 
 import { ByteWriter } from "../bytes/writer.ts";

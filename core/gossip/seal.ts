@@ -1,5 +1,5 @@
 /**
- * What keeps strangers out: the label of the cluster, which goes before everything, and encryption (spec wire §8.3).
+ * What keeps strangers out: the label of the cluster, which goes before everything, and encryption.
  *
  *   packet   F4 size label | encrypted payload
  *   stream   F4 size label | 0A size u32 encrypted payload

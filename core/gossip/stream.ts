@@ -1,4 +1,4 @@
-/** Messages in conversations: all that two members know, one way and the other (spec wire §8.4). */
+/** Messages in conversations: all that two members know, one way and the other. */
 
 import { ByteWriter } from "../bytes/writer.ts";
 import { Corrupt, Unavailable } from "../model/errors.ts";

@@ -1,4 +1,4 @@
-/** What Grafana asks to offer labels and fields: `detected_labels`, `detected_fields` and a field's values (spec http-api §4.7). */
+/** What Grafana asks to offer labels and fields: `detected_labels`, `detected_fields` and a field's values. */
 
 import { portableSearch } from "../bytes/search.ts";
 import { compareText } from "../bytes/text.ts";

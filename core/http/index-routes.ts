@@ -1,4 +1,4 @@
-/** What the index alone can tell: how much there is of a selection (spec http-api §4.5, §4.6). */
+/** What the index alone can tell: how much there is of a selection. */
 import { parseSelector } from "../logql/syntax/parse.ts";
 import { BadRequest } from "../model/errors.ts";
 import { NS_PER_MS } from "../model/time.ts";

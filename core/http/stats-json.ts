@@ -1,4 +1,4 @@
-/** The `stats` of an answer, with all keys and in the order of Loki 2.9.1 (spec query-evaluation §9.1). */
+/** The `stats` of an answer, with all keys and in the order of Loki 2.9.1. */
 import { formatFloat } from "../golang/float.ts";
 import type { QueryStats } from "../ports/query-service.ts";
 import { warningsMember } from "./warnings.ts";

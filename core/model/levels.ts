@@ -1,4 +1,4 @@
-/** The levels that a line of a log may have, and the words that name them (spec logql §15, detected_level). */
+/** The levels that a line of a log may have, and the words that name them. */
 
 /** The metadata in which Loki 3 keeps the level of a line. */
 export const DETECTED_LEVEL = "detected_level";

@@ -1,4 +1,4 @@
-/** Types of detected fields (spec http-api §4.7). */
+/** Types of detected fields. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type FieldType, joinTypes, offeredValue, typeOfValue } from "./field-type.ts";

@@ -1,4 +1,4 @@
-/** A ring as members tell it each other: with those who have left, so that nobody brings them back (spec wire §2.21). */
+/** A ring as members tell it each other: with those who have left, so that nobody brings them back. */
 import { ByteCursor } from "../bytes/cursor.ts";
 import { ProtoReader, ProtoWriter } from "../bytes/proto.ts";
 import { ByteWriter } from "../bytes/writer.ts";

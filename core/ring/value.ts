@@ -1,4 +1,4 @@
-/** A ring as the value of a key, in every kind of store: its protobuf as one block of snappy (spec wire §5.2). */
+/** A ring as the value of a key, in every kind of store: its protobuf as one block of snappy. */
 import { ProtoWriter } from "../bytes/proto.ts";
 import { snappyDecodeBlock, snappyEncodeBlock } from "../compress/snappy.ts";
 import type { RingInstance, RingMembers } from "../ports/ring.ts";
