@@ -1,8 +1,8 @@
 /** A query that is asked of several queriers, of each for some streams, has the answer that one querier gives. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { rounds } from "../../fixtures/rounds.ts";
 import { END, given, range, resultOf, START } from "../../fixtures/http/frontend.ts";
+import { rounds } from "../../fixtures/rounds.ts";
 import type { QueryResult } from "../model/result.ts";
 import { Random } from "../sim/random.ts";
 

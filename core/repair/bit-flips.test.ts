@@ -9,7 +9,6 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { rounds } from "../../fixtures/rounds.ts";
 import {
   bucketOver,
   copyOf,
@@ -17,6 +16,7 @@ import {
   smallBucket,
   WRITTEN_MS,
 } from "../../fixtures/repair/small-bucket.ts";
+import { rounds } from "../../fixtures/rounds.ts";
 import { portableCodecs } from "../compress/table.ts";
 import { Corrupt } from "../model/errors.ts";
 import type { SchemaVersion } from "../model/schema.ts";

@@ -90,8 +90,11 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
       ingester: { chunk_block_size: 10_000, chunk_target_size: 40_000, chunk_encoding: "gzip" },
     });
     await buildIndex(testbed, bucket);
-    // Counts over overlapping chunks read too much text here to show the index in their statistics.
-    return { ask: askOnce(await testbed.serve(bucket)), evidence: async ({ pruned }) => ({ pruned }) };
+    // With two copies in small chunks, the counting probe reads too much text to show the index.
+    return {
+      ask: askOnce(await testbed.serve(bucket)),
+      evidence: async ({ pruned }) => ({ pruned }),
+    };
   },
 
   /** Only the earlier chunks are indexed. */
