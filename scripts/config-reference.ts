@@ -1,8 +1,11 @@
-/** Writes core/config/REFERENCE.md. A test says when it has to be run again. */
+/** Writes the settings reference in docs/reference/. A test fails when it is out of date. */
 import { writeFileSync } from "node:fs";
-import { join, resolve } from "node:path";
-import { referencePage } from "../core/config/reference.ts";
+import { resolve } from "node:path";
+import { ignoredPage, referencePage } from "../core/config/reference.ts";
 
-const file = join(resolve(import.meta.dirname, ".."), "core/config/REFERENCE.md");
-writeFileSync(file, referencePage());
-console.log(`wrote ${file}`);
+const pages = { "settings.md": referencePage(), "ignored-settings.md": ignoredPage() };
+for (const [name, text] of Object.entries(pages)) {
+  const file = resolve(import.meta.dirname, "../docs/reference", name);
+  writeFileSync(file, text);
+  console.log(`wrote ${file}`);
+}

@@ -412,7 +412,7 @@ test("blocks without effect give one warning each", async () => {
     warnings.filter((warning) => warning.includes("no effect")),
     [
       "storage_config.bigtable has no effect: lokits has no such index store, only tsdb and boltdb-shipper",
-      "ui has no effect: lokits has no such part",
+      "ui has no effect: lokits has no such component",
     ],
   );
 });

@@ -1,26 +1,53 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { FLAGS, KEYS } from "./keys.ts";
-import { flagsPage, referencePage } from "./reference.ts";
+import { DESCRIPTIONS, descriptionKey } from "./descriptions.ts";
+import { FLAGS } from "./keys.ts";
+import {
+  allSettings,
+  describe,
+  flagsPage,
+  ignoredPage,
+  ignoredReason,
+  referencePage,
+} from "./reference.ts";
 
-test("REFERENCE.md is what the tables say; scripts/config-reference.ts writes it anew", () => {
-  const written = readFileSync(new URL("REFERENCE.md", import.meta.url), "utf8");
-  assert.equal(written, referencePage());
+const written = (name: string) =>
+  readFileSync(new URL(`../../docs/reference/${name}.md`, import.meta.url), "utf8");
+const settings = allSettings();
+const effective = settings.filter((key) => ignoredReason(key) === undefined);
+
+test("the settings reference is up to date: run scripts/config-reference.ts", () => {
+  assert.equal(written("settings"), referencePage());
+  assert.equal(written("ignored-settings"), ignoredPage());
 });
 
-test("referencePage() has a row for each key", () => {
-  const rows = referencePage().split("\n");
-  for (const { path } of KEYS.values()) {
-    const name = path.includes(".") ? path.slice(path.indexOf(".") + 1) : path;
-    assert.ok(
-      rows.some((row) => row.startsWith(`- \`${name}\`: `)),
-      path,
-    );
+test("every setting with an effect has a description, and every description is used", () => {
+  assert.deepEqual(
+    effective.filter((key) => describe(key) === "").map(({ path }) => path),
+    [],
+  );
+  const used = new Set(effective.map(({ path }) => descriptionKey(path)));
+  assert.deepEqual(
+    Object.keys(DESCRIPTIONS).filter((name) => !used.has(name)),
+    [],
+  );
+});
+
+test("every setting is on exactly one of the two pages", () => {
+  const described = new Set(written("settings").match(/(?<=^- `)[^`]+/gm));
+  const ignored = [...written("ignored-settings").matchAll(/`([^`{]*)(?:\{(.*?)\})?`/g)].flatMap(
+    ([, parent, names]) => names?.split(", ").map((name) => parent + name) ?? parent!.split(", "),
+  );
+  const blocks = ignored.filter((name) => name.endsWith(".*")).map((name) => name.slice(0, -1));
+  for (const { path } of settings) {
+    const isIgnored = ignored.includes(path) || blocks.some((block) => path.startsWith(block));
+    assert.notEqual(described.has(path), isIgnored, path);
   }
 });
 
 test("flagsPage() names every flag", () => {
   const page = flagsPage();
   for (const flag of FLAGS.keys()) assert.ok(page.includes(`  -${flag} `), flag);
+  assert.match(page, /\n {2}-server\.http-listen-port integer\n {4}\tHTTP port/);
 });

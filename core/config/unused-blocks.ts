@@ -13,7 +13,7 @@ export const UNUSED: readonly UnusedBlock[] = [
   },
   {
     paths: ["use_buffered_logger", "use_sync_logger"],
-    why: "each line of the log is written when it happens",
+    why: "the log is not buffered",
   },
   { paths: ["metrics_namespace"], why: "metrics are called loki_… and lokits_…" },
   {
@@ -22,15 +22,15 @@ export const UNUSED: readonly UnusedBlock[] = [
       ...["listen_port", "listen_address", "tls_config", "server_max_recv_msg_size"],
       ...["server_max_send_msg_size", "server_max_concurrent_streams"],
     ].map((name) => `server.grpc_${name}`),
-    why: "connections between processes are kept as gRPC keeps them by itself",
+    why: "gRPC connections use the library's defaults",
   },
   {
     paths: ["server.report_grpc_codes_in_instrumentation_label_enabled"],
-    why: "this release listens for HTTP only",
+    why: "the status labels of gRPC metrics are not configurable",
   },
   {
     paths: ["server.register_instrumentation"],
-    why: "/metrics is always there; auth.open_paths says who needs no sign-in for it",
+    why: "/metrics is always served; auth.open_paths controls access to it",
   },
   {
     paths: [
@@ -49,7 +49,7 @@ export const UNUSED: readonly UnusedBlock[] = [
       "server.cluster_validation.additional_labels",
       "server.cluster_validation.http",
     ],
-    why: "requests do not say what cluster they are for; auth keeps strangers out",
+    why: "requests carry no cluster label; use auth and cluster_auth",
   },
   {
     paths: ["internal_server"],
@@ -66,14 +66,14 @@ export const UNUSED: readonly UnusedBlock[] = [
       ...["ingester_writes_enabled", "ingest_limits_enabled", "ingest_limits_dry_run_enabled"],
       "dataobj_tee",
     ].map((name) => `distributor.${name}`),
-    why: "lines go to the ingester of this process, and nowhere else",
+    why: "distributors write directly to ingesters",
   },
   {
     paths: [
       ...["per_request_limits_enabled", "query_partition_ingesters"],
       ...["engine.max_look_back_period", "engine.max_count_min_sketch_heap_size"],
     ].map((name) => `querier.${name}`),
-    why: "the querier has no such part; bounds of queries are in limits_config",
+    why: "the querier has no such feature; query limits are in limits_config",
   },
   {
     paths: ["ingester.flush_op_timeout", "ingester.flush_op_backoff"],
@@ -107,7 +107,7 @@ export const UNUSED: readonly UnusedBlock[] = [
       `${block}.hedging`,
       `${block}.congestion_control`,
     ]),
-    why: "an object is asked for once at a time, and again when that fails",
+    why: "requests to the store are retried, not hedged",
   },
   {
     paths: ["storage_config.disable_broad_index_queries", "storage_config.max_chunk_batch_size"],
@@ -135,7 +135,7 @@ export const UNUSED: readonly UnusedBlock[] = [
   },
   {
     paths: ["compactor.deletion_mode"],
-    why: "limits_config.deletion_mode says it, of each tenant",
+    why: "use limits_config.deletion_mode",
   },
   {
     paths: ["compactor.backup_delete_request_store_db_type"],
@@ -155,6 +155,6 @@ export const UNUSED: readonly UnusedBlock[] = [
     ].map((name) => `ruler.${name}`),
     why: "the ruler needs no such setting here",
   },
-  { paths: ["analytics"], why: "lokits reports nothing to anybody" },
+  { paths: ["analytics"], why: "lokits sends no usage reports" },
   { paths: ["common.scratch_path"], why: "no part of lokits needs one" },
 ];

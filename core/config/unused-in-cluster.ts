@@ -52,7 +52,7 @@ export const UNUSED_IN_CLUSTER: readonly UnusedBlock[] = [
       ...["tls_cipher_suites", "tls_min_version", "connect_timeout", "cluster_validation"],
       ...["connect_backoff_base_delay", "connect_backoff_max_delay"],
     ].map((name) => `ingester_client.grpc_client_config.${name}`),
-    why: "calls to ingesters wait and try again as gRPC does by itself",
+    why: "calls to ingesters use gRPC's default backoff",
   },
   {
     paths: [
@@ -103,7 +103,7 @@ export const UNUSED_IN_CLUSTER: readonly UnusedBlock[] = [
         CLIENT_KEYS.map((key) => `${block}.grpc_client_config.${key}`),
       ),
     ],
-    why: "queries need no such setting on their way",
+    why: "query scheduling needs no such setting",
   },
   {
     paths: [
@@ -120,6 +120,6 @@ export const UNUSED_IN_CLUSTER: readonly UnusedBlock[] = [
       ]),
       ...CLIENT_KEYS.map((key) => `compactor_grpc_client.${key}`),
     ],
-    why: "index gateways and the compactor are asked without it",
+    why: "calls to index gateways and the compactor do not use it",
   },
 ];

@@ -81,5 +81,5 @@ test("defaults that are written down ask for nothing, but for reports", async ()
   const readFile = async () => SCHEMA;
   const { text } = await loadConfig({ args: ["-config.file=x"], readFile, env: {} });
   const warnings = (await warningsOf(text("defaults"))).map((warning) => warning.split(": ")[1]);
-  assert.deepEqual(warnings, ["lokits reports nothing to anybody"]);
+  assert.deepEqual(warnings, ["lokits sends no usage reports"]);
 });

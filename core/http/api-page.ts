@@ -1,4 +1,4 @@
-/** The API as a page for people, `core/http/API.md`, from the same routes as `/openapi.json`. */
+/** The API as a page for people, `docs/reference/api.md`, from the same routes as `/openapi.json`. */
 import { methodsOf, templateOf } from "./openapi.ts";
 import { accessOf, type ParameterDoc, type Route, type RouteDoc } from "./route.ts";
 

@@ -144,6 +144,9 @@ test("/openapi.json is the description, under the prefix", async () => {
   assert.deepEqual(Object.keys(served.paths).sort(), Object.keys(document.paths).sort());
 });
 
-test("API.md is up to date: run scripts/api-reference.ts", () => {
-  assert.equal(readFileSync(new URL("API.md", import.meta.url), "utf8"), apiPage(everyRoute()));
+test("the API reference is up to date: run scripts/api-reference.ts", () => {
+  assert.equal(
+    readFileSync(new URL("../../docs/reference/api.md", import.meta.url), "utf8"),
+    apiPage(everyRoute()),
+  );
 });

@@ -1,4 +1,4 @@
-/** A route: its path and handlers, who may ask, and what `/openapi.json` and API.md tell of it. */
+/** A route: its path and handlers, who may ask, and what `/openapi.json` and the API reference tell of it. */
 import type { Access } from "../auth/grants.ts";
 
 export type Method = "GET" | "POST" | "PUT" | "DELETE";

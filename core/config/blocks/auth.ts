@@ -5,61 +5,75 @@ const ANY = "tenants by id, `*` for all";
 
 /** What a credential may do. */
 const GRANTS: readonly Row[] = [
-  ["read", "strings", [], "", { ours: `may be read; ${ANY}` }],
-  ["write", "strings", [], "", { ours: `may be written to; ${ANY}` }],
+  ["read", "strings", [], "", { ours: `read permission: ${ANY}` }],
+  ["write", "strings", [], "", { ours: `write permission: ${ANY}` }],
   [
     "admin",
     "strings",
     [],
     "",
-    { ours: `deletes and rules; ${ANY}, which opens the routes of the process as well` },
+    {
+      ours: `permission to change rules and delete requests: ${ANY}, which also allows operator routes`,
+    },
   ],
   [
     "default_tenant",
     "string",
     "",
     "",
-    { ours: "meant by requests without X-Scope-OrgID; else the only tenant that is named" },
+    { ours: "tenant of requests without `X-Scope-OrgID`; by default the only tenant listed" },
   ],
 ];
 
 const USER: readonly Row[] = [
-  ["name", "string", "", "", { ours: "of basic authentication" }],
-  ["password_hash", "secret", "", "", { ours: "bcrypt or argon2, never the password" }],
+  ["name", "string", "", "", { ours: "user name" }],
+  [
+    "password_hash",
+    "secret",
+    "",
+    "",
+    { ours: "a bcrypt or argon2 hash, from `lokits hash-password`" },
+  ],
   ["password_hash_file", "string", "", "", { ours: "a file with the hash" }],
   ...GRANTS,
 ];
 
 const TOKEN: readonly Row[] = [
-  ["name", "string", "", "", { ours: "for the log" }],
+  ["name", "string", "", "", { ours: "identifies the caller in the server's log" }],
   ["sha256", "secret", "", "", { ours: "the bearer token's SHA-256 in hex" }],
   ["token_file", "string", "", "", { ours: "a file with the token itself" }],
   ...GRANTS,
 ];
 
 const CERTIFICATE: readonly Row[] = [
-  ["name", "string", "", "", { ours: "for the log" }],
-  ["common_name", "string", "", "", { ours: "of the certificate's subject" }],
+  ["name", "string", "", "", { ours: "identifies the caller in the server's log" }],
+  ["common_name", "string", "", "", { ours: "common name of the certificate's subject" }],
   [
     "alt_name",
     "string",
     "",
     "",
-    { ours: "one of the names beside it, as in `DNS:host`, `URI:spiffe://…`, `email:…`, `IP:…`" },
+    { ours: "a subject alternative name, such as `DNS:host`, `URI:spiffe://…`, `email:…`, `IP:…`" },
   ],
   ["sha256", "string", "", "", { ours: "the certificate's fingerprint, as openssl prints it" }],
   ...GRANTS,
 ];
 
 const JWT: readonly Row[] = [
-  ["issuer", "string", "", "auth.jwt.issuer", { ours: "the claim `iss`; keys are found by it" }],
-  ["audience", "strings", [], "auth.jwt.audience", { ours: "one of them in the claim `aud`" }],
+  [
+    "issuer",
+    "string",
+    "",
+    "auth.jwt.issuer",
+    { ours: "required `iss` claim; also used to discover the signing keys" },
+  ],
+  ["audience", "strings", [], "auth.jwt.audience", { ours: "accepted values of the `aud` claim" }],
   [
     "jwks_url",
     "url",
     "",
     "auth.jwt.jwks-url",
-    { ours: "where the keys are; else what the issuer's OpenID configuration names" },
+    { ours: "URL of the signing keys; by default from the issuer's OpenID configuration" },
   ],
   ["jwks_file", "string", "", "auth.jwt.jwks-file", { ours: "the keys as a JWKS file" }],
   ["public_key_file", "string", "", "auth.jwt.public-key-file", { ours: "one key in PEM" }],
@@ -68,20 +82,52 @@ const JWT: readonly Row[] = [
     "strings",
     ["RS256", "ES256", "EdDSA"],
     "auth.jwt.algorithms",
-    { ours: "that are believed" },
+    { ours: "accepted signature algorithms" },
   ],
-  ["clock_skew", "duration", "30s", "auth.jwt.clock-skew", { ours: "of `exp` and `nbf`" }],
-  ["name_claim", "string", "sub", "auth.jwt.name-claim", { ours: "for the log" }],
+  [
+    "clock_skew",
+    "duration",
+    "30s",
+    "auth.jwt.clock-skew",
+    { ours: "tolerance when checking `exp` and `nbf`" },
+  ],
+  [
+    "name_claim",
+    "string",
+    "sub",
+    "auth.jwt.name-claim",
+    { ours: "identifies the caller in the server's log" },
+  ],
   [
     "tenants_claim",
     "string",
     "tenants",
     "auth.jwt.tenants-claim",
-    { ours: "tenants that may be read and written: a list, or words of one text" },
+    {
+      ours: "claim that lists tenants with read and write permission, as an array or separated by spaces",
+    },
   ],
-  ["read_claim", "string", "", "auth.jwt.read-claim", { ours: "tenants that may be read" }],
-  ["write_claim", "string", "", "auth.jwt.write-claim", { ours: "tenants that may be written" }],
-  ["admin_claim", "string", "", "auth.jwt.admin-claim", { ours: "tenants to administer" }],
+  [
+    "read_claim",
+    "string",
+    "",
+    "auth.jwt.read-claim",
+    { ours: "claim that lists tenants with read permission" },
+  ],
+  [
+    "write_claim",
+    "string",
+    "",
+    "auth.jwt.write-claim",
+    { ours: "claim that lists tenants with write permission" },
+  ],
+  [
+    "admin_claim",
+    "string",
+    "",
+    "auth.jwt.admin-claim",
+    { ours: "claim that lists tenants with admin permission" },
+  ],
   ...GRANTS,
 ];
 
@@ -92,17 +138,25 @@ export const AUTH: readonly Row[] = [
     "strings",
     ["/ready", "/metrics", "/services", "/loki/api/v1/status/buildinfo"],
     "auth.open-paths",
-    { ours: "pages that need no sign-in" },
+    { ours: "paths that need no authentication" },
   ],
   [
     "failures_max",
     "int",
     "10",
     "auth.failures-max",
-    { ours: "failed sign-ins of an address in the window, then 429; 0 for no end" },
+    {
+      ours: "failed attempts from one address within `failures_window` before it gets 429; 0 for no limit",
+    },
   ],
-  ["failures_window", "duration", "1m", "auth.failures-window", { ours: "see failures_max" }],
-  ["users", { list: USER }, undefined, "", { ours: "basic authentication" }],
+  [
+    "failures_window",
+    "duration",
+    "1m",
+    "auth.failures-window",
+    { ours: "period in which failed attempts are counted" },
+  ],
+  ["users", { list: USER }, undefined, "", { ours: "users for HTTP basic authentication" }],
   ["tokens", { list: TOKEN }, undefined, "", { ours: "bearer tokens" }],
   ...under("jwt", JWT),
   [
@@ -111,7 +165,7 @@ export const AUTH: readonly Row[] = [
     undefined,
     "",
     {
-      ours: "clients' certificates by one name or by fingerprint; the first entry that fits counts",
+      ours: "client certificates by name or fingerprint; the first match applies",
     },
   ],
   ...under("client_certificate", GRANTS),

@@ -1,7 +1,7 @@
 /** A container of Azure Blob Storage: `storage_config.azure`, `common.storage.azure`. */
 import type { Row } from "../row.ts";
 
-const OWN_BUFFERS = "lokits bounds what is on its way by itself";
+const OWN_BUFFERS = "lokits limits requests in flight itself";
 
 export function azure(flags: string): readonly Row[] {
   const flag = (name: string) => `${flags}azure.${name}`;

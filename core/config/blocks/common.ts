@@ -7,7 +7,7 @@ import { OBJECT_STORE } from "./object-store.ts";
 import { s3 } from "./s3.ts";
 import { BOS } from "./s3-doors.ts";
 
-const NO_CLIENT = "lokits has no client for it; its S3 API is asked as s3";
+const NO_CLIENT = "use the service's S3 API, configured as s3";
 
 export const COMMON: readonly Row[] = [
   ["path_prefix", "string", "", "common.path-prefix"],

@@ -30,7 +30,7 @@ export const COMPACTOR: readonly Row[] = [
     "0",
     "compactor.retention-size",
     {
-      ours: "what the objects of a store may weigh together; over it the oldest days of all tenants go first, 0 for no limit",
+      ours: "size limit of the store; above it the oldest days of all tenants are deleted; 0 for no limit",
     },
   ],
   [
@@ -39,7 +39,7 @@ export const COMPACTOR: readonly Row[] = [
     "false",
     "compactor.retention-confirm",
     {
-      ours: "take rules of retention that keep less than those before; without it they wait, and the log says what they would take",
+      ours: "applies retention rules that are shorter than the previous ones; otherwise they wait, and the log says what they would delete",
     },
   ],
   [
@@ -57,7 +57,7 @@ export const COMPACTOR: readonly Row[] = [
     "0s",
     "compactor.pack-after",
     {
-      ours: "chunks of days that ended so long ago are compressed harder: an eighth smaller for a second of a core each 30 MB of lines; 0 for never",
+      ours: "recompresses the chunks of days that ended this long ago at a higher level; 0 for never",
     },
   ],
   ["delete_request_store", "string", "", "compactor.delete-request-store"],

@@ -41,7 +41,7 @@ export const DISTRIBUTOR: readonly Row[] = [
     "int",
     "10000",
     "distributor.max-inflight-pushes",
-    { ours: "pushes that may be under way at once; what comes then is answered with 503" },
+    { ours: "concurrent pushes; further ones get 503" },
   ],
   [
     "max_inflight_push_bytes",
@@ -49,7 +49,7 @@ export const DISTRIBUTOR: readonly Row[] = [
     "512MB",
     "distributor.max-inflight-push-bytes",
     {
-      ours: "bytes that pushes under way may hold, packed and unpacked; what comes then is answered with 503",
+      ours: "memory for concurrent pushes, compressed and decompressed; further ones get 503",
     },
   ],
   ["max_recv_msg_size", "int", "104857600", "distributor.max-recv-msg-size", { added: true }],

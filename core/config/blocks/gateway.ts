@@ -2,9 +2,39 @@
 import type { Row } from "../row.ts";
 
 export const GATEWAY: readonly Row[] = [
-  ["distributor_url", "string", "", "gateway.distributor-url", { ours: "takes pushes" }],
-  ["query_frontend_url", "string", "", "gateway.query-frontend-url", { ours: "answers queries" }],
-  ["querier_url", "string", "", "gateway.querier-url", { ours: "answers tails" }],
-  ["ruler_url", "string", "", "gateway.ruler-url", { ours: "has rules and alerts" }],
-  ["compactor_url", "string", "", "gateway.compactor-url", { ours: "takes delete requests" }],
+  [
+    "distributor_url",
+    "string",
+    "",
+    "gateway.distributor-url",
+    { ours: "URL to which the gateway forwards pushes" },
+  ],
+  [
+    "query_frontend_url",
+    "string",
+    "",
+    "gateway.query-frontend-url",
+    { ours: "URL to which the gateway forwards queries" },
+  ],
+  [
+    "querier_url",
+    "string",
+    "",
+    "gateway.querier-url",
+    { ours: "URL to which the gateway forwards live tails" },
+  ],
+  [
+    "ruler_url",
+    "string",
+    "",
+    "gateway.ruler-url",
+    { ours: "URL to which the gateway forwards the rules API" },
+  ],
+  [
+    "compactor_url",
+    "string",
+    "",
+    "gateway.compactor-url",
+    { ours: "URL to which the gateway forwards delete requests" },
+  ],
 ];

@@ -1,7 +1,7 @@
 /** A bucket of Google Cloud Storage: `storage_config.gcs`, `common.storage.gcs`. */
 import type { Row } from "../row.ts";
 
-const OWN_CLIENT = "lokits asks by HTTP/1.1 and tries again by its own rules";
+const OWN_CLIENT = "lokits uses HTTP/1.1 and its own retry policy";
 
 export function gcs(flags: string): readonly Row[] {
   return [

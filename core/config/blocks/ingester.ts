@@ -59,7 +59,7 @@ export const INGESTER: readonly Row[] = [
     "commit",
     "ingester.wal-sync",
     {
-      ours: "when a push is answered: after its own fsync (commit), with one in a while (interval), or without (never)",
+      ours: "when the WAL is synced to disk: before each push is acknowledged (`commit`), periodically (`interval`), or `never`",
     },
   ],
   ["wal.flush_on_shutdown", "bool", "false", "ingester.flush-on-shutdown"],

@@ -12,11 +12,11 @@ export const BLOOMS = [
   ...["block_encoding", "prefetch_blocks", "max_block_size", "max_bloom_size"],
 ];
 
-const ONE_QUEUE = "samples wait on the disk and are sent in one line, also after a restart";
-const NO_SHARDS = "shards are as many as tsdb_max_bytes_per_shard makes them";
-const NO_PIECES = "lokits does not cut these questions into pieces";
+const ONE_QUEUE = "samples are queued on disk and sent in order";
+const NO_SHARDS = "tsdb_max_bytes_per_shard determines the number of shards";
+const NO_PIECES = "lokits does not split these queries";
 const NO_PATTERN_STORE = "patterns are found when they are asked for, and not stored";
-const WHOLE_LINES = "a pattern is found of the whole line, also where it is JSON";
+const WHOLE_LINES = "patterns are detected in the whole line, also in JSON";
 const NO_ENGINE_2 = "lokits has one engine";
 
 /** Parts that lokits does not have, by what the names of their keys begin with. */
@@ -31,7 +31,7 @@ const WITHOUT_EFFECT: Readonly<Record<string, string>> = {
   enforce_metric_name: "logs have no metric name",
   policy_override_limits: "limits are those of a tenant, whatever the policy of a stream",
   cardinality_limit: "it is a limit of Loki's indexes before tsdb; see max_query_series",
-  allow_deletes: "deletion_mode says what it said",
+  allow_deletes: "replaced by deletion_mode",
   engine_results_cache_time_bucket_interval: NO_ENGINE_2,
   tsdb_sharding_strategy: NO_SHARDS,
   tsdb_precompute_chunks: NO_SHARDS,
@@ -40,7 +40,7 @@ const WITHOUT_EFFECT: Readonly<Record<string, string>> = {
   recent_metadata_query_window: NO_PIECES,
   split_instant_metric_queries_by_interval: NO_PIECES,
   split_ingester_queries_by_interval: NO_PIECES,
-  index_gateway_max_capacity: "index_gateway_shard_size says how many know a tenant's index",
+  index_gateway_max_capacity: "use index_gateway_shard_size",
   use_owned_stream_count: "all streams in memory count",
   ingestion_partitions_tenant_shard_size: "lokits writes to no Kafka",
   metric_aggregation_enabled: NO_PATTERN_STORE,

@@ -1,9 +1,9 @@
 /** `object_store` of Loki 3.x, the store of `use_thanos_objstore`: below `storage_config` and below `common.storage`. */
 import { ignored, type Row, under } from "../row.ts";
 
-const NO_CLIENT = "lokits has no client for it; its S3 API is asked as s3";
-const HTTP = "connections to S3 are kept and bounded by lokits itself";
-const OLDER = "the client finds it out, or does without";
+const NO_CLIENT = "use the service's S3 API, configured as s3";
+const HTTP = "lokits manages its S3 connection pool itself";
+const OLDER = "the client detects it or does not need it";
 
 const S3: readonly Row[] = [
   ["endpoint", "string", "", ""],
@@ -45,8 +45,8 @@ const FILESYSTEM: readonly Row[] = [["dir", "string", "", ""]];
 const GCS: readonly Row[] = [
   ["bucket_name", "string", "", ""],
   ["service_account", "secret", "", ""],
-  ["chunk_buffer_size", "int", "0", "", { ignored: "lokits bounds what is on its way by itself" }],
-  ["max_retries", "int", "10", "", { ignored: "lokits tries again by its own rules" }],
+  ["chunk_buffer_size", "int", "0", "", { ignored: "lokits limits requests in flight itself" }],
+  ["max_retries", "int", "10", "", { ignored: "lokits has its own retry policy" }],
 ];
 
 const AZURE: readonly Row[] = [

@@ -2,27 +2,35 @@
 import type { Row } from "../row.ts";
 
 const QUERY: readonly Row[] = [
-  ["name", "string", "", "", { ours: "what it finds, in a few words" }],
-  ["query", "string", "", "", { ours: "LogQL" }],
+  ["name", "string", "", "", { ours: "title of the saved query" }],
+  ["query", "string", "", "", { ours: "its LogQL text" }],
 ];
 
 export const PAGE: readonly Row[] = [
-  ["enabled", "bool", "true", "page.enabled", { ours: "browsers that ask for `/` get the page" }],
+  ["enabled", "bool", "true", "page.enabled", { ours: "serves the web UI at `/`" }],
   [
     "ask_above",
     "size",
     "2GB",
     "page.ask-above",
-    { ours: "the page asks before it runs a query that may read more; 0 for never" },
+    {
+      ours: "the web UI asks for confirmation before a query that may read more than this; 0 for never",
+    },
   ],
-  ["queries", { list: QUERY }, [], "", { ours: "offered to everybody on the page" }],
+  [
+    "queries",
+    { list: QUERY },
+    [],
+    "",
+    { ours: "saved queries that the web UI offers to all users" },
+  ],
   [
     "grafana_url",
     "url",
     "",
     "page.grafana-url",
     {
-      ours: "a Grafana that has this server: the page links to it; `?datasource=UID` at its end names the data source",
+      ours: "Grafana URL that the web UI links to; append `?datasource=UID` to select the data source",
     },
   ],
 ];

@@ -20,7 +20,7 @@ export const PATTERN_INGESTER: readonly Row[] = [
     "size",
     "128MB",
     "pattern-ingester.max-memory",
-    { ours: "memory for the patterns of all tenants; those that were seen longest ago make room" },
+    { ours: "memory for the patterns of all tenants; the least recently seen are evicted" },
   ],
   ...[
     "lifecycler",

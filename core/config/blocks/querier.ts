@@ -10,7 +10,7 @@ export const QUERIER: readonly Row[] = [
     "duration",
     "0s",
     "",
-    { removed: true, hidden: true, ignored: "limits_config.query_timeout says it, of each tenant" },
+    { removed: true, hidden: true, ignored: "use limits_config.query_timeout" },
   ],
   ["engine.timeout", "duration", "5m", "querier.engine.timeout", { removed: true }],
   ["engine.max_look_back_period", "duration", "30s", "querier.engine.max-lookback-period"],
@@ -25,7 +25,7 @@ export const QUERIER: readonly Row[] = [
     "0B",
     "querier.max-inflight-query-bytes",
     {
-      ours: "memory that all queries may hold together, 0 for a sixth of what the process may use; a query that others leave none for waits",
+      ours: "memory for all running queries; 0 for a sixth of the memory limit. Further queries wait",
     },
   ],
   [

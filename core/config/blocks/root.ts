@@ -124,7 +124,7 @@ export const ROOT: readonly Row[] = [
   ...under("analytics", ANALYTICS),
   ...under("common", COMMON),
   ...FORMER,
-  ...NOT_HERE.map((name) => ignored(name, "lokits has no such part", { added: true })),
+  ...NOT_HERE.map((name) => ignored(name, "lokits has no such component", { added: true })),
 ];
 
 /** The second listener has the keys of the first, at another place and without flags. */

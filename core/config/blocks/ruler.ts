@@ -109,14 +109,16 @@ export const RULER: readonly Row[] = [
     "bool",
     "false",
     "ruler.storage.local.writable",
-    { ours: "the API may write the files of rules" },
+    { ours: "lets the rules API change the rule files" },
   ],
   [
     "webhook_url",
     "secret",
     "",
     "ruler.webhook-url",
-    { ours: "gets the body that an Alertmanager gets, when an alert begins and when it ends" },
+    {
+      ours: "URL that receives Alertmanager's request body when an alert fires and when it resolves",
+    },
   ],
   [
     "max_text_per_tenant",
@@ -139,14 +141,14 @@ export const RULER: readonly Row[] = [
     "int",
     "0",
     "ruler.sample-lines",
-    { ours: "every alert carries so many of its newest lines" },
+    { ours: "number of recent log lines attached to every alert" },
   ],
   [
     "page_url",
     "url",
     "",
     "ruler.page-url",
-    { ours: "where people reach this server's page: alerts link to their lines there" },
+    { ours: "public URL of the web UI, for links from alerts to their lines" },
   ],
   [
     "allowed_targets",
@@ -160,6 +162,6 @@ export const RULER: readonly Row[] = [
     "int",
     "8",
     "ruler.evaluation.max-concurrent",
-    { ours: "queries of rules at once" },
+    { ours: "concurrent rule queries" },
   ],
 ];

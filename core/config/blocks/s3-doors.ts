@@ -22,14 +22,14 @@ export const ALIBABA: readonly Row[] = [
     "int",
     "30",
     "",
-    { added: true, ignored: "a silent server is left after 30 s" },
+    { added: true, ignored: "requests to an unresponsive server time out after 30 s" },
   ],
   [
     "read_write_timeout_sec",
     "int",
     "60",
     "",
-    { added: true, ignored: "a silent server is left after 30 s" },
+    { added: true, ignored: "requests to an unresponsive server time out after 30 s" },
   ],
 ];
 

@@ -16,7 +16,7 @@ export const SERVER: readonly Row[] = [
     "int",
     "0",
     "server.http-conn-limit",
-    { ignored: "connections are not counted; pushes and queries have bounds of their own" },
+    { ignored: "connections are not limited; pushes and queries have their own limits" },
   ],
   ["grpc_listen_network", "string", "tcp", "server.grpc-listen-network"],
   ["grpc_listen_address", "string", "", "server.grpc-listen-address"],
@@ -79,7 +79,7 @@ export const SERVER: readonly Row[] = [
     "bool",
     "false",
     "server.log-source-ips-enabled",
-    { ignored: "the log has no addresses of clients, but for refused sign-ins" },
+    { ignored: "client addresses are logged only for failed authentication" },
   ],
   ["log_source_ips_header", "string", "", "server.log-source-ips-header"],
   ["log_source_ips_regex", "string", "", "server.log-source-ips-regex"],
@@ -220,7 +220,7 @@ export const SERVER: readonly Row[] = [
     "loopback",
     "server.admin-routes",
     {
-      ours: "who may flush, stop and reconfigure the process: peers on its own machine (loopback), whoever signs in for admin of all tenants (signed-in), or everybody (open)",
+      ours: "who may call operator routes such as `/flush`: the same machine (`loopback`), credentials with `admin` for all tenants (`signed-in`), or anyone (`open`)",
     },
   ],
   [
@@ -228,7 +228,7 @@ export const SERVER: readonly Row[] = [
     "strings",
     [],
     "server.trusted-proxies",
-    { ours: "addresses and networks whose X-Forwarded-For is believed" },
+    { ours: "addresses and networks of proxies whose `X-Forwarded-For` is trusted" },
   ],
   [
     "files_reload_period",
@@ -236,7 +236,7 @@ export const SERVER: readonly Row[] = [
     "10s",
     "server.files-reload-period",
     {
-      ours: "how often the files of http_tls_config and auth are read again, so that they can be changed under a running server; 0 for never",
+      ours: "how often the files of `http_tls_config` and `auth` are reloaded; 0 for never",
     },
   ],
 ];

@@ -9,7 +9,7 @@ import { s3 } from "./s3.ts";
 import { ALIBABA, BOS, COS } from "./s3-doors.ts";
 import { SHIPPERS } from "./shippers.ts";
 
-const NO_CLIENT = "lokits has no client for it; its S3 API is asked as s3";
+const NO_CLIENT = "use the service's S3 API, configured as s3";
 const OLD_STORE = "lokits has no such index store, only tsdb and boltdb-shipper";
 
 const FILESYSTEM: readonly Row[] = [["directory", "string", "", "local.chunk-directory"]];
@@ -39,7 +39,7 @@ export const STORAGE: readonly Row[] = [
     "string",
     "",
     "boltdb.dir",
-    { ours: "where an index of `boltdb` lies, for `compact migrate --index tsdb`" },
+    { ours: "directory of a `boltdb` index, for `compact migrate --index tsdb`" },
   ],
   ...under("bos", BOS),
   ...under("cos", COS),
@@ -53,7 +53,7 @@ export const STORAGE: readonly Row[] = [
     "size",
     "48MB",
     "store.max-bytes-in-flight",
-    { ours: "chunks that one query has fetched or asked for and not yet looked at" },
+    { ours: "bytes of chunks that one query may prefetch" },
   ],
   ...SHIPPERS,
   [
@@ -152,7 +152,7 @@ export const STORAGE: readonly Row[] = [
     { added: true },
   ],
   ...under("object_store", [...OBJECT_STORE, ...NAMED_OBJECT_STORES]),
-  ignored("bloom_shipper", "lokits has no such part", { added: true }),
+  ignored("bloom_shipper", "lokits has no such component", { added: true }),
   ["object_prefix", "string", "", "store.object-prefix", { added: true }],
   ["use_thanos_objstore", "bool", "false", "use-thanos-objstore", { added: true }],
   [

@@ -10,7 +10,7 @@ export const TRACING: readonly Row[] = [
     "",
     "tracing.otlp-endpoint",
     {
-      ours: "where traces go by OTLP over HTTP, `http://collector:4318/v1/traces`; without it OTEL_EXPORTER_OTLP_ENDPOINT counts, and without that there are no traces",
+      ours: "OTLP/HTTP endpoint for traces, such as `http://collector:4318/v1/traces`; by default `OTEL_EXPORTER_OTLP_ENDPOINT`",
     },
   ],
   [
@@ -18,7 +18,7 @@ export const TRACING: readonly Row[] = [
     "float",
     "1",
     "tracing.sample-ratio",
-    { ours: "share of the traces that begin here and are kept" },
+    { ours: "fraction of new traces that are sampled" },
   ],
 ];
 
