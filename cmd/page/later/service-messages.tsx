@@ -34,10 +34,10 @@ function LastLines({ service, overview: { start, end } }: Props) {
 }
 
 function Problems({ service, overview }: Props) {
-  const { selector, storedLevels, incident, errors } = service;
+  const { selector, incident, errors } = service;
   // Warnings may announce an incident; without one they would only crowd out the errors.
   const hasWarnings = incident !== undefined || !errors.some(Boolean);
-  const query = withLevels(selector, hasWarnings ? ["error", "warn"] : ["error"], storedLevels);
+  const query = withLevels(selector, hasWarnings ? ["error", "warn"] : ["error"]);
   const window = incident
     ? incidentBounds(overview, { ...incident, from: incident.from - 1 })
     : overview;

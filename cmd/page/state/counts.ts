@@ -4,8 +4,6 @@ import { warnings } from "./search.ts";
 import type { Bounds } from "./time-range.ts";
 
 export interface LineCounts {
-  /** Whether every line has `detected_level`. */
-  readonly storedLevels: boolean;
   readonly series: readonly {
     readonly value: string;
     readonly level: string;

@@ -11,7 +11,6 @@ import { barsOf } from "./volume.ts";
 export interface Service extends StepCounts, Health {
   readonly name: string;
   readonly selector: string;
-  readonly storedLevels: boolean;
 }
 
 export interface Overview extends Bounds {
@@ -54,7 +53,7 @@ export async function loadOverview(
     const select = (own: string) =>
       `{${[name ? name + own : ALL_STREAMS.slice(1, -1), ...unclaimed].join(", ")}}`;
     const query = select(name === "service_name" ? `=~".+", ${name}!="${UNNAMED}"` : '=~".+"');
-    const { series, storedLevels } = await fetchCounts(
+    const { series } = await fetchCounts(
       "line_counts",
       bounds,
       { query, step, by: name },
@@ -75,7 +74,6 @@ export async function loadOverview(
       return {
         name: value || "(other streams)",
         selector: select(`=${quote(value)}`),
-        storedLevels,
         ...counts,
       };
     });

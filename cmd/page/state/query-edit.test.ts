@@ -84,6 +84,13 @@ test("withFilter() puts a stream's label between the braces, and the rest before
   assert.equal(edited('rate({b="c"}[1m])', "json"), 'rate({b="c"} | json | logfmt | app="a" [1m])');
 });
 
+test("one level filter serves lines with and without detected_level", async () => {
+  const texts = ["detected_level=ERR a", "error b", "error detected_level=info", "info c"];
+  const find = await given(texts);
+  assert.deepEqual(await find(withLevels(`${ALL} | logfmt`, ["error"])), texts.slice(0, 2));
+  assert.deepEqual(await find(withLevels(`${ALL} | logfmt`, ["info", "none"])), texts.slice(2));
+});
+
 test("withLevels() selects by the level that is shown, and can be taken back", async () => {
   const texts = [
     'level=error msg="no info"',
@@ -97,13 +104,13 @@ test("withLevels() selects by the level that is shown, and can be taken back", a
   const find = await given(texts);
   for (const level of SHOWN_LEVELS) {
     for (const levels of [[level], SHOWN_LEVELS.filter((each) => each !== level)]) {
-      const query = withLevels(ALL, levels, false);
+      const query = withLevels(ALL, levels);
       assert.deepEqual(
         await find(query),
         texts.filter((text) => levels.includes(levelOf(text))),
       );
       assert.deepEqual(selectedLevels(query), levels);
-      assert.equal(withLevels(query, SHOWN_LEVELS, true), ALL);
+      assert.equal(withLevels(query, SHOWN_LEVELS), ALL);
     }
   }
 });

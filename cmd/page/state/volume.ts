@@ -1,7 +1,6 @@
 /** The chart above the lines: lines by level where counting them is cheap or wanted, until then bytes from the index. */
 
 import { computed, signal } from "@preact/signals";
-import { DETECTED_LEVEL } from "../../../core/model/levels.ts";
 import { type Level, levelNamed } from "../text/level.ts";
 import { dataOf, problemOf } from "./api.ts";
 import { fetchCounts } from "./counts.ts";
@@ -27,8 +26,6 @@ export interface Volume {
   readonly state: "bytes" | "counting" | "counted";
   /** The grouping label; "" groups by level. */
   readonly by: string;
-  /** Whether every counted line has `detected_level`. */
-  readonly storedLevels: boolean;
   readonly problem?: string;
 }
 
@@ -83,14 +80,13 @@ export async function loadVolume({ atAnyCost = false } = {}): Promise<void> {
   counting = new AbortController();
   const signal = AbortSignal.any([searchSignal(), counting.signal]);
   const { by } = view.value;
-  let storedLevels = true;
   const step = chartStep({ start, end }, innerWidth / BAR_PIXELS);
   const size = nsOfSeconds(step);
   const bars = barsOf({ start, end }, size);
   const barAt = (time: bigint) => bars[Number(time / size - start / size)];
   const tell = (state: Volume["state"], problem?: string) => {
     if (volume.value?.step !== step) selection.value = undefined;
-    volume.value = { bars, step, state, by, storedLevels, ...(problem && { problem }) };
+    volume.value = { bars, step, state, by, ...(problem && { problem }) };
   };
   const count = (time: bigint, level: Level, group: string, lines: number) => {
     const bar = barAt(time);
@@ -107,7 +103,6 @@ export async function loadVolume({ atAnyCost = false } = {}): Promise<void> {
       labels: { stream, metadata, parsed },
     } of lines.value) {
       const label = (name: string) => stream[name] ?? metadata[name] ?? parsed[name] ?? "";
-      storedLevels &&= label(DETECTED_LEVEL) !== "";
       count(BigInt(time), level, label(by), 1);
     }
     return tell("counted");
@@ -128,7 +123,6 @@ export async function loadVolume({ atAnyCost = false } = {}): Promise<void> {
     if (!atAnyCost && !isWithinBudget(cost, COUNTED_BYTES)) return tell("bytes");
     tell("counting");
     const counted = await fetchCounts("line_counts", { start, end }, { query, step, by }, signal);
-    storedLevels = counted.storedLevels;
     for (const { value, level, counts } of counted.series) {
       for (const [ms, lines] of counts)
         count(nsOfSeconds(ms / 1000), levelNamed(level), value, lines);

@@ -88,10 +88,10 @@ export function VolumeChart() {
   );
 }
 
-function LevelLegend({ shown: { bars, storedLevels } }: { shown: Volume }) {
+function LevelLegend({ shown: { bars } }: { shown: Volume }) {
   const query = searched.value?.query ?? "";
   const selected = selectedLevels(query);
-  const select = (levels: readonly Level[]) => setQuery(withLevels(query, levels, storedLevels));
+  const select = (levels: readonly Level[]) => setQuery(withLevels(query, levels));
   return (
     <>
       {SHOWN_LEVELS.map((level) => {
