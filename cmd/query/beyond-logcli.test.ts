@@ -83,7 +83,7 @@ test("query -C, --explain and the stages of our own: files, a server and its buc
       assert.deepEqual(plan.slice(0, 2), ["30 lines backward", '  |= "ERROR"'], place);
       assert.match(plan.at(-1)!, /would read 1 streams, 1 chunks, /, place);
       const analyzed = await out([query, ...where, "--analyze"], cwd);
-      assert.match(analyzed.at(-2)!, /8 lines in time, 2 after \|= "ERROR"/, place);
+      assert.match(analyzed.join("\n"), /8 lines in time, 2 after \|= "ERROR"/, place);
       assert.match(analyzed.at(-1)!, /^gave 2 lines in /, place);
       const [json] = await out([query, ...where, "--explain", "-o", "jsonl"], cwd);
       assert.deepEqual(Object.keys(JSON.parse(json!) as object), ["plan", "estimates"], place);

@@ -145,12 +145,13 @@ test("labels without a value are printed as the server sent them", async () => {
 });
 
 test("--output jsonl has an object a line for every command that answers", async () => {
-  const f = async (line: string[], answer: unknown, expected: string) =>
+  const f = async (line: string[], answer: unknown, expected: string, stderr = /^$/) =>
     await fakeLoki(
       () => (answer === undefined ? new Response(null, { status: 204 }) : Response.json(answer)),
       async (addr) => {
         const run = await lokits([...line, ...addr, "-qojsonl"], { stdin: '{a="b"}|="c"' });
-        assert.deepEqual([run.stdout, run.stderr, run.code], [`${expected}\n`, "", 0], line.join());
+        assert.deepEqual([run.stdout, run.code], [`${expected}\n`, 0], line.join());
+        assert.match(run.stderr, stderr, line.join());
       },
     );
   // Loki has a scalar's time in milliseconds, and that of all else in seconds.
@@ -170,7 +171,7 @@ test("--output jsonl has an object a line for every command that answers", async
     ),
     f(["instant-query", "3"], scalar, '{"timestamp":1795416945,"value":"3"}'),
     f(["fmt"], {}, '{"query":"{a=\\"b\\"} |= \\"c\\""}'),
-    f(["delete", "create", "{}"], undefined, '{"query":"{}","status":"created"}'),
+    f(["delete", "create", "{}"], undefined, '{"query":"{}","status":"created"}', /^Deleting from \S+Z to \S+Z\n$/),
     f(
       ["delete", "cancel", "--request-id", "x"],
       undefined,
