@@ -102,7 +102,7 @@ export const QUERY_ARGS: ArgsDef = {
   },
   "allow-empty": {
     type: "boolean",
-    description: "Let --fail-on-match pass when the files or the pipe have no lines",
+    description: "Let --fail-on-match pass when there are no lines to check",
   },
   "fail-on-empty": {
     type: "boolean",

@@ -4,6 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { withBraces } from "../common/angle-selectors.ts";
+import { fakeLoki, streamsJson } from "../testing/fake-loki.ts";
 import { manyCommands } from "../testing/many-commands.ts";
 import { inFolder } from "../testing/process.ts";
 
@@ -63,6 +64,38 @@ test("a gate passes only when it has read the lines and understood the query", (
       return fits && result.code === code ? [] : [`${args.join(" ")}: ${result.code} ${text}`];
     });
     assert.deepEqual(wrong, []);
+  }));
+
+test("a gate on a bucket or server passes only when its selector has lines", () =>
+  inFolder(async (folder) => {
+    const file = join(folder, "shop.log");
+    writeFileSync(file, "2024-05-14T09:30:07Z ready\n");
+    const store = ["--store", `file://${folder}/bucket`];
+    const now = ["--now", "2024-05-14T10:00:00Z", ...store];
+    await fakeLoki(
+      () => streamsJson(),
+      async (addr) => {
+        const cases: [code: number, ...args: string[]][] = [
+          [0, "query", '{app="shop"} |= "boom"', ...store],
+          [0, "query", "boom", ...store],
+          [0, "query", '{app="shop", level="error"}', ...store],
+          [3, "query", '{app="shpo", level="error"}', ...store],
+          [3, "query", '{app="shop"}', "--from", "2024-06-01", ...store],
+          [0, "instant-query", 'count_over_time({app="shop"}[1h]) > 1', ...now],
+          [3, "instant-query", 'count_over_time({app="shop"}[1h] offset 1h)', ...now],
+          [3, "query", '{app="shpo"}', ...addr],
+          [0, "query", '{app="shpo"}', "--allow-empty", ...addr],
+        ];
+        const [, ...results] = await manyCommands([
+          { args: ["ingest", file, "--label", "app=shop", "--label", "level=info", ...store] },
+          ...cases.map(([, ...args]) => ({ args: [...args, GATE, "-q"] })),
+        ]);
+        for (const [index, [code, ...args]] of cases.entries()) {
+          assert.match(results[index]!.stderr, code === 0 ? /^$/ : /nothing was checked/);
+          assert.equal(results[index]!.code, code, args.join(" "));
+        }
+      },
+    );
   }));
 
 test("angle brackets are a selector wherever one may stand, and nowhere else", () => {

@@ -10,7 +10,9 @@ import { printMatchers } from "../../core/labels/matcher.ts";
 import { lossOf } from "../../core/logql/stages/left-over.ts";
 import type { Expr, LogExpr } from "../../core/logql/syntax/ast.ts";
 import { parseQuery } from "../../core/logql/syntax/parse.ts";
-import { logsOf, longestLookback } from "../../core/logql/syntax/visit.ts";
+import { logsOf, longestLookback, rangesOf } from "../../core/logql/syntax/visit.ts";
+import { LEVEL_LABELS } from "../../core/model/line-level.ts";
+import type { Matcher } from "../../core/model/matcher.ts";
 import type { OutputEntry } from "../common/output.ts";
 import { lastHour } from "../common/times.ts";
 import { localZone } from "../common/zones.ts";
@@ -47,6 +49,31 @@ export async function explainNothingFound(
   } catch {
     return undefined;
   }
+}
+
+/** Throws unless a selector of the query has a line in its time range: a gate must not pass on nothing. */
+export async function requireSelectedLines(userQuery: UserQuery, sample: LineSample): Promise<void> {
+  const expr = parseQuery(userQuery.text);
+  const scans = expr.kind === "log" ? [{ log: expr, range: 0n, offset: 0n }] : rangesOf(expr);
+  if (scans.length === 0) return;
+  for (const { log, range, offset } of scans) {
+    const { start, end } = windowOf(log, userQuery, sample);
+    const window = {
+      start: start === undefined ? undefined : start - range - offset,
+      end: end === undefined ? undefined : end - offset,
+    };
+    for (const streams of new Set([log.matchers, log.matchers.map(anyLevel)].map(printMatchers))) {
+      if ((await newest({ streams, window, userQuery, sample }, window, 1)).length > 0) return;
+    }
+  }
+  throw new Error(
+    `${printMatchers(scans[0]!.log.matchers)} has no lines in the time range, so nothing was checked (--allow-empty accepts that)`,
+  );
+}
+
+/** In `{app="shop", level="error"}` the level is the gate's condition: a healthy service has no such stream. */
+function anyLevel(matcher: Matcher): Matcher {
+  return LEVEL_LABELS.includes(matcher.name) ? { name: matcher.name, op: "=~", value: ".+" } : matcher;
 }
 
 interface Search {

@@ -12,7 +12,7 @@ import { withAdvice } from "./advice.ts";
 import { onAllStreams } from "./all-streams.ts";
 import { QUERY_ARGS, queryFlags, userQueryOf } from "./asked-query.ts";
 import { exitCodeOf, failureOf } from "./exit-code.ts";
-import { explainNothingFound } from "./nothing-found.ts";
+import { explainNothingFound, requireSelectedLines } from "./nothing-found.ts";
 import { downloadParts, partsOf } from "./parallel-parts.ts";
 import { outputOf, Printer } from "./print.ts";
 import { printerOptions } from "./query-flags.ts";
@@ -89,18 +89,20 @@ async function runQuery(
   const options = printerOptions(flags, { batch: userQuery.batch, patterns });
   const printer = new Printer(outputOf(options), options);
   const found = await printer.print(await fetchResponse(flags, userQuery));
+  const sample = {
+    ask: (other: UserQuery) => fetchResponse(quietly(flags), other),
+    isText: false,
+    isServer: isServer(flags),
+  };
   // Where nothing is what is hoped for nobody asks why.
   const wantsReason = !flags.on("quiet") && !flags.on("fail-on-match") && !userQuery.explain;
   if (found === 0 && wantsReason) {
-    const again = quietly(flags);
-    const reason = await explainNothingFound(userQuery, {
-      ask: (other) => fetchResponse(again, other),
-      isText: false,
-      isServer: isServer(flags),
-    });
+    const reason = await explainNothingFound(userQuery, sample);
     if (reason !== undefined) logToStderr(`Nothing found: ${reason}`);
   }
   if (flags.on("stats")) printer.printStats();
+  if (found === 0 && flags.on("fail-on-match") && !flags.on("allow-empty") && !printer.warned)
+    await requireSelectedLines(userQuery, sample);
   return exitCodeOf(flags, { found, isWhole: !printer.warned });
 }
 

@@ -38,7 +38,6 @@ export function checkUnusedFlags(
         "timestamp-field",
         "multiline",
         "label",
-        "allow-empty",
       ],
     },
     {
