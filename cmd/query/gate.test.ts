@@ -12,6 +12,7 @@ const POD =
   '[pod/web/app] 2024-05-14T09:30:07Z {"msg":"no user info","level":"error","id":12345678901234567891,"stack":"a\\nb\\u0007"}\n';
 const FILES: Readonly<Record<string, string>> = {
   "empty.log": "",
+  "journal.log": 'May 14 09:30:07 web1 shop[12]: {"status":502}\n',
   "plain.log": "ERROR a boom <nil>\n",
   "colour.log": "\x1b[31merror\x1b[0m\x1b[1m: could not compile\x1b[0m\n",
   "pod.log": `${POD}[pod/web/proxy] 2024-05-14T09:30:08Z {"level":"info"}\n`,
@@ -31,6 +32,7 @@ const CASES: readonly (readonly [args: string[], code: number, output: RegExp | 
   [["-ic", "BOOM", "plain.log", "pod.log"], 0, /pod.log:0\n.*plain.log:1\n$/],
   [["-E", "|x", "plain.log", GATE], 1, /a boom/],
   [["-E", "(", "plain.log", GATE], 2, /-E: /],
+  [['| json | status="502"', "journal.log", GATE], 1, /web1 shop/],
   [["<nil>", "plain.log", GATE], 1, /a boom/],
   [["boom", "plain.log", GATE, "--explain"], 2, /does not work/],
   [['{a="b"}', "--store", "empty.log", "-f"], 2, /--follow does not work on a bucket/],

@@ -3,7 +3,7 @@
  * query that looks behind prefixes and colours.
  */
 import { LINE_LABELS } from "../../core/logfile/line-labels.ts";
-import { ESCAPE_SEQUENCE, WRAPPER_PREFIX } from "../../core/logfile/unwrap.ts";
+import { ESCAPE_SEQUENCE, JSON_PREFIX } from "../../core/logfile/unwrap.ts";
 import type { LogExpr } from "../../core/logql/syntax/ast.ts";
 import type { Stage } from "../../core/logql/syntax/ast-stages.ts";
 import { parseQuery } from "../../core/logql/syntax/parse.ts";
@@ -54,6 +54,6 @@ export function forWrappedLogs(query: string, texts: readonly PlainText[]): stri
 }
 
 function behindPrefixes(stage: Stage): readonly Stage[] {
-  const stages = onUnwrappedText(printStage(stage), [ESCAPE_SEQUENCE, `^${WRAPPER_PREFIX}+`]);
+  const stages = onUnwrappedText(printStage(stage), [ESCAPE_SEQUENCE, JSON_PREFIX]);
   return (parseQuery(`{a="b"} ${stages}`) as LogExpr).stages;
 }

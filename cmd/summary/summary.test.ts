@@ -68,6 +68,15 @@ test("the cause of a real failure is in the first 15 lines, alone and in each CI
   }
 });
 
+test("failures are found inside a Docker build and in Terraform's box", () => {
+  const built = summarize(RUNS["go-build"]!.replace(/^/gm, "#7 0.512 "));
+  assert.match(head(built), /^Failed.*Likely cause.*missing_name/s);
+  assert.match(
+    head(summarize("ERROR retrying\n╷\n│ Error: Unsupported argument")),
+    /Likely cause: ci.log:3/,
+  );
+});
+
 test("passing runs do not fail, whatever their tests are called or log", () => {
   for (const tool of ["npm", "pytest", "cargo", "maven"])
     assert.equal(summarize(RUNS[`${tool}-pass`]!).status, "clean", tool);

@@ -73,6 +73,11 @@ test("zones are read, and names after a time are not part of it", () => {
     "2024-05-14  9:30:07 0 [Note]",
     "2024-05-14 11:30:07.123 CEST [12]",
     "2024-05-14 06:30:07.123 -03 [12]",
+    "2024-05-14 17:30:07 UTC+8 x",
+    "2024-05-14 06:00:07 GMT-3:30",
+    "[ERROR]\t2024-05-14T09:30:07.123Z\tx",
+    "[Nest] 12  - 05/14/2024, 9:30:07 AM   ERROR x",
+    '{"timeUnixNano":"1715679007000000000"}',
     "Tue May 14 05:30:07 EDT 2024",
     "Tue May 14 2024 11:30:07 GMT+0200 (CEST)",
     "[14-May-2024 11:30:07 Europe/Berlin] PHP",
@@ -113,6 +118,17 @@ test("fields decide the level, inside any wrapper and with colours anywhere", ()
     "production.ERROR: x": "error",
     "[proxy:error] x": "error",
     "[crit] x": "critical",
+    '{"@mt":"no user info","@l":"Error"}': "error",
+    '{"@message":"no user info","@level":"warn"}': "warn",
+    '{"severity":"ALERT"}': "critical",
+    'msg="set \\"x\\" level=info now" level=error': "error",
+    'time=1 level=ERROR+2 msg="no info"': "error",
+    'lvl=eror msg="no info"': "error",
+    "ERRO[0003] no info": "error",
+    'May 14 09:30:07 web1 shop[1]: {"msg":"no info","level":"error"}': "error",
+    "[09:30:07,123: ERROR/MainProcess] x": "error",
+    "<warn>  no info": "warn",
+    "sent ALERT <error>0</error> to error/": "",
     "SEVERE x": "error",
     "error  | x": "error",
     "a severe case of log.error(x)": "",
@@ -128,6 +144,25 @@ test("fields decide the level, inside any wrapper and with colours anywhere", ()
       messageLevel(unwrap(JSON.stringify({ log: `${message}\n`, stream: "stdout" })).message),
       level,
     );
+  }
+});
+
+test("a leading level field gives the level that parsing the whole line gives", () => {
+  const random = new Random(3);
+  const names = ["level", "level", "lvl", "severity", "ts", "msg", "xlevel"];
+  const values = ["info", "ERROR", "wrn", "other", "", "a level=debug b", 'a" level=fatal "'];
+  for (let round = 0; round < 2000; round++) {
+    const fields = Array.from(
+      { length: random.int(1, 4) },
+      () => [random.pick(names), random.pick(values)] as const,
+    );
+    const json = `{${fields.map(([name, value]) => `"${name}":${JSON.stringify(value)}`).join()}}`;
+    const logfmt = fields
+      .map(([name, value]) => `${name}=${value.includes(" ") ? JSON.stringify(value) : value}`)
+      .join(" ");
+    // A leading space keeps a line off the fast path.
+    for (const line of [json, logfmt])
+      assert.equal(messageLevel(line), messageLevel(` ${line}`), line);
   }
 });
 

@@ -48,6 +48,30 @@ export const WRAPPERS: readonly Wrapper[] = [
     sample: "postgres  | 2024-05-14T09:30:07Z ready",
   },
   {
+    name: "docker service logs",
+    prefix: String.raw`([\w-]{1,63}\.\d{1,5})\.[a-z\d]{12,25}@[\w.-]{1,253} {1,64}\| `,
+    groups: ["container"],
+    sample: "web.1.k3x9q0a7b2mz@node1    | 2024-05-14T09:30:07Z ready",
+  },
+  {
+    name: "pm2 logs",
+    prefix: String.raw`\d{1,3}\|([a-zA-Z][\w.-]{0,62}) {1,64}\| `,
+    groups: ["container"],
+    sample: "0|api      | 2024-05-14T09:30:07Z ready",
+  },
+  {
+    name: "docker build",
+    prefix: String.raw`#\d{1,4} \d{1,6}\.\d{1,3} `,
+    groups: [],
+    sample: "#7 0.512 2024-05-14T09:30:07Z ready",
+  },
+  {
+    name: "Buildkite",
+    prefix: String.raw`\x1b_bk;t=(\d{13})\x07`,
+    groups: ["time"],
+    sample: "\x1b_bk;t=1715679007000\x07ready",
+  },
+  {
     name: "CRI",
     prefix: `${TIME} (stdout|stderr) [FP](?: |$)`,
     groups: ["time", "stream"],
@@ -72,6 +96,9 @@ export const WRAPPERS: readonly Wrapper[] = [
     sample: "2024-05-14T09:30:07.1234567Z ready",
   },
 ];
+
+/** What syslog and journalctl put before a message, for RegExp and RE2. It is skipped only to parse JSON. */
+export const SYSLOG_HEADER = String.raw`(?:[A-Z][a-z]{2} [ \d]\d [\d:.]{8,15} )?[\w.-]{1,253} [\w./-]{1,64}\[\d{1,10}\]: `;
 
 /** A line that begins or ends a step of a CI job. */
 export interface StepMarker {
@@ -161,8 +188,34 @@ export const TIME_FORMS: readonly TimeForm[] = [
   {
     name: "tags in brackets",
     pattern:
-      /^(?:\[ ?[a-zA-Z][\w .:/-]{0,40}\][ :-]{0,3}){1,3}\[?((?:\d{1,4}[-/.]|[A-Z][a-z]{2} ).{8,60})/,
+      /^(?:\[ ?[a-zA-Z][\w .:/-]{0,40}\][ \t:-]{0,3}){1,3}\[?((?:\d{1,4}[-/.]|[A-Z][a-z]{2} ).{8,60})/,
     sample: "[INFO] 2024-05-14 09:30:07 ready",
+  },
+  {
+    name: "level and thread, as in Cassandra",
+    pattern: /^(?:TRACE|DEBUG|INFO|WARN|ERROR|FATAL) {1,2}\[[^\]]{1,100}\] (\d{4}-.{14,40})/,
+    sample: "ERROR [main] 2024-05-14 09:30:07,123 Gossiper.java:1 - x",
+  },
+  {
+    name: "logrus on a terminal",
+    pattern: /^(?:TRAC|DEBU|INFO|WARN|ERRO|FATA|PANI)\[(\d{4}-[^\]]{14,40})\]/,
+    sample: "ERRO[2024-05-14T09:30:07Z] x",
+  },
+  {
+    name: "process id, as in NATS and NestJS",
+    pattern: /^(?:\[\d{1,10}\]|\[Nest\] \d{1,10} {1,8}-) (\d{1,4}[-/.].{12,40})/,
+    sample: "[12] 2024/05/14 09:30:07.123456 [ERR] x",
+  },
+  {
+    name: "glog with a year, CockroachDB",
+    pattern: /^[IWEF](?:20)?(\d\d)(\d\d)(\d\d) (\d\d:\d\d:\d\d\.\d{6}) /,
+    time: ([, year, month, day, time]) => `20${year}-${month}-${day} ${time}`,
+    sample: "E20240514 09:30:07.123456 12 server.cc:1] x",
+  },
+  {
+    name: "AWS load balancer",
+    pattern: /^(?:https?|h2|grpcs|wss?) (\S{20,30}) app\//,
+    sample: "https 2024-05-14T09:30:07.186641Z app/shop/50dc 10.0.0.1:2817",
   },
   {
     name: "Ruby",
@@ -262,8 +315,33 @@ export const LEVEL_FORMS: readonly LevelForm[] = [
     sample: ['{"t":{"$date":"x"},"s":"W"}', "warn"],
   },
   {
+    name: "GELF",
+    isJson: true,
+    pattern: /^(?=.*"short_message").*?"level": ?([0-7])[,}]/,
+    level: byPriority,
+    sample: ['{"short_message":"no info","level":3}', "error"],
+  },
+  {
+    name: ".NET console",
+    pattern: /^(?:\d[\d :.+TZ-]{7,34})?(fail|crit): [\w.+`]{1,200}\[\d/,
+    level: (code) => (code === "fail" ? "error" : "critical"),
+    sample: ["fail: Microsoft.AspNetCore.Server.Kestrel[13]", "error"],
+  },
+  {
+    name: "Telegraf",
+    pattern: /^([DIWE])! /,
+    level: byLetter,
+    sample: ["E! [agent] no info", "error"],
+  },
+  {
+    name: "nginx alert",
+    pattern: /^\S{10} \S{8} \[(alert)\]/,
+    level: () => "critical",
+    sample: ["2024/05/14 09:30:07 [alert] 1#1: worker process 7 exited", "critical"],
+  },
+  {
     name: "klog",
-    pattern: /^([IWEF])\d{4} \d\d:/,
+    pattern: /^([IWEF])\d{4,8} \d\d:/,
     level: byLetter,
     sample: ["E0514 09:30:07.123456 1 a.go:12] no info", "error"],
   },

@@ -44,10 +44,14 @@ export function valueIn(objects: readonly JsonObject[], name: string): unknown {
 
 /** Names and values of a line of logfmt, or of what looks like it. */
 export function* pairsOf(line: string): Generator<[name: string, value: string]> {
-  for (const [, name, quoted, bare] of line.matchAll(LOGFMT)) yield [name!, quoted ?? bare ?? ""];
+  for (const [, name, quoted, bare] of line.matchAll(LOGFMT)) {
+    const value = quoted ?? bare;
+    if (value !== undefined) yield [name!, value];
+  }
 }
 
-const LOGFMT = /(?<!\S)([^\s="]+)=(?:"([^"\\]*)"|([^\s"]+))/g;
+/** A value with escapes is skipped whole, so that its text is not taken for pairs. */
+const LOGFMT = /(?<!\S)([^\s="]+)=(?:"([^"\\]*)"|([^\s"]+)|"[^"\\]*(?:\\.[^"\\]*)+")/g;
 
 /** The first answer that is not empty. */
 export function firstOf(

@@ -6,7 +6,7 @@ import { MetadataBuilder } from "../model/metadata-builder.ts";
 import { STEP_MARKERS, WRAPPERS } from "./formats.ts";
 import { type Rows, rowTexts } from "./line-pieces.ts";
 import { messageLevel } from "./message-level.ts";
-import { type Unwrapped, unwrap } from "./unwrap.ts";
+import { JSON_PREFIX, type Unwrapped, unwrap } from "./unwrap.ts";
 
 export const LINE_LABELS: readonly string[] = [
   DETECTED_LEVEL,
@@ -114,13 +114,17 @@ export interface Wrapping {
   readonly labels: ReadonlySet<string>;
 }
 
+const PREFIXED = new RegExp(JSON_PREFIX);
 const SAMPLE_BYTES = 1 << 14;
 
 export function sampleWrapping(head: Uint8Array): Wrapping {
   const sample = fromUtf8(head, 0, Math.min(head.length, SAMPLE_BYTES));
   const lines = sample.split("\n").map(unwrap);
   const labels = new Set(lines.flatMap((line) => line.labels.map(([name]) => name)));
-  const hasPrefixes = labels.size > 0 || lines.some(({ time }) => time !== undefined);
+  const hasPrefixes =
+    labels.size > 0 ||
+    lines.some(({ time }) => time !== undefined) ||
+    sample.split("\n").some((line) => PREFIXED.test(line) && line.includes("{"));
   if (ANY_HINT.test(sample)) labels.add("step");
   return { hasColours: head.includes(0x1b), hasPrefixes, labels };
 }

@@ -11,6 +11,8 @@ const MESSAGE_FIELDS = [
   "message",
   "MESSAGE",
   "Message",
+  "@message",
+  "short_message",
   "@m",
   "@mt",
   "event",

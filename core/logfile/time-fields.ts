@@ -7,8 +7,10 @@ export const TIME_FIELDS: ReadonlySet<string> = new Set([
   "time_local",
   "time_iso8601",
   "timemillis",
+  "timeunixnano",
 ]);
-const NAME_MAX = 28;
+const NAMES_BY_LENGTH: string[][] = [];
+for (const name of TIME_FIELDS) (NAMES_BY_LENGTH[name.length] ??= []).push(name);
 
 /** Says whether a value is a time: a duration may be named `time` too. */
 export type Accept = (text: Uint8Array, start: number, end: number) => boolean;
@@ -104,11 +106,21 @@ export function columnOf(
   return undefined;
 }
 
+/** Compares bytes: a string for each key would cost more than reading the time. */
 function isTimeName(text: Uint8Array, start: number, end: number): boolean {
-  if (end - start > NAME_MAX || end <= start) return false;
-  let name = "";
-  for (let at = start; at < end; at++) name += String.fromCharCode(text[at]!);
-  return TIME_FIELDS.has(name.toLowerCase());
+  const names = NAMES_BY_LENGTH[end - start];
+  if (names === undefined) return false;
+  for (let index = 0; index < names.length; index++) {
+    const name = names[index]!;
+    let at = start;
+    while (at < end && lowerCase(text[at]!) === name.charCodeAt(at - start)) at++;
+    if (at === end) return true;
+  }
+  return false;
+}
+
+function lowerCase(byte: number): number {
+  return byte >= 0x41 && byte <= 0x5a ? byte | 0x20 : byte;
 }
 
 /** Where the quote that opens at `at` is closed; `end` when it is not. */

@@ -141,12 +141,25 @@ export class TimeText {
     const hours = end - from <= 4 ? ZONE_HOURS.get(key) : undefined;
     if (hours === undefined) return undefined;
     const shifted =
-      hours === 0 && (text[end] === PLUS || text[end] === DASH) ? this.#offsetAt(end) : undefined;
+      hours === 0 && (text[end] === PLUS || text[end] === DASH)
+        ? (this.#offsetAt(end) ?? this.#shortOffset(end))
+        : undefined;
     if (shifted !== undefined || !this.endsWord(end)) return shifted;
     this.end = end;
     if (hours !== null) return 3600 * hours;
     this.guesses.add("abbreviation");
     return undefined;
+  }
+
+  /** The offset of `UTC+8` or `GMT+5:30`, whose hours have one digit. */
+  #shortOffset(sign: number): number | undefined {
+    const text = this.text;
+    const minutes = text[sign + 2] === 0x3a ? this.two(sign + 3) : -1;
+    const end = sign + (minutes < 0 ? 2 : 5);
+    if (!isDigit(text[sign + 1]!) || !this.endsWord(end)) return undefined;
+    this.end = end;
+    const seconds = 3600 * (text[sign + 1]! - 0x30) + 60 * Math.max(minutes, 0);
+    return text[sign] === DASH ? -seconds : seconds;
   }
 
   #regionOffset(from: number): number | undefined {

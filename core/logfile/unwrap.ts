@@ -1,7 +1,7 @@
 /** Takes colours and the prefixes of CI systems and container runtimes off a line. */
 import type { Label } from "../model/labels.ts";
 import { LEVEL_WORDS } from "../model/levels.ts";
-import { WRAPPERS } from "./formats.ts";
+import { SYSLOG_HEADER, WRAPPERS } from "./formats.ts";
 
 export interface Unwrapped {
   /** What the program printed. */
@@ -21,7 +21,9 @@ const ESCAPES = new RegExp(
 const JENKINS_NOTE = /\x1b\[8mha:[^\x1b]*/g;
 
 /** Any one wrapper, for RegExp and RE2. */
-export const WRAPPER_PREFIX = `(?:${WRAPPERS.map(({ prefix }) => prefix).join("|")})`;
+const WRAPPER_PREFIX = `(?:${WRAPPERS.map(({ prefix }) => prefix).join("|")})`;
+/** All that may precede the JSON of a line, for RegExp and RE2. */
+export const JSON_PREFIX = `^(?:${WRAPPER_PREFIX}|${SYSLOG_HEADER})+`;
 const PREFIXES = WRAPPERS.map(({ prefix, groups, hint }) => ({
   groups,
   hint,
@@ -48,7 +50,10 @@ export function unwrap(line: string): Unwrapped {
     const { pattern, groups } = wrapper;
     const match = pattern.exec(message)!;
     // `error  | text` is a column with a level, not a container.
-    if (groups[0] !== "time" && LEVEL_WORDS.has(match[1]!.toLowerCase()) && groups[0] !== "pod")
+    if (
+      (groups[0] === "container" || groups[0] === "job") &&
+      LEVEL_WORDS.has(match[1]!.toLowerCase())
+    )
       break;
     for (let index = 0; index < groups.length; index++) {
       const name = groups[index]!;

@@ -71,6 +71,7 @@ const RULES: readonly (readonly [Role, RegExp])[] = [
     "verdict",
     anyOf(
       /\bBUILD FAIL/,
+      /^(?:#\d+ )?ERROR: (?:failed to (?:solve|build)|process .* did not complete)/,
       /^g?make(?:\[\d+\])?: \*\*\* \[/,
       /^FAIL(?:$|\t)/,
       /^FAILED \(/,
@@ -103,6 +104,7 @@ const RULES: readonly (readonly [Role, RegExp])[] = [
       /^\s*(?:[\w.]+\.)?Assertion\w*(?:Error|Exception)\b|[Aa]ssertion .{0,200}failed|^\s*(?:[Ee]rror: )?expect\(received\)|^\s*Failure\/Error:/,
       /^\[ERROR\] Failed to execute goal/,
       /^\* What went wrong/,
+      /^│ Error: /,
     ),
   ],
   [
@@ -132,7 +134,7 @@ const NONE_FAILED =
   /\b(?:0|no) (?:\w+ )?(?:fail|error|warning)|(?:failed|failures?|errors?)[:=] *(?:0|null|nil|<nil>|false)\b/i;
 /** Every rule and every level above info needs one of these, so most lines need no more than this test. */
 const NOTABLE =
-  /err|fail|fatal|ftl|warn|wrn|crit|severe|emerg|panic|except|expect|not |unable|denied|refused|timed out|killed|no such|memory|fault|undefined|wrong|exited|aborted|[✗✖✕×✘●]|\.[a-z]\w*:\d+:\d|^E |^\s+\d+\) |^[EWF<]\d|^\d\d-|"level": ?\d|"PRIORITY"|"\$date"/i;
+  /err|eror|alert|fail|fata|ftl|warn|wrn|crit|severe|emerg|panic|except|expect|not |unable|denied|refused|timed out|killed|no such|memory|fault|undefined|wrong|exited|aborted|[✗✖✕×✘●]|\.[a-z]\w*:\d+:\d|^E |^\s+\d+\) |^[EWF<][\d!]|^\d\d-|"level": ?\d|"PRIORITY"|"\$date"/i;
 const ERROR_FIELD =
   /^(?:err|error|exception|exc_info|stack|stacktrace|stack_trace|reason)(?:\.(?:message|stack|stack_trace))?$/i;
 const LEVEL_ROLES: Readonly<Record<string, Role>> = {
@@ -168,7 +170,7 @@ function roleByWords(text: string, storedLevel: string): Role {
   const role = LEVEL_ROLES[level || storedLevel];
   const isTag =
     level === "" ||
-    /\b(?:ERR|FATAL|FTL|CRIT|SEVERE|EMERG|PANIC|WA?RN)|(?:rror|atal|crit|emerg|arn|arning)[\]:]/.test(
+    /\b(?:ERR|EROR|FATA|FTL|CRIT|SEVERE|EMERG|PANIC|WA?RN)|(?:rror|atal|crit|emerg|arn|arning)[\]:>]/.test(
       text,
     );
   if (role !== undefined && isTag) return role;
