@@ -38,7 +38,7 @@ export function linesOf(
   expr: LogExpr,
   userQuery: UserQuery,
   texts: readonly FileStream[],
-  { numbered, isMeasured = false, onRemark }: FileQueryOptions,
+  { numbered, isMeasured = false, skipsLineLabels = false, onRemark }: FileQueryOptions,
 ): Extract<QueryResponse, { kind: "lines" }> {
   const { start = EVER.start, end = EVER.end, limit, direction, interval, around } = userQuery;
   const search = bunSearch;
@@ -57,7 +57,7 @@ export function linesOf(
     instant: false,
   };
   const isLast = userQuery.isLast === true;
-  const query = { expr, params, isLast, around, numbered, isMeasured };
+  const query = { expr, params, isLast, around, numbered, isMeasured, skipsLineLabels };
   const { batches, hasMore } = queryFiles(texts, query, { search, clock, stats: scan });
   const stats = () => ({ scan, execMs: clock.ticksMs() - began, ...NO_QUEUE });
   return {

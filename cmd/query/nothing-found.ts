@@ -52,7 +52,10 @@ export async function explainNothingFound(
 }
 
 /** Throws unless a selector of the query has a line in its time range: a gate must not pass on nothing. */
-export async function requireSelectedLines(userQuery: UserQuery, sample: LineSample): Promise<void> {
+export async function requireSelectedLines(
+  userQuery: UserQuery,
+  sample: LineSample,
+): Promise<void> {
   const expr = parseQuery(userQuery.text);
   const scans = expr.kind === "log" ? [{ log: expr, range: 0n, offset: 0n }] : rangesOf(expr);
   if (scans.length === 0) return;
@@ -73,7 +76,9 @@ export async function requireSelectedLines(userQuery: UserQuery, sample: LineSam
 
 /** In `{app="shop", level="error"}` the level is the gate's condition: a healthy service has no such stream. */
 function anyLevel(matcher: Matcher): Matcher {
-  return LEVEL_LABELS.includes(matcher.name) ? { name: matcher.name, op: "=~", value: ".+" } : matcher;
+  return LEVEL_LABELS.includes(matcher.name)
+    ? { name: matcher.name, op: "=~", value: ".+" }
+    : matcher;
 }
 
 interface Search {

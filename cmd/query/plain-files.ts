@@ -35,6 +35,8 @@ export interface FileQueryOptions {
   readonly numbered: boolean;
   /** Whether statistics are to count all lines that were searched. */
   readonly isMeasured?: boolean;
+  /** Neither query nor output uses the labels of single lines, such as the level. */
+  readonly skipsLineLabels?: boolean;
   /** Told of what is good to know about the answer. */
   readonly onRemark: (text: string) => void;
 }

@@ -171,7 +171,12 @@ test("--output jsonl has an object a line for every command that answers", async
     ),
     f(["instant-query", "3"], scalar, '{"timestamp":1795416945,"value":"3"}'),
     f(["fmt"], {}, '{"query":"{a=\\"b\\"} |= \\"c\\""}'),
-    f(["delete", "create", "{}"], undefined, '{"query":"{}","status":"created"}', /^Deleting from \S+Z to \S+Z\n$/),
+    f(
+      ["delete", "create", "{}"],
+      undefined,
+      '{"query":"{}","status":"created"}',
+      /^Deleting from \S+Z to \S+Z\n$/,
+    ),
     f(
       ["delete", "cancel", "--request-id", "x"],
       undefined,

@@ -98,10 +98,11 @@ export class Printer {
     this.#tellCommon(printLabels(common));
     this.#tellChoice(entries);
     const texts = this.#format.print(entries, common);
-    for (const [index, { group, isPrinted }] of entries.entries()) {
+    for (let index = 0; index < entries.length; index++) {
+      const { group, isPrinted } = entries[index]!;
       if (isPrinted) continue;
-      await this.#separate(group);
-      await this.#output.line(texts[index]!);
+      if (group !== undefined) await this.#separate(group);
+      await this.#output.text(`${texts[index]!}\n`);
     }
   }
 
@@ -120,9 +121,9 @@ export class Printer {
   }
 
   /** Lines that do not follow each other are set apart as grep does. */
-  async #separate(group: number | undefined): Promise<void> {
+  async #separate(group: number): Promise<void> {
     const { mode } = this.#options;
-    if (group === undefined || mode === "jsonl" || mode === "github") return;
+    if (mode === "jsonl" || mode === "github") return;
     if (this.#group !== undefined && this.#group !== group) await this.#output.line("--");
     this.#group = group;
   }

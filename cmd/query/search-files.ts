@@ -107,9 +107,11 @@ export async function searchFiles(
       isFailed: files.unread > 0,
     });
   };
+  const printsTextOnly = (mode === "lines" || mode === "raw") && options.colour === "none";
   const response = await queryPlainFiles(adapted, files, {
     ...querying,
     numbered: isNumbered && !isCounted,
+    skipsLineLabels: isWords(asked.text, search) && (isCounted || printsTextOnly),
   });
   if (isCounted) {
     if (response.kind !== "lines")

@@ -32,13 +32,7 @@ export function checkUnusedFlags(
         "extended-regexp",
         ...COUNTS,
       ],
-      harmless: [
-        "line-number",
-        "time-format",
-        "timestamp-field",
-        "multiline",
-        "label",
-      ],
+      harmless: ["line-number", "time-format", "timestamp-field", "multiline", "label"],
     },
     {
       applies: source === "files",

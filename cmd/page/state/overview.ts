@@ -53,12 +53,7 @@ export async function loadOverview(
     const select = (own: string) =>
       `{${[name ? name + own : ALL_STREAMS.slice(1, -1), ...unclaimed].join(", ")}}`;
     const query = select(name === "service_name" ? `=~".+", ${name}!="${UNNAMED}"` : '=~".+"');
-    const { series } = await fetchCounts(
-      "line_counts",
-      bounds,
-      { query, step, by: name },
-      signal,
-    );
+    const { series } = await fetchCounts("line_counts", bounds, { query, step, by: name }, signal);
     const byValue = new Map<string, typeof series>();
     for (const each of series) byValue.set(each.value, [...(byValue.get(each.value) ?? []), each]);
     return Array.from(byValue, ([value, own]) => {

@@ -40,6 +40,8 @@ export interface FileLinesOptions {
   readonly numbered: boolean;
   /** Whether statistics are to count all lines that were searched. */
   readonly isMeasured: boolean;
+  /** Neither query nor output uses the labels of single lines, such as the level. */
+  readonly skipsLineLabels?: boolean;
 }
 
 /** The lines that the stages leave; going backward the last come first, and must be waited for. */
@@ -59,7 +61,7 @@ export function fileLines(
 
 async function* linesOf(
   file: FileStream,
-  { log, search, numbered, isMeasured }: FileLinesOptions,
+  { log, search, numbered, isMeasured, skipsLineLabels = false }: FileLinesOptions,
   { pipeline, request, context }: LinesInput,
 ): AsyncGenerator<readonly FileLine[]> {
   const { from, through } = request;
@@ -83,7 +85,7 @@ async function* linesOf(
       if (bounds.count === 0) continue;
       const { count } = bounds;
       const firsts = file.isMultiline ? joinEvents(text, bounds, reader.clock) : undefined;
-      const block = blockOf(text, bounds, reader.clock);
+      const block = blockOf(text, bounds, reader.clock, { hasLevels: !skipsLineLabels });
       const found = pipeline.run({ stream: file.stream, block });
       const survivors = found instanceof Promise ? await found : found;
       const numberOf = (row: number) => before + (firsts?.[row] ?? row) + 1;

@@ -23,6 +23,8 @@ export interface FileQuery {
   readonly numbered: boolean;
   /** Whether statistics are to count all lines that were searched. */
   readonly isMeasured: boolean;
+  /** Neither query nor output uses the labels of single lines, such as the level. */
+  readonly skipsLineLabels?: boolean;
 }
 
 export interface FileAnswer {
@@ -45,7 +47,7 @@ export function queryFiles(
 
 function plainLines(
   files: readonly FileStream[],
-  { expr, params, isLast, numbered, isMeasured }: FileQuery,
+  { expr, params, isLast, numbered, isMeasured, skipsLineLabels = false }: FileQuery,
   context: QueryContext,
 ): FileAnswer {
   // Where lines are sorted, the first of that order are meant.
@@ -56,6 +58,7 @@ function plainLines(
     search: context.search,
     numbered,
     isMeasured,
+    skipsLineLabels,
   });
   const run = new LogQuery(logPlan(expr, { ...params, direction }), params.limits, context, {
     read,
