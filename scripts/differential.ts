@@ -11,6 +11,7 @@ Usage: bun scripts/differential.ts [options]
   --seed N          of the first dataset and its queries (default: random)
   --count N         queries in all (default: 2000)
   --per-seed N      queries before the next seed's dataset (default: 5000)
+  --lines N         at most N lines per stream: faster, but may not use threads
   --setups A,B      setups to compare (default: all)
   --fanout N        send each query to only N of the setups, in rotation
   --always A        and to this setup
@@ -36,6 +37,7 @@ function readOptions() {
       "per-seed": text,
       setups: text,
       fanout: text,
+      lines: text,
       always: text,
       reference: text,
       request: text,
@@ -62,6 +64,7 @@ function readOptions() {
     perSeed: number("per-seed") ?? 5000,
     setups,
     always: values.always,
+    lines: number("lines"),
     fanout: number("fanout"),
     reference: values.reference && resolve(values.reference),
     request: values.request && JSON.parse(values.request),

@@ -107,7 +107,8 @@ interface Profile {
   readonly padding?: number;
 }
 
-export function generateData(seed: number): Dataset {
+/** `maxLines` bounds each stream. */
+export function generateData(seed: number, maxLines = Infinity): Dataset {
   const random = new Random(seed);
   const streams: Stream[] = [];
   const add = (app: string, profile: Profile) => {
@@ -119,7 +120,8 @@ export function generateData(seed: number): Dataset {
       ...(random.chance(0.15) && { level: random.pick(LEVELS) }),
       ...(random.chance(0.08) && { ms: "40" }),
     };
-    streams.push({ labels, entries: generateEntries(random, profile) });
+    const lines = Math.min(profile.lines, maxLines);
+    streams.push({ labels, entries: generateEntries(random, { ...profile, lines }) });
   };
   const someQuirks = () => [random.pick(QUIRKS), random.pick(QUIRKS)];
   for (const format of ["json", "logfmt"] as const) {

@@ -14,6 +14,8 @@ export interface RunOptions {
   readonly fanout?: number | undefined;
   /** A setup that gets every query, beside those in rotation. */
   readonly always?: string | undefined;
+  /** Lines per stream at most. Such a dataset may be too small for some paths, so there are no probes. */
+  readonly lines?: number | undefined;
   /** Another checkout to run as the reference. */
   readonly reference?: string | undefined;
   /** Asked in place of generated queries. */
@@ -48,7 +50,11 @@ const CONCURRENT_QUERIES = 4;
 const PROBE_ATTEMPTS = 30;
 
 export async function runDifferential(options: RunOptions): Promise<Report> {
-  const testbed = new Testbed(generateData(options.seed), options.seed, options.clusterPort);
+  const testbed = new Testbed(
+    generateData(options.seed, options.lines),
+    options.seed,
+    options.clusterPort,
+  );
   try {
     const reference = startReference(testbed, options.reference);
     const starting = options.setups.map(async (name): Promise<RunningSetup> => {
@@ -110,7 +116,7 @@ async function compareAll(
     );
   };
   const probes = await Promise.all(
-    probeRequests(data).map(async (request) => ({
+    (options.lines === undefined ? probeRequests(data) : []).map(async (request) => ({
       request,
       expected: await askServer(reference, request),
     })),
@@ -138,6 +144,7 @@ async function probe(
   probes: readonly { request: Request; expected: Answer }[],
   options: RunOptions,
 ): Promise<string | undefined> {
+  if (probes.length === 0) return undefined;
   for (let attempt = 1; ; attempt++) {
     for (const { request, expected } of probes) {
       if (expected.rows.length === 0) return `the reference has no result for ${request.query}`;
@@ -195,8 +202,12 @@ async function shrink(
   return { request, found };
 }
 
-function reproduction({ seed, reference }: RunOptions, setup: string, request: Request): string {
+function reproduction(
+  { seed, reference, lines }: RunOptions,
+  setup: string,
+  request: Request,
+): string {
   const quote = (text: string) => `'${text.replaceAll("'", "'\\''")}'`;
   const other = reference === undefined ? "" : ` --reference ${quote(reference)}`;
-  return `npx bun scripts/differential.ts --seed ${seed} --setups ${setup}${other} --request ${quote(JSON.stringify(request))}`;
+  return `npx bun scripts/differential.ts --seed ${seed}${lines ? ` --lines ${lines}` : ""} --setups ${setup}${other} --request ${quote(JSON.stringify(request))}`;
 }
