@@ -59,6 +59,11 @@ export async function readRange(
     const { buffer, byteOffset, length } = await readFile(path);
     return new Uint8Array(buffer, byteOffset, length);
   }
+  if ("Bun" in globalThis && !shared && size > 0 && size <= SMALL_RANGE_BYTES) {
+    // One round trip as well: a query reads dozens of small ranges of index segments.
+    const range = Bun.file(path).slice(offset, offset + size);
+    return await range.bytes();
+  }
   const file = await open(path);
   try {
     return await readFrom(file, offset, size, shared);
@@ -66,6 +71,8 @@ export async function readRange(
     await file.close();
   }
 }
+
+const SMALL_RANGE_BYTES = 1 << 20;
 
 async function readFrom(
   file: FileHandle,

@@ -21,7 +21,7 @@ export function labelValue(labels: Labels, name: string): string {
 
 /** Loki's text of a label set: `{app="x", env="prod"}`. Equal sets have equal text, so it serves as a key. */
 export function printLabels(labels: Labels): string {
-  return `{${labels.map(([name, value]) => `${name}=${quote(value)}`).join(", ")}}`;
+  return `{${labels.map((label) => `${label[0]}=${quote(label[1])}`).join(", ")}}`;
 }
 
 /** Equal for equal sets and for no others, and quicker made than their text. */

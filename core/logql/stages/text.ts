@@ -117,9 +117,12 @@ function isAscii(text: string, bytes: Uint8Array, start: number, size: number): 
 /** Building a short string unit by unit is quicker than asking a decoder. */
 const BY_UNIT_MAX = 12;
 
+/** Scratch by length. One call makes a flat string, where concatenation makes a chain of ropes. */
+const UNITS = Array.from({ length: BY_UNIT_MAX + 1 }, (_, size) => new Array<number>(size).fill(0));
+
 function asciiText(bytes: Uint8Array, start: number, end: number): string {
   if (end - start > BY_UNIT_MAX) return DECODER.decode(bytes.subarray(start, end));
-  let text = "";
-  for (let at = start; at < end; at++) text += String.fromCharCode(bytes[at]!);
-  return text;
+  const units = UNITS[end - start]!;
+  for (let at = start; at < end; at++) units[at - start] = bytes[at]!;
+  return String.fromCharCode.apply(null, units);
 }

@@ -55,11 +55,13 @@ export class ColumnAggregator {
   add(batch: SampleBatch): number {
     const { baseMs } = batch.timestamps;
     const numbers = new Map<LabelSet, number>();
+    const sets: LabelSet[] = [];
     const seriesByTuple = new Int32Array(batch.outcomes.length).fill(-1);
     batch.outcomes.forEach((outcome, tuple) => {
       if (typeof outcome !== "object") return;
       let number = numbers.get(outcome.series);
-      if (number === undefined) numbers.set(outcome.series, (number = numbers.size));
+      if (number === undefined)
+        numbers.set(outcome.series, (number = sets.push(outcome.series) - 1));
       seriesByTuple[tuple] = number;
     });
     if (this.#samples.series.length < batch.rows.length)
@@ -67,7 +69,6 @@ export class ColumnAggregator {
     const samples = this.#samples;
     gather(batch, seriesByTuple, samples, this.#afterMs - baseMs, this.#lastMs - baseMs);
     if (samples.count === 0) return 0;
-    const sets = [...numbers.keys()];
     for (const { leaf, edgesMs } of this.#leaves) {
       const { first, width } = assignPanes(samples, edgesMs, baseMs);
       const isDense = leaf.addsUp && sets.length * width <= CELLS_PER_SAMPLE * samples.count;

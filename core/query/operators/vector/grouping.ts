@@ -5,6 +5,7 @@ import { type Label, type Labels, METRIC_NAME } from "../../../model/labels.ts";
 
 /** The labels that a grouping keeps. A listed label that is not there is left out, not empty. */
 export function groupLabels(labels: Labels, { without, names }: Grouping): Labels {
+  if (!without && labels.every((label) => names.includes(label[0]))) return labels;
   return without
     ? labels.filter(([name]) => name !== METRIC_NAME && !names.includes(name))
     : labels.filter(([name]) => names.includes(name));
