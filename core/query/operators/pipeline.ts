@@ -77,11 +77,11 @@ export class SamplePipeline {
 /** The same stages with the same parser hints, but with those that read the line replaced. */
 export function compileForColumns(
   consumer: Consumer,
-  { search }: PipelineContext,
+  { search, clock }: PipelineContext,
   substitute: Substitute,
 ): Machine {
   const isLog = consumer.kind === "log";
   const stages = isLog ? splitTail(consumer.log.stages).stages : sampleStages(consumer.aggregation);
   const hints = isLog ? logHints(stages) : sampleHints(consumer.aggregation);
-  return new Machine(new Names(), stages, hints, { search, substitute });
+  return new Machine(new Names(), stages, hints, { search, substitute, now: () => clock.now() });
 }

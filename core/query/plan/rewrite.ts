@@ -1,5 +1,6 @@
 /** Normalizes a pipeline, so that its cost does not depend on its spelling. No rule changes a result. */
 import { portableSearch } from "../../bytes/search.ts";
+import { ERROR } from "../../logql/stages/error-labels.ts";
 import { compileLineFilter } from "../../logql/stages/line-filter.ts";
 import { patternParts } from "../../logql/stages/pattern-parts.ts";
 import { TRAITS } from "../../logql/stages/traits.ts";
@@ -104,7 +105,12 @@ function hoistLabelFilters(stages: readonly Stage[]): Stage[] {
   const captured = new Map(stages.map((stage) => [stage, captures(stage)]));
   for (const stage of stages) {
     let at = result.length;
-    if (stage.kind === "label-filter" && stage.filter.kind === "string") {
+    // Any parser can set the error, through a later filter that it applies early.
+    if (
+      stage.kind === "label-filter" &&
+      stage.filter.kind === "string" &&
+      stage.filter.matcher.name !== ERROR
+    ) {
       const names = sourceNames(stage.filter.matcher.name);
       while (at > 0 && captured.get(result[at - 1]!)?.every((name) => !names.includes(name))) at--;
     }
