@@ -11,7 +11,7 @@ import type { Matcher } from "../model/matcher.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type { LogSource, Select, StreamSpans, StreamVolume } from "../ports/log-source.ts";
 
-const TENANT_ID = "__tenant_id__";
+export const TENANT_ID = "__tenant_id__";
 /** What a label of that name is called that a tenant's own streams have. */
 const ORIGINAL = "original___tenant_id__";
 

@@ -5,14 +5,17 @@
 import { BufferLoan } from "../../bytes/spare.ts";
 import { rowsWithin } from "../../chunk/merge.ts";
 import { Pacer } from "../../concurrency/pacer.ts";
+import { labelValue } from "../../labels/labels.ts";
 import { LabelSet } from "../../logql/stages/label-set.ts";
 import type { RowRange } from "../../logql/stages/machine.ts";
+import { hashText } from "../../logql/stages/text.ts";
 import type { RangeAggregation } from "../../logql/syntax/ast.ts";
 import type { StreamBlock, StreamId } from "../../model/block.ts";
 import { withMatchers } from "../plan/scans.ts";
 import { indexMatchers } from "../plan/stream-matchers.ts";
 import type { Budget } from "../runtime/budget.ts";
 import type { QueryContext, ScanRequest } from "../runtime/context.ts";
+import { TENANT_ID } from "../tenants.ts";
 import type { LabelledLine } from "./global-stages.ts";
 import { mergeRuns, type Run, type SortedBatch } from "./merge.ts";
 import { type LinePipeline, SamplePipeline } from "./pipeline.ts";
@@ -74,6 +77,7 @@ function lineReader(
 ): Run<OrderedLine>["next"] {
   const { stream } = input;
   const backward = request.direction === "backward";
+  let rank: bigint | undefined;
   let limit = Number.isFinite(total) ? Math.min(total, FIRST_BATCH_LINES) : Infinity;
   return async () => {
     if (first >= end) return undefined;
@@ -88,7 +92,7 @@ function lineReader(
     return {
       count,
       time: (index) => passed.time(position(index)),
-      rank: () => stream.fingerprint,
+      rank: () => (rank ??= streamRank(stream)),
       item: (index) => {
         const at = position(index);
         return {
@@ -100,6 +104,11 @@ function lineReader(
       },
     };
   };
+}
+
+/** Tenants' streams may share a fingerprint, and a cursor needs the same order on every page. */
+function streamRank({ fingerprint, labels }: StreamId): bigint {
+  return (fingerprint << 32n) + BigInt(hashText(labelValue(labels, TENANT_ID)) >>> 0);
 }
 
 /** As Loki's queriers expect them of an ingester: pipeline errors stay in the labels. */

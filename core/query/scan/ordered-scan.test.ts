@@ -5,10 +5,15 @@ import { labelsOf } from "../../labels/labels.ts";
 import { parseLogQuery } from "../../logql/syntax/parse.ts";
 import { newScanStats } from "../../model/stats.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
-import type { Span } from "../../ports/log-source.ts";
+import type { Span, StreamSpans } from "../../ports/log-source.ts";
 import { SimClock } from "../../sim/clock.ts";
+import { Random } from "../../sim/random.ts";
 import { handleOf } from "../../store/open-span.ts";
+import { orderedLines } from "../operators/ordered-rows.ts";
+import { LinePipeline } from "../operators/pipeline.ts";
 import { planLogScan } from "../plan/physical.ts";
+import { Budget } from "../runtime/budget.ts";
+import { blockOf } from "../testing/memory-scanner.ts";
 import { FETCH_BOUNDS } from "./prefetch.ts";
 import { SourceScanner } from "./scanner.ts";
 
@@ -64,4 +69,76 @@ test("nothing is fetched for the newest lines while those in memory are enough",
   const counts = await fetched('{app="x"}', "backward", 1, 3);
   assert.deepEqual(counts.slice(0, 3), [0, 0, 0]);
   assert.ok(counts[3]! > 1, "the first chunk comes with others");
+});
+
+/** A span with a line at each time, in blocks of three. A few of them fill a wave. */
+function largeSpan(name: string, times: readonly number[]): Span {
+  const entries = times.map((time) => ({
+    time: BigInt(time),
+    line: `${name}@${time}`,
+    metadata: [],
+  }));
+  const blocks = entries.flatMap((_, at) => (at % 3 ? [] : [blockOf(entries.slice(at, at + 3))]));
+  const open = async () => blocks.map(handleOf);
+  return {
+    minTime: entries[0]!.time,
+    maxTime: entries.at(-1)!.time,
+    bytes: 1,
+    lineBytes: 2 ** 31,
+    open,
+  };
+}
+
+const FILTERED = planLogScan(parseLogQuery('{app="x"} |= "@"'));
+
+async function readLines(found: StreamSpans[], direction: "forward" | "backward") {
+  const scanner = new SourceScanner(SINGLE_TENANT, [{ streams: async () => found }]);
+  const context = {
+    scanner,
+    search: portableSearch,
+    clock: new SimClock(0n),
+    stats: newScanStats(),
+  };
+  const batches = orderedLines({
+    pipeline: new LinePipeline(FILTERED.log, context),
+    request: { matchers: [], from: 0n, through: 100n, direction, consumer: FILTERED },
+    limit: Infinity,
+    budget: new Budget(0),
+    context,
+  });
+  const lines: string[] = [];
+  for await (const batch of batches) lines.push(...batch.map(({ line }) => line));
+  return lines;
+}
+
+test("spans that overlap across waves give each line once, in order", async () => {
+  const times = Array.from({ length: 60 }, (_, time) => time);
+  for (let seed = 0; seed < 20; seed++) {
+    const random = new Random(seed);
+    const written = new Set<string>();
+    const found = ["a", "b"].map((name, at) => ({
+      stream: { labels: labelsOf({ name }), fingerprint: BigInt(at) },
+      spans: Array.from({ length: 12 }, () => {
+        const own = times.slice(random.pick(times)).slice(0, random.int(1, 12));
+        for (const time of own) written.add(`${name}@${time}`);
+        return largeSpan(name, own);
+      }),
+    }));
+    const direction = seed % 2 ? "forward" : "backward";
+    const want = (direction === "forward" ? times : times.toReversed())
+      .flatMap((time) => [`a@${time}`, `b@${time}`])
+      .filter((line) => written.has(line));
+    assert.deepEqual(await readLines(found, direction), want, `seed ${seed}`);
+  }
+});
+
+test("the same stream of two tenants has one order at a timestamp, wherever blocks start", async () => {
+  const tied = async (earlier: string) => {
+    const found = ["a", "b"].map((name) => ({
+      stream: { labels: labelsOf({ __tenant_id__: name }), fingerprint: 1n },
+      spans: [largeSpan(name, name === earlier ? [1, 2] : [2])],
+    }));
+    return (await readLines(found, "forward")).slice(1);
+  };
+  assert.deepEqual(await tied("a"), await tied("b"));
 });
