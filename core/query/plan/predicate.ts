@@ -34,6 +34,8 @@ const UNDECIDED: Predicate = { kind: "undecided" };
 
 /** Each literal costs a lookup per row group, or a pass over each block. */
 const OPERANDS_MAX = 64;
+/** The same bound for a whole tree, whose levels would multiply. */
+const SEARCHES_MAX = 256;
 const LITERAL_SETS_MAX = 3;
 /** Shorter fragments of a pattern are in too many lines to be worth a search. */
 const FRAGMENT_MIN = 3;
@@ -41,15 +43,32 @@ const FRAGMENT_MIN = 3;
 export function and(all: readonly Predicate[]): Predicate {
   const operands = all.flatMap((it) => (it.kind === "and" ? it.operands : [it]));
   if (operands.length <= 1) return operands[0] ?? TRUE;
-  if (operands.length > OPERANDS_MAX) operands.splice(OPERANDS_MAX, Infinity, UNDECIDED);
+  const excess = firstExcess(operands);
+  if (excess >= 0) operands.splice(excess, Infinity, UNDECIDED);
   return { kind: "and", operands };
 }
 
 export function or(all: readonly Predicate[]): Predicate {
   const operands = all.flatMap((it) => (it.kind === "or" ? it.operands : [it]));
   if (operands.includes(TRUE)) return TRUE;
-  if (operands.length > OPERANDS_MAX) return UNDECIDED;
+  if (firstExcess(operands) >= 0) return UNDECIDED;
   return operands.length === 1 ? operands[0]! : { kind: "or", operands };
+}
+
+/** The first operand that is over a limit, or -1. */
+function firstExcess(operands: readonly Predicate[]): number {
+  let searches = 0;
+  return operands.findIndex(
+    (operand, at) => at >= OPERANDS_MAX || (searches += countSearches(operand)) > SEARCHES_MAX,
+  );
+}
+
+/** How many index searches the predicate takes per row group. */
+export function countSearches(predicate: Predicate): number {
+  if ("operands" in predicate)
+    return predicate.operands.reduce((sum, operand) => sum + countSearches(operand), 0);
+  if (predicate.kind === "not") return countSearches(predicate.operand);
+  return predicate.kind === "undecided" ? 0 : 1;
 }
 
 /** Equivalent to the filters on the stored line. */

@@ -31,7 +31,7 @@ import {
 } from "../operators/columns/column-pipeline.ts";
 import type { LeafRun } from "../operators/range/leaf.ts";
 import type { Consumer } from "../plan/physical.ts";
-import { and, type Predicate, TRUE } from "../plan/predicate.ts";
+import { and, countSearches, type Predicate, TRUE } from "../plan/predicate.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import { countRows, hasRow, intersection, listRows, matchRows, union } from "./row-sets.ts";
 
@@ -73,7 +73,10 @@ interface Candidates extends Pick<Unit, "group" | "targets"> {
 
 /** Row groups are read together so that their requests coalesce; these bound the memory. */
 const SEARCHED_GROUPS = 256;
+const CONCURRENT_SEARCHES = 2048;
 const EVALUATED_ROWS = 1 << 19;
+/** Each consumer has its own result per row, so more than these get fewer rows at a time. */
+const EVALUATED_CONSUMERS = 8;
 const EVALUATED_GROUPS = 48;
 
 /** Of the work of scanning a block, the part that a selection does not save. */
@@ -125,6 +128,7 @@ export class IndexScan {
   readonly #pipelines: readonly ColumnPipeline[];
   readonly #aggregators: readonly ColumnAggregator[];
   readonly #ambiguousMs: Float64Array;
+  readonly #searchedGroups: number;
   readonly #needsLengths: readonly boolean[];
 
   /** Throws BadRequest for an invalid stage. */
@@ -137,6 +141,13 @@ export class IndexScan {
     this.#aggregators = metrics.map((consumer) => new ColumnAggregator(consumer, leaves));
     this.#ambiguousMs = Float64Array.from(this.#aggregators.flatMap((it) => it.ambiguousMs)).sort();
     this.#needsLengths = metrics.map(({ aggregation }) => countsBytes(aggregation.op));
+    const searches = consumers
+      .flatMap((it) => [
+        it.linePredicate,
+        and(it.labelPredicates.map(({ predicate }) => predicate)),
+      ])
+      .reduce((sum, predicate) => sum + countSearches(predicate), 0);
+    this.#searchedGroups = Math.min(SEARCHED_GROUPS, Math.ceil(CONCURRENT_SEARCHES / searches));
     this.bypassReason = this.#pipelines.find(({ fixedOutcome }, at) => {
       const { linePredicate, labelPredicates } = consumers[at]!;
       return fixedOutcome && linePredicate === TRUE && labelPredicates.length === 0;
@@ -147,12 +158,12 @@ export class IndexScan {
   async run(targets: readonly ScanTarget[]): Promise<void> {
     const units = this.#partition(targets);
     while (units.length > 0) {
-      const searches = units.splice(0, SEARCHED_GROUPS).map((unit) => this.#search(unit));
+      const searches = units.splice(0, this.#searchedGroups).map((unit) => this.#search(unit));
       const found = (await Promise.all(searches)).filter((it) => it !== undefined);
       while (found.length > 0) {
         let count = 0;
         for (let rows = 0; rows < EVALUATED_ROWS && count < found.length; count++)
-          rows += found[count]!.count;
+          rows += found[count]!.count * Math.ceil(this.#consumers.length / EVALUATED_CONSUMERS);
         const evaluations = found
           .splice(0, Math.min(count, EVALUATED_GROUPS))
           .map((it) => this.#evaluate(it).catch((error) => this.#fallBack(it.targets, error)));
@@ -289,6 +300,7 @@ export class IndexScan {
   ): Promise<Uint8Array | undefined> {
     const { baseMs, offsets } = timestamps;
     const edges = this.#ambiguousMs;
+    const isEdge = (ms: number) => edges[lowerBound(edges, ms, 0, edges.length)] === ms;
     let marks: Uint8Array | undefined;
     for (const [index, { chunk, span, extent }] of targets.entries()) {
       const { minTime, maxTime, overlaps } = extent!;
@@ -315,8 +327,10 @@ export class IndexScan {
         mark(EDGE, msCeilOf(maxTime), Infinity);
       const lastMs = baseMs + offsets[chunk.firstRow + chunk.rows - 1]!;
       let edge = lowerBound(edges, baseMs + offsets[chunk.firstRow]!, 0, edges.length);
-      for (; edge < edges.length && edges[edge]! <= lastMs; edge++)
-        mark(EDGE, edges[edge]!, edges[edge]!);
+      const endEdge = lowerBound(edges, lastMs + 1, edge, edges.length);
+      // The chunk of a quiet stream spans more edges than it has rows.
+      if (endEdge - edge > chunk.rows) mark(EDGE, -Infinity, Infinity, isEdge);
+      else for (; edge < endEdge; edge++) mark(EDGE, edges[edge]!, edges[edge]!);
       // Duplicates share a timestamp. Both copies are marked, and the text scan keeps one.
       for (const other of overlaps) {
         const times = await other.chunk?.group.timestamps(this.#context);
@@ -341,20 +355,19 @@ export class IndexScan {
     const { firstRow, blockRows } = target.chunk;
     addTextReason(stats, reason);
     stats.indexedLines -= rows.length;
-    let start = firstRow;
-    let at = 0;
     let decodedRows = 0;
-    const selection = Array.from(blockRows, (count) => {
-      const first = start;
-      const own = rows.slice(at, lowerBound(rows, first + count, at, rows.length));
-      start += count;
-      at += own.length;
-      if (own.length === 0) stats.blocksSkipped++;
-      else decodedRows += count;
-      return own.length === count ? "all" : own.map((row) => row - first);
-    });
+    for (let block = 0, end = firstRow, at = 0; block < blockRows.length; block++) {
+      end += blockRows[block]!;
+      const next = lowerBound(rows, end, at, rows.length);
+      if (next === at) stats.blocksSkipped++;
+      else decodedRows += blockRows[block]!;
+      at = next;
+    }
+    // A bit per row: the selections of all chunks exist before the first of them is read.
+    const selected = new Int32Array((target.chunk.rows + 31) >> 5);
+    for (const row of rows) selected[(row - firstRow) >> 5]! |= 1 << ((row - firstRow) & 31);
     const work = DECOMPRESSION_SHARE * decodedRows + (1 - DECOMPRESSION_SHARE) * rows.length;
-    target.span = withSelection(target.span!, selection, work / target.chunk.rows);
+    target.span = withSelection(target.span!, selected, blockRows, work / target.chunk.rows);
   }
 }
 
@@ -432,10 +445,27 @@ function rowsBetween(chunk: IndexedChunk, times: Timestamps, fromMs: number, las
   return { first, end: lowerBound(times.offsets, lastMs + 1 - times.baseMs, first, stop) };
 }
 
-function withSelection(span: Span, selection: RowSelection, share: number): Span {
+function rowsByBlock(selected: RowSet, blockRows: ArrayLike<number>): RowSelection {
+  let end = 0;
+  return Array.from(blockRows, (size) => {
+    const first = end;
+    end += size;
+    if (countRows(selected, first, end) === size) return "all";
+    const rows: number[] = [];
+    listRows(selected, first, end, rows, 0);
+    return rows.map((row) => row - first);
+  });
+}
+
+function withSelection(
+  span: Span,
+  selected: RowSet,
+  blockRows: ArrayLike<number>,
+  share: number,
+): Span {
   return deriveSpan(span, {
     lineBytes: share * (span.lineBytes ?? span.bytes),
-    open: () => span.open(selection),
-    data: () => span.data!(selection),
+    open: () => span.open(rowsByBlock(selected, blockRows)),
+    data: () => span.data!(rowsByBlock(selected, blockRows)),
   });
 }

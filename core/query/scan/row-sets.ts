@@ -84,7 +84,13 @@ export function countRows(set: RowSet, first: number, end: number): number {
 }
 
 /** Writes the set's rows in [first, end) to `out` from `at` on. Returns the next position. */
-export function listRows(set: RowSet, first: number, end: number, out: Uint32Array, at: number) {
+export function listRows(
+  set: RowSet,
+  first: number,
+  end: number,
+  out: Uint32Array | number[],
+  at: number,
+) {
   if (set === "all") for (let row = first; row < end; row++) out[at++] = row;
   if (typeof set === "string") return at;
   for (let index = first >> 5; index << 5 < end; index++) {
