@@ -71,7 +71,12 @@ export async function idle(pid: number): Promise<void> {
   for (let waitedMs = 0; waitedMs < IDLE_TIMEOUT_MS; waitedMs += IDLE_WINDOW_MS) {
     const before = cpuMs(pid);
     await Bun.sleep(IDLE_WINDOW_MS);
-    if (cpuMs(pid) - before < IDLE_WINDOW_MS / 20) return;
+    if (cpuMs(pid) - before < IDLE_WINDOW_MS / 20 && !isRunnable(pid)) return;
   }
   throw new Error(`process ${pid} is still busy after ${IDLE_TIMEOUT_MS / 1000} s`);
+}
+
+/** On a busy machine a thread of low priority can have work and get no CPU time. */
+function isRunnable(pid: number): boolean {
+  return Bun.spawnSync(["ps", "-L", "-o", "state=", "-p", `${pid}`]).stdout.includes("R");
 }
