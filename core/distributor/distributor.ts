@@ -25,6 +25,7 @@ import { otlpRulesOf } from "./otlp-rules.ts";
 import { OtlpStreams } from "./otlp-streams.ts";
 import { joined, NOTHING, nothing, refusalOf } from "./pusher-answer.ts";
 import { RateLimiter } from "./rate-limit.ts";
+import type { RawStream } from "./raw-stream.ts";
 import { countReceived, weigh } from "./received.ts";
 import { ingestionBlocked } from "./refusals.ts";
 import { StreamSharder } from "./shard-streams.ts";
@@ -82,21 +83,13 @@ export class Distributor {
    */
   async push(tenant: Tenant, body: PushBody): Promise<void> {
     const { codecs, bodyBytesMax, limits: limitsOf, pusher } = this.#options;
-    await this.#turnFor(body);
-    const { size, steps } = await openBody(body, codecs, bodyBytesMax);
     const limits = limitsOf.of(tenant);
-    const labels = this.#labels;
-    let text: Uint8Array | undefined;
-    function* read(): Steps<PushStream[]> {
-      const streams: PushStream[] = [];
-      for (const { labelText, rows } of yield* steps) {
-        text = rows.text;
-        streams.push(named(labels.get(labelText), rows, limits));
-        yield;
-      }
-      return streams;
-    }
-    const { refused } = await this.#store(tenant, read(), { limits, size });
+    const streams: PushStream[] = [];
+    const { refused } = await this.#store(tenant, body, limits, async () => {
+      const { size, steps } = await openBody(body, codecs, bodyBytesMax);
+      return { size, steps: this.#read(steps, limits, streams) };
+    });
+    const text = streams.at(-1)?.rows.text;
     // Under load there would be as much of it as of all that is held.
     if (pusher.returnsRows && text !== undefined) returnBuffer(text);
     if (refused !== undefined) throw refused;
@@ -110,38 +103,50 @@ export class Distributor {
     const { codecs, bodyBytesMax, limits: limitsOf, clock } = this.#options;
     const limits = limitsOf.of(tenant);
     const into = new OtlpStreams(otlpRulesOf(limits.otlp), clock.now());
-    await this.#turnFor(body);
-    const { size, steps } = await openOtlpBody(body, into, codecs, bodyBytesMax);
-    function* read(): Steps<PushStream[]> {
-      yield* steps;
-      return into.take().map(({ labels, labelText, rows, isNamed }) => {
-        return isNamed
-          ? { labels, labelText, rows }
-          : named({ labels, text: labelText }, rows, limits);
-      });
-    }
-    const { lines, refused, refusedLines } = await this.#store(tenant, read(), { limits, size });
+    const { lines, refused, refusedLines } = await this.#store(tenant, body, limits, async () => {
+      const { size, steps } = await openOtlpBody(body, into, codecs, bodyBytesMax);
+      return { size, steps: this.#readOtlp(steps, into, limits) };
+    });
     if (refused === undefined) return undefined;
     if (lines === 0 || refused.status !== 400) throw refused;
     return { rejectedRecords: refusedLines, message: refused.message };
   }
 
-  /** Large pushes that come together are decompressed one in a turn. */
-  #turnFor({ bytes }: PushBody): Promise<void> | undefined {
-    if (bytes.length < LARGE_BYTES) return undefined;
-    return new Pacer(this.#options.clock, undefined, "ingest").yield();
+  /** Not a closure: each generator function has its own prototype, which would deoptimize callers. */
+  *#read(steps: Steps<RawStream[]>, limits: Limits, streams: PushStream[]): Steps<PushStream[]> {
+    for (const { labelText, rows } of yield* steps) {
+      streams.push(named(this.#labels.get(labelText), rows, limits));
+      yield;
+    }
+    return streams;
+  }
+
+  *#readOtlp(steps: Steps, into: OtlpStreams, limits: Limits): Steps<PushStream[]> {
+    yield* steps;
+    return into.take().map(({ labels, labelText, rows, isNamed }) => {
+      return isNamed
+        ? { labels, labelText, rows }
+        : named({ labels, text: labelText }, rows, limits);
+    });
   }
 
   /** Stores what may be; gives what was refused of it. */
   async #store(
     tenant: Tenant,
-    reading: Steps<PushStream[]>,
-    { limits, size }: { limits: Limits; size: number },
+    body: PushBody,
+    limits: Limits,
+    decompress: () => Promise<{ size: number; steps: Steps<PushStream[]> }>,
   ): Promise<Validated> {
     const { clock } = this.#options;
-    const steps = this.#handOver(tenant, reading, limits);
-    const handOver = () => paced(steps, new Pacer(clock, undefined, "ingest"));
-    const isLarge = size >= LARGE_BYTES;
+    const pacer = new Pacer(clock, undefined, "ingest");
+    // A large body queues while compressed, so it keeps its position and holds less memory.
+    const opened = body.bytes.length < LARGE_BYTES ? await decompress() : undefined;
+    const handOver = async () => {
+      if (opened === undefined) await pacer.yield();
+      const { steps } = opened ?? (await decompress());
+      return await paced(this.#handOver(tenant, steps, limits), pacer);
+    };
+    const isLarge = opened === undefined || opened.size >= LARGE_BYTES;
     const { validated, answer } = await (isLarge ? this.#large.through(handOver) : handOver());
     if (validated === NOTHING) return NOTHING;
     const refused = await answer;
