@@ -83,6 +83,12 @@ function unzstdSized(bytes: Uint8Array): Uint8Array {
   }
 }
 
+/** The same bytes as `compressBeside`, on this thread. Bun's own call saves setting up a stream. */
+export function compressBlock(encoding: Encoding, bytes: Uint8Array): Uint8Array | undefined {
+  if (!IS_BUN || encoding !== ENCODINGS.zstd || bytes.length === 0) return undefined;
+  return plain(Bun.zstdCompressSync(bytes, { level: LEVEL }));
+}
+
 /**
  * Compresses a block of a chunk on one of the runtime's own threads, which need neither a copy of it nor an engine of
  * their own. Undefined for an encoding that the runtime has not. The bytes must stay as they are meanwhile. Bun's frames

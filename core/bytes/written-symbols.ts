@@ -1,4 +1,4 @@
-/** Symbols for formats that spell out the metadata of each row, as the WAL and protobuf do: each is made bytes once. */
+/** Symbols for formats that spell out the metadata of each row, as protobuf does: each is made bytes once. */
 import { ByteWriter } from "./writer.ts";
 
 export class WrittenSymbols {

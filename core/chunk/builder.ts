@@ -144,7 +144,7 @@ export class ChunkBuilder {
     const kind = { format, symbols: this.#ownSymbols() };
     const head = before.opened(kind);
     const appended = head.append(rows, row);
-    this.#head = FewRows.of(head, kind);
+    this.#head = FewRows.of(head, kind, rows.rows - row - 1);
     return appended;
   }
 

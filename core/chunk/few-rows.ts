@@ -62,9 +62,9 @@ export class FewRows {
     return new FewRows({ rows, size, minTime, maxTime }, out.take(), kind);
   }
 
-  /** The rows of a head; the head itself when they are not few. */
-  static of(head: HeadBlock, kind: Kind): FewRows | HeadBlock {
-    if (head.rows > ROWS_MAX || head.size > SIZE_MAX) return head;
+  /** The rows of a head; the head itself when they and the `expected` ones are not few. */
+  static of(head: HeadBlock, kind: Kind, expected: number): FewRows | HeadBlock {
+    if (head.rows + expected > ROWS_MAX || head.size > SIZE_MAX) return head;
     return new FewRows(head, head.payload().slice(), kind);
   }
 
@@ -100,6 +100,7 @@ export class FewRows {
   /** A head of these rows, which takes more. */
   opened({ format, symbols }: Kind): HeadBlock {
     const head = new HeadBlock(format, symbols);
+    if (this.rows === 0) return head;
     const block = this.block();
     for (let row = 0; row < block.rows; row++) head.append(block, row);
     return head;

@@ -222,7 +222,8 @@ let last = { times: NO_TIMES, bytes: NO_BYTES, lanes: NO_NUMBERS, text: viewOf(N
 
 function columnsOf({ times, text }: Block): { lanes: Uint32Array; text: DataView } {
   if (times !== last.times || text !== last.bytes) {
-    last = { times, bytes: text, lanes: lanesOf(times), text: viewOf(text) };
+    const view = text === last.bytes ? last.text : viewOf(text);
+    last = { times, bytes: text, lanes: lanesOf(times), text: view };
   }
   return last;
 }

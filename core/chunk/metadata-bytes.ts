@@ -8,7 +8,16 @@ let sizes = new Uint32Array(0);
 let known = 0;
 
 /** Bytes of the names and values of a row's metadata. */
-export function metadataBytes({ symbols, firsts, pairs }: MetadataColumn, row: number): number {
+export function metadataBytes(column: MetadataColumn, row: number): number {
+  const { symbolSizes, firsts, pairs } = column;
+  if (symbolSizes === undefined) return measure(column, row);
+  let bytes = 0;
+  for (let at = 2 * firsts[row]!, end = 2 * firsts[row + 1]!; at < end; at++)
+    bytes += symbolSizes[pairs[at]!]!;
+  return bytes;
+}
+
+function measure({ symbols, firsts, pairs }: MetadataColumn, row: number): number {
   if (symbols !== measured || symbols.length > known) beginWith(symbols);
   let bytes = 0;
   for (let at = 2 * firsts[row]!, end = 2 * firsts[row + 1]!; at < end; at++) {

@@ -1,5 +1,4 @@
 /** The symbols of a chunk: every name and value of its structured metadata, once, by number of first use. */
-import { grown } from "../bytes/copy.ts";
 import { ByteCursor } from "../bytes/cursor.ts";
 import { fromUtf8, utf8Size } from "../bytes/text.ts";
 import { ByteWriter } from "../bytes/writer.ts";
@@ -54,20 +53,42 @@ function readSome(cursor: ByteCursor, count: number, symbols: string[]): void {
   }
 }
 
-/** Scratch: most rows have as many pairs as the one before. */
-let interned = new Uint32Array(0);
+/** Results of `internRow`, by number of pairs. */
+const ROW_BUFFERS = Array.from({ length: 64 }, (_, pairs) => new Uint32Array(2 * pairs));
+
+/**
+ * Maps the symbols of the rows being appended to those of their table. One serves all tables, since
+ * a push has a few rows for each of many. A slot has an index and the generation that wrote it.
+ */
+const translation = {
+  source: [] as readonly string[],
+  target: [] as readonly string[],
+  generation: 0,
+  slots: new Int32Array(0),
+};
+const GENERATION_MAX = 2 ** 30;
+
+function startTranslation(source: readonly string[], target: readonly string[]): void {
+  translation.source = source;
+  translation.target = target;
+  if (++translation.generation < GENERATION_MAX && translation.slots.length >= 2 * source.length)
+    return;
+  translation.generation = 1;
+  translation.slots = new Int32Array(4 * source.length);
+}
 
 /** A table that grows while rows are appended. */
 export class SymbolTable {
   readonly #list: string[] = [];
   readonly #indexes = new Map<string, number>();
   #size = 0;
-  /** The table that rows come with was seen last, and what its indexes are here (+ 1; 0 is not known). */
-  #source: readonly string[] = [];
-  #translated = new Uint32Array(0);
 
   constructor(symbols: readonly string[] = []) {
-    for (const symbol of symbols) this.#add(symbol);
+    for (const symbol of symbols) {
+      const first = this.#indexes.get(symbol);
+      this.#add(symbol);
+      if (first !== undefined) this.#indexes.set(symbol, first);
+    }
   }
 
   /** Live: grows while rows are appended, and never changes an index. */
@@ -86,17 +107,20 @@ export class SymbolTable {
 
   /** The pairs of a row in indexes of this table, in their order, each name before its value. Good until the next call. */
   internRow({ symbols, firsts, pairs }: MetadataColumn, row: number): Uint32Array {
-    if (symbols !== this.#source) {
-      this.#source = symbols;
-      this.#translated = new Uint32Array(0);
-    }
-    if (this.#translated.length < symbols.length)
-      this.#translated = grown(this.#translated, symbols.length);
-    const end = 2 * firsts[row + 1]!;
-    if (interned.length !== end - 2 * firsts[row]!)
-      interned = new Uint32Array(end - 2 * firsts[row]!);
-    for (let at = end - interned.length, out = 0; at < end; at++, out++) {
-      interned[out] = this.#translate(pairs[at]!);
+    if (symbols !== translation.source || this.#list !== translation.target)
+      startTranslation(symbols, this.#list);
+    const { slots, generation } = translation;
+    const first = firsts[row]!;
+    const count = firsts[row + 1]! - first;
+    const interned = ROW_BUFFERS[count] ?? new Uint32Array(2 * count);
+    for (let at = 0; at < interned.length; at++) {
+      const symbol = pairs[2 * first + at]!;
+      if (slots[2 * symbol + 1] === generation) interned[at] = slots[2 * symbol]!;
+      else {
+        const text = symbols[symbol];
+        interned[at] = slots[2 * symbol] = this.intern(text ?? "");
+        if (text !== undefined) slots[2 * symbol + 1] = generation;
+      }
     }
     return interned;
   }
@@ -108,18 +132,10 @@ export class SymbolTable {
     return out.take();
   }
 
-  #translate(index: number): number {
-    const known = this.#translated[index];
-    if (known !== undefined && known > 0) return known - 1;
-    const here = this.intern(this.#source[index] ?? "");
-    if (known !== undefined) this.#translated[index] = here + 1;
-    return here;
-  }
-
   #add(symbol: string): number {
     const index = this.#list.length;
     this.#list.push(symbol);
-    if (!this.#indexes.has(symbol)) this.#indexes.set(symbol, index);
+    this.#indexes.set(symbol, index);
     this.#size += utf8Size(symbol);
     return index;
   }

@@ -10,6 +10,7 @@ import { BadRequest } from "../model/errors.ts";
 import { type RawStream, RawStreams } from "./raw-stream.ts";
 import { RowsBuilder } from "./rows-builder.ts";
 import { readUsualEntries } from "./usual-entries.ts";
+import { UsualPairs } from "./usual-pairs.ts";
 
 const WIRE_VARINT = 0;
 const WIRE_FIXED64 = 1;
@@ -51,6 +52,7 @@ export function protoSteps(body: Uint8Array): Steps<RawStream[]> {
 class PushReader {
   readonly #body: Uint8Array;
   readonly #rows: RowsBuilder;
+  readonly #pairs: UsualPairs;
   #at = 0;
 
   constructor(body: Uint8Array) {
@@ -58,6 +60,7 @@ class PushReader {
     this.#rows = new RowsBuilder(
       Math.min(ROWS_FIRST_MAX, Math.max(16, Math.ceil(body.length / ENTRY_BYTES))),
     );
+    this.#pairs = new UsualPairs(body, this.#rows, TEXTS);
   }
 
   *request(): Steps<RawStream[]> {
@@ -75,6 +78,7 @@ class PushReader {
   /** Usual entries are no steps: a million take as long as others may wait. */
   *#stream(end: number): Steps<RawStream> {
     let labelText = "";
+    this.#pairs.startStream();
     for (let field = 0; this.#at < end; field++) {
       if (endsStep(field)) yield;
       this.#at = readUsualEntries(this.#body, this.#at, end, this.#rows);
@@ -98,7 +102,7 @@ class PushReader {
       if (tag === TAG.line) {
         stop = this.#span(end);
         start = this.#at;
-        this.#at = stop;
+        this.#at = this.#pairs.read(stop, end);
       } else if (tag === TAG.timestamp) {
         const timeEnd = this.#span(end);
         while (this.#at < timeEnd) {

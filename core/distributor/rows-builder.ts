@@ -3,6 +3,7 @@
  * views, so a push of a thousand streams makes no thousand buffers.
  */
 import { grown } from "../bytes/copy.ts";
+import { utf8Size } from "../bytes/text.ts";
 import type { Block, MetadataColumn } from "../model/block.ts";
 import { LimitExceeded } from "../model/errors.ts";
 import { metadataName } from "./metadata-name.ts";
@@ -53,6 +54,7 @@ export class RowsBuilder {
   // Metadata is rare, so its columns are made for those streams only that have some.
   /** Of the stream that is being filled: whoever takes its rows goes through all its symbols. */
   #symbols: string[] = [];
+  #symbolSizes: number[] = [];
   readonly #symbolIndexes = new Map<string, number>();
   readonly #pairs = new PairList();
   /** By row of the stream, how many of its pairs are before that row's; up to the last row that has any. */
@@ -92,8 +94,13 @@ export class RowsBuilder {
   /** Gives metadata to the row that `add` will make next. To queries an empty value is none, so none is kept. */
   pair(name: string, value: string): void {
     if (value === "") return;
+    this.symbolPair(this.nameSymbol(name), this.symbol(value));
+  }
+
+  /** The same with the results of `nameSymbol` and `symbol`, which are valid until the stream ends. */
+  symbolPair(name: number, value: number): void {
     this.#beginPairs(1);
-    this.#pairs.add(this.#symbol(this.#push.name(name)), this.#symbol(value));
+    this.#pairs.add(name, value);
   }
 
   /** The same for pairs that many rows in a row have, in a map that stays as it is. */
@@ -102,8 +109,7 @@ export class RowsBuilder {
       this.#shared = shared;
       this.#sharedSymbols = [];
       for (const [name, value] of shared)
-        if (value !== "")
-          this.#sharedSymbols.push(this.#symbol(this.#push.name(name)), this.#symbol(value));
+        if (value !== "") this.#sharedSymbols.push(this.nameSymbol(name), this.symbol(value));
     }
     const symbols = this.#sharedSymbols;
     this.#beginPairs(symbols.length / 2);
@@ -117,14 +123,12 @@ export class RowsBuilder {
     this.#streamRow = last;
     this.#streamPair = this.#pairs.count;
     this.#forgetSymbols();
-    const block: Block = {
-      rows: last - first,
-      times: this.#times.subarray(first, last),
-      text,
-      starts: this.#starts.subarray(first, last),
-      ends: this.#ends.subarray(first, last),
-    };
-    return metadata === undefined ? block : { ...block, metadata };
+    const rows = last - first;
+    const times = this.#times.subarray(first, last);
+    const starts = this.#starts.subarray(first, last);
+    const ends = this.#ends.subarray(first, last);
+    if (metadata === undefined) return { rows, times, text, starts, ends };
+    return { rows, times, text, starts, ends, metadata };
   }
 
   /** Forgets the rows of the stream that is being filled. */
@@ -146,6 +150,7 @@ export class RowsBuilder {
     this.#firsts.length = 0;
     this.#shared = undefined;
     this.#symbols = [];
+    this.#symbolSizes = [];
     this.#symbolIndexes.clear();
   }
 
@@ -164,15 +169,25 @@ export class RowsBuilder {
     if (count === 0) return undefined;
     const firsts = new Uint32Array(last - first + 1).fill(count);
     firsts.set(this.#firsts);
-    return { symbols: this.#symbols, firsts, pairs: this.#pairs.from(this.#streamPair) };
+    return {
+      symbols: this.#symbols,
+      symbolSizes: this.#symbolSizes,
+      firsts,
+      pairs: this.#pairs.from(this.#streamPair),
+    };
   }
 
-  #symbol(text: string): number {
+  nameSymbol(name: string): number {
+    return this.symbol(this.#push.name(name));
+  }
+
+  symbol(text: string): number {
     const known = this.#symbolIndexes.get(text);
     if (known !== undefined) return known;
     if (this.#push.symbols++ === SYMBOLS_MAX)
       throw tooMany("distinct metadata names and values", SYMBOLS_MAX);
     this.#symbolIndexes.set(text, this.#symbols.length);
+    this.#symbolSizes.push(utf8Size(text));
     return this.#symbols.push(text) - 1;
   }
 

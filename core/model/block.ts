@@ -30,6 +30,8 @@ export function lineBytes({ rows, starts, ends }: Block): number {
 /** Structured metadata of the rows of a block: pairs of indexes into a table of symbols. */
 export interface MetadataColumn {
   readonly symbols: readonly string[];
+  /** The UTF-8 size of each symbol, in a push: limits and metrics ask for it several times. */
+  readonly symbolSizes?: readonly number[];
   /** Row r has the pairs `firsts[r]` up to, not including, `firsts[r + 1]`; length is rows + 1. */
   readonly firsts: Uint32Array;
   /** Pair p is `symbols[pairs[2p]]` = `symbols[pairs[2p + 1]]`. An index past the table reads as "". */

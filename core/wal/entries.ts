@@ -8,50 +8,77 @@ import type { ByteCursor } from "../bytes/cursor.ts";
 import { lanesOf } from "../bytes/lanes.ts";
 import { TextCache } from "../bytes/text-cache.ts";
 import type { ByteWriter } from "../bytes/writer.ts";
-import { WrittenSymbols } from "../bytes/written-symbols.ts";
 import type { Block, MetadataColumn } from "../model/block.ts";
 import { Corrupt } from "../model/errors.ts";
 
-/** Writes the count and the rows of one stream: all, or those of a selection in its order. */
-export function writeRows(
-  out: ByteWriter,
-  rows: Block,
-  selection: Uint32Array | undefined,
-  base: bigint,
-): void {
-  const { starts, ends, metadata } = rows;
-  const text = viewOf(rows.text);
-  const lanes = lanesOf(rows.times);
-  const [baseLow, baseHigh] = splitLanes(base);
-  const delta = new Uint32Array(2);
-  const symbols = metadata && new WrittenSymbols(metadata.symbols);
-  const count = selection === undefined ? rows.rows : selection.length;
-  out.uvarint(count);
-  for (let index = 0; index < count; index++) {
-    const row = selection === undefined ? index : selection[index]!;
-    const low = lanes[2 * row]!;
-    delta[0] = low - baseLow;
-    delta[1] = lanes[2 * row + 1]! - baseHigh - (low < baseLow ? 1 : 0);
-    out.varint64From(delta, 0);
-    const start = starts[row]!;
-    const end = ends[row]!;
-    out.uvarint(end - start);
-    out.copy(text, start, end);
-    if (metadata === undefined) out.u8(0);
-    else writePairs(out, metadata, row, symbols!);
+/** Writes the streams of one record. */
+export class RowWriter {
+  readonly #out: ByteWriter;
+  readonly #baseLow: number;
+  readonly #baseHigh: number;
+  readonly #delta = new Uint32Array(2);
+  /** The streams of a push share their text. */
+  #text: Uint8Array | undefined;
+  #view: DataView | undefined;
+
+  constructor(out: ByteWriter, base: bigint) {
+    this.#out = out;
+    [this.#baseLow, this.#baseHigh] = splitLanes(base);
+  }
+
+  /** Writes the count and the rows of one stream: all, or those of a selection in its order. */
+  write(rows: Block, selection: Uint32Array | undefined): void {
+    const { text, starts, ends, metadata } = rows;
+    if (text !== this.#text) this.#view = viewOf((this.#text = text));
+    const out = this.#out;
+    const delta = this.#delta;
+    const lanes = lanesOf(rows.times);
+    const pairs = metadata && new PairWriter(metadata);
+    const count = selection === undefined ? rows.rows : selection.length;
+    out.uvarint(count);
+    for (let index = 0; index < count; index++) {
+      const row = selection === undefined ? index : selection[index]!;
+      const low = lanes[2 * row]!;
+      delta[0] = low - this.#baseLow;
+      delta[1] = lanes[2 * row + 1]! - this.#baseHigh - (low < this.#baseLow ? 1 : 0);
+      out.varint64From(delta, 0);
+      out.uvarint(ends[row]! - starts[row]!);
+      out.copy(this.#view!, starts[row]!, ends[row]!);
+      if (pairs === undefined) out.u8(0);
+      else pairs.write(out, row);
+    }
   }
 }
 
-function writePairs(
-  out: ByteWriter,
-  { firsts, pairs }: MetadataColumn,
-  row: number,
-  symbols: WrittenSymbols,
-): void {
-  const first = firsts[row]!;
-  const end = firsts[row + 1]!;
-  out.uvarint(end - first);
-  for (let at = 2 * first; at < 2 * end; at++) symbols.write(out, pairs[at]!);
+/** Encodes each symbol once. Later uses copy it from the output, neighboring symbols in one go. */
+class PairWriter {
+  readonly #column: MetadataColumn;
+  /** Start and end of each symbol in the output; an end of 0 before its first use. */
+  readonly #bounds: number[];
+
+  constructor(column: MetadataColumn) {
+    this.#column = column;
+    this.#bounds = new Array<number>(2 * column.symbols.length + 2).fill(0);
+  }
+
+  write(out: ByteWriter, row: number): void {
+    const { symbols, firsts, pairs } = this.#column;
+    const bounds = this.#bounds;
+    const end = 2 * firsts[row + 1]!;
+    out.uvarint(firsts[row + 1]! - firsts[row]!);
+    for (let at = 2 * firsts[row]!; at < end; ) {
+      const symbol = Math.min(pairs[at++]!, symbols.length);
+      let stop = bounds[2 * symbol + 1]!;
+      if (stop === 0) {
+        bounds[2 * symbol] = out.size;
+        out.string(symbols[symbol] ?? "");
+        bounds[2 * symbol + 1] = out.size;
+        continue;
+      }
+      while (at < end && bounds[2 * pairs[at]!] === stop) stop = bounds[2 * pairs[at++]! + 1]!;
+      out.append(out, bounds[2 * symbol], stop);
+    }
+  }
 }
 
 /** Reads the count and the rows of one stream. Lines stay where they are in the cursor's bytes. */

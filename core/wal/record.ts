@@ -9,7 +9,7 @@ import type { Block } from "../model/block.ts";
 import { Corrupt } from "../model/errors.ts";
 import type { Label, Labels } from "../model/labels.ts";
 import { type CheckpointSeries, decodeCheckpointSeries } from "./checkpoint-record.ts";
-import { readRows, writeRows } from "./entries.ts";
+import { RowWriter, readRows } from "./entries.ts";
 import { RECORD } from "./layout.ts";
 
 /** The streams that a push created. */
@@ -74,20 +74,21 @@ export function encodeEntries(
   groups: Iterable<EntriesToLog>,
 ): number {
   let entries = 0;
-  let base = 0n;
+  let writer: RowWriter | undefined;
   for (const { ref, counter, rows, selection } of groups) {
     const count = selection === undefined ? rows.rows : selection.length;
     if (count === 0) continue;
-    if (entries === 0) {
-      base = rows.times[selection === undefined ? 0 : selection[0]!]!;
+    if (writer === undefined) {
+      const base = rows.times[selection === undefined ? 0 : selection[0]!]!;
       out.u8(RECORD.entries3);
       out.string(tenant);
       out.u64(base);
+      writer = new RowWriter(out, base);
     }
     entries += count;
     out.u64(ref);
     out.size64(counter);
-    writeRows(out, rows, selection, base);
+    writer.write(rows, selection);
   }
   return entries;
 }

@@ -1,6 +1,6 @@
 /** Compresses blocks of chunks on other threads: the one that takes pushes has two thirds of the work left. */
 
-import { compressBeside } from "../../../adapters/bun/codecs.ts";
+import { compressBeside, compressBlock } from "../../../adapters/bun/codecs.ts";
 import { release } from "../../../core/bytes/release.ts";
 import { takeSharedCopy } from "../../../core/bytes/spare.ts";
 import { type Codecs, ENCODINGS, type Encoding } from "../../../core/ports/codecs.ts";
@@ -23,7 +23,10 @@ export function packingElsewhere(codecs: Codecs): Codecs {
 
 /** For pushes. The runtime's threads write the WAL too, so what takes long (`hard`) is no work for them. */
 export function packingBeside(codecs: Codecs): Codecs {
-  return sending(codecs, (encoding, bytes, hard) =>
+  const compress: Codecs["compress"] = (encoding, bytes, options) =>
+    (options?.hard ? undefined : compressBlock(encoding, bytes)) ??
+    codecs.compress(encoding, bytes, options);
+  return sending({ ...codecs, compress }, (encoding, bytes, hard) =>
     hard ? undefined : compressBeside(encoding, bytes)?.then(moveToShared),
   );
 }
