@@ -1,5 +1,5 @@
 /**
- * lokits as a worker of Cloudflare, or of anything that calls `fetch` and `scheduled`: cmd/edge/README.md tells how to
+ * lokits as a worker of Cloudflare, or of anything that calls `fetch` and `scheduled`: docs/edge.md tells how to
  * deploy it.
  */
 import { workerClock } from "../adapters/web/clock.ts";

@@ -18,11 +18,11 @@ test("the manual's test passes over the manual's rules, and says what differs wh
   inFolder(async (cwd) => {
     const example = (page: string) =>
       /```yaml\n(.*?)```/s.exec(readFileSync(join(import.meta.dirname, page), "utf8"))![1]!;
-    writeFileSync(join(cwd, "shop.yaml"), example("../../core/ruler/README.md"));
-    writeFileSync(join(cwd, "right.yaml"), example("README.md"));
+    writeFileSync(join(cwd, "shop.yaml"), example("../../docs/alerting.md"));
+    writeFileSync(join(cwd, "right.yaml"), example("../../docs/rule-tools.md"));
     writeFileSync(
       join(cwd, "wrong.yaml"),
-      example("README.md").replace("severity: page", "severity: mail"),
+      example("../../docs/rule-tools.md").replace("severity: page", "severity: mail"),
     );
     const { code, stdout, stderr } = await lokits(["rules", "test", "."], { cwd });
     assert.deepEqual([code, stderr], [1, "1 test passed, 1 failed\n"]);

@@ -54,6 +54,7 @@ export const STORE: readonly Row[] = [
   ["lokits_cache_hits_total", "counter", "Lookups that the in-process cache answered."],
   ["lokits_cache_misses_total", "counter", "Lookups that the in-process cache did not answer."],
   ["lokits_cache_evictions_total", "counter", "Entries evicted from the in-process cache."],
+  ["lokits_retention_unconfirmed", "gauge", "Retention changes that wait for confirmation."],
   [
     "lokits_segment_coverage_ratio",
     "gauge",

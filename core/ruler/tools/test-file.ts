@@ -1,4 +1,4 @@
-/** A file of unit tests for rules: promtool's, with lines in place of series (cmd/rules/README.md). */
+/** A file of unit tests for rules: promtool's, with lines in place of series (docs/rule-tools.md). */
 import type { YamlNode } from "../../config/yaml.ts";
 import { parseLabels } from "../../distributor/parse-labels.ts";
 import { floatError, parseGoFloat } from "../../golang/float.ts";

@@ -1,0 +1,55 @@
+import assert from "node:assert/strict";
+import { existsSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { test } from "node:test";
+import { FENCE, markdownFiles, ROOT, readPage } from "./pages.ts";
+
+/** Links and images within the repository. External ones are not fetched. */
+function links(page: string): { target: string; anchor: string | undefined }[] {
+  const prose = readPage(page)
+    .replaceAll(FENCE, "")
+    .replaceAll(/`[^`\n]*`/g, "");
+  return (prose.match(/(?<=\]\(|\b(?:src|srcset|href)=")(?!\w+:)[^)"\s]+/g) ?? []).map((link) => {
+    const [path, anchor] = link.split("#");
+    return { target: path ? join(dirname(page), path) : page, anchor };
+  });
+}
+
+/** As GitHub derives them from headings. */
+function anchors(page: string): string[] {
+  const headings =
+    readPage(page)
+      .replaceAll(FENCE, "")
+      .match(/(?<=^#+ ).*/gm) ?? [];
+  return headings.map((text) =>
+    text
+      .toLowerCase()
+      .replaceAll(/[^\w -]/g, "")
+      .replaceAll(" ", "-"),
+  );
+}
+
+test("links in all Markdown files lead to existing files and headings", () => {
+  const directories = ["docs", "cmd", "core", "adapters", "scripts", "fixtures"];
+  const pages = [
+    ...markdownFiles(".", false),
+    ...directories.flatMap((name) => markdownFiles(name)),
+  ];
+  const broken: string[] = [];
+  for (const page of pages) {
+    for (const { target, anchor } of links(page)) {
+      if (!existsSync(join(ROOT, target))) broken.push(`${page}: ${target}`);
+      else if (anchor && !anchors(target).includes(anchor))
+        broken.push(`${page}: ${target}#${anchor}`);
+    }
+  }
+  assert.deepEqual(broken, []);
+});
+
+test("the manual's index links every page", () => {
+  const listed = new Set(links("docs/README.md").map(({ target }) => target));
+  assert.deepEqual(
+    markdownFiles("docs").filter((page) => !listed.has(page)),
+    ["docs/README.md"],
+  );
+});
