@@ -21,7 +21,7 @@ const FLAGS = [
 
 /** Parts of histograms that depend on the clock; what the process, its log and its timers do meanwhile. */
 const UNSTEADY =
-  /_bucket\{|_bucket |_seconds_sum|per_seconds|^(process|go|lokits)_|rate_store|log_messages|oldest_|"metrics"|wal_logged_bytes|load_pending|tcp_connections|table|boltdb_shipper|message_bytes_sum|compression_ratio_sum|utilization_sum|size_bytes_sum|stored_bytes|chunk_bytes|age_seconds|bounds_hours_sum/;
+  /_bucket\{|_bucket |_seconds_sum|per_seconds|^(process|go|lokits)_|rate_store|log_messages|oldest_|"metrics"|wal_logged_bytes|load_pending|tcp_connections|table|boltdb_shipper|objstore|message_bytes_sum|compression_ratio_sum|utilization_sum|size_bytes_sum|stored_bytes|chunk_bytes|age_seconds|bounds_hours_sum/;
 
 type Series = Readonly<Record<string, number>>;
 

@@ -17,13 +17,17 @@ const TARGETS: readonly (readonly string[])[] = [
   ...["query-scheduler", "compactor", "ruler", "index-gateway", "table-manager"],
   ...["overrides-exporter", "ingester-querier", "cache-generation-loader"],
 ].map((target) => [target]);
+const UNNEEDED = ["table-manager", "ingester-querier", "cache-generation-loader"];
 // Loki forbids it unless the target `read` is what it has been since 3.0.
 const BACKEND = ["backend", "-legacy-read-mode=false"];
 
 for (const [target, ...flags] of [...TARGETS, BACKEND]) {
   test(`the chart's configuration verifies with -target=${target}`, async () => {
     const args = [`-config.file=${SEED}`, `-target=${target}`, ...flags, "-verify-config"];
-    checkWarnings((await loadSettings(args)).warnings);
+    const { warnings } = await loadSettings(args);
+    const others = warnings.filter((text) => !text.startsWith(`-target=${target} is not needed`));
+    assert.equal(warnings.length - others.length, UNNEEDED.includes(target!) ? 1 : 0);
+    checkWarnings(others);
   });
 }
 

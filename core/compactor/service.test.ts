@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { DAY_MS } from "../model/schema.ts";
 import type { Journal } from "../ports/journal.ts";
 import type { Meter } from "../ports/meter.ts";
+import { Metrics } from "../telemetry/metrics.ts";
 import { Compactor, type CompactorOptions } from "./service.ts";
 import { DAY_0, HOUR_MS, World } from "./testing/world.ts";
 
@@ -112,4 +113,23 @@ test("a store that fails is tried again with the next pass", async () => {
   await world.clock.advance(10 * MINUTE_MS);
   assert.equal((await world.lines()).length, 1);
   await compactor.stop();
+});
+
+test("a retention pass reports the marker metrics of Loki's dashboard", async () => {
+  const { world, make, line } = given();
+  await world.store([line(5, "old")]);
+  const meter = new Metrics();
+  const compactor = make("a", { meter });
+  compactor.start();
+  await world.clock.advance(11 * MINUTE_MS);
+  await compactor.stop();
+  for (const name of [
+    "count_total",
+    "table_processed_total",
+    "table_processed_duration_seconds_count",
+  ])
+    assert.match(
+      meter.print(),
+      new RegExp(`^loki_boltdb_shipper_retention_marker_${name}\\{.* 1$`, "m"),
+    );
 });
