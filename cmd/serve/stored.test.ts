@@ -71,11 +71,14 @@ async function opensWhole(place: StoredPlace, kept: Kept): Promise<void> {
     assert.deepEqual(await answersOf(url), kept.answers);
   });
   const file = await configured(place);
+  // A delete request is processed only when the replaced chunks are swept.
+  const sweeping = settingsOf(place, "retention_delete_delay: 0s");
+  await writeFile(file, sweeping);
   const compacted = await lokits(["compact", "--config.file", file]);
   assert.equal(compacted.code, 0, compacted.stderr);
   assert.match(compacted.stdout, /delete request/);
   // The rules that were applied last are known, so that nothing goes by accident.
-  await writeFile(file, settingsOf(place, IDLE).replace("876000h", "24h"));
+  await writeFile(file, sweeping.replace("876000h", "24h"));
   const shorter = await lokits(["compact", "--config.file", file]);
   assert.match(shorter.stdout + shorter.stderr, /--confirm/);
   const verified = await lokits(["compact", "verify", "--config.file", file]);
