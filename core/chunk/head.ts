@@ -31,6 +31,11 @@ const NO_BYTES: Uint8Array = new Uint8Array(0);
 const NO_TIMES: BigInt64Array = new BigInt64Array(0);
 const NO_NUMBERS: Uint32Array = new Uint32Array(0);
 
+/** Small buffers grow faster: allocating one costs more than the bytes that it may waste. */
+function nextCapacity(length: number, itemBytes: number): number {
+  return (length * itemBytes <= 1024 ? 4 : 2) * length;
+}
+
 export class HeadBlock {
   readonly #format: WrittenFormat;
   readonly #symbols: SymbolTable;
@@ -204,7 +209,7 @@ export class HeadBlock {
   }
 
   #growRows(): void {
-    const rows = Math.max(this.room.rows, 2 * this.#times.length);
+    const rows = Math.max(this.room.rows, nextCapacity(this.#times.length, 16));
     // One buffer for all: a collection of garbage stops the thread for a moment for each.
     const all = new Uint32Array(4 * rows);
     all.set(this.#lanes);
@@ -293,7 +298,7 @@ class HeadText {
   #reserve(more: number): void {
     const end = this.size + more;
     if (end <= this.bytes.length) return;
-    const bytes = takeBuffer(Math.max(end, 2 * this.bytes.length, this.#room));
+    const bytes = takeBuffer(Math.max(end, nextCapacity(this.bytes.length, 1), this.#room));
     bytes.set(this.written());
     this.release();
     this.bytes = bytes;
@@ -325,10 +330,10 @@ class HeadPairs {
   add(row: number, pairs: Uint32Array): void {
     const at = 2 * this.count;
     if (at + pairs.length > this.#pairs.length)
-      this.#pairs = grown(this.#pairs, Math.max(at + pairs.length, 2 * this.#pairs.length));
+      this.#pairs = grown(this.#pairs, Math.max(at + pairs.length, nextCapacity(this.#pairs.length, 4)));
     for (let index = 0; index < pairs.length; index++) this.#pairs[at + index] = pairs[index]!;
     this.count += pairs.length >> 1;
-    if (row + 1 === this.#firsts.length) this.#firsts = grown(this.#firsts);
+    if (row + 1 === this.#firsts.length) this.#firsts = grown(this.#firsts, nextCapacity(row + 1, 4));
     this.#firsts[row + 1] = this.count;
   }
 

@@ -76,6 +76,11 @@ export function openObject(bytes: Uint8Array): ChunkObject {
   return { ...parseMetadata(text), chunk };
 }
 
+/** A view of the chunk, for a caller that does not need the metadata parsed. */
+export function chunkInObject(bytes: Uint8Array): Uint8Array {
+  return split(bytes)[1];
+}
+
 /**
  * Where the chunk begins in an object and how long it is, by the first bytes of it; undefined when they do not reach so
  * far. Corrupt when no chunk begins there.

@@ -2,7 +2,7 @@
  * Collects the chunks that this process stores and writes one segment per partition and index upload.
  * It never fails a write: what it cannot index is left to the compactor's catch-up.
  */
-import { openObject } from "../../chunk/object.ts";
+import { chunkInObject } from "../../chunk/object.ts";
 import type { StoredChunk } from "../sink.ts";
 import { type BuildContext, type SourceChunk, type StartBuild, writeSegments } from "./build.ts";
 import { chunkId, type Partition, partitionDay, partitionPrefix } from "./keys.ts";
@@ -85,7 +85,7 @@ export class SegmentWriter {
     const id = chunkId({ fingerprint, ref });
     if (batch.chunks.has(id)) return;
     const fits = this.#bufferedBytes + object.length <= BUFFER_BYTES;
-    const bytes = fits ? new Uint8Array(openObject(object).chunk) : undefined;
+    const bytes = fits ? new Uint8Array(chunkInObject(object)) : undefined;
     this.#open.set(prefix, batch);
     batch.chunks.set(id, { tenant, fingerprint, ref, labels, bytes });
     batch.bytes += object.length;
