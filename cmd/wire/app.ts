@@ -1,7 +1,8 @@
 /** The one composition root of a server: settings and this machine's adapters in, a running process out. */
-
 import { watchGarbage, watchLimit, watchSpares } from "../../adapters/bun/garbage.ts";
 import type { Role } from "../../core/config/targets.ts";
+import type { QueryMemory } from "../../core/query/runtime/query-memory.ts";
+import { Querier } from "../../core/query/service.ts";
 import { serveCompactor } from "../../core/roles/compactor/compactor-service.ts";
 import { serveFlush } from "../../core/roles/compactor/flush-barrier.ts";
 import { httpCalls } from "../../core/roles/http-service.ts";
@@ -9,37 +10,47 @@ import { serveIndex } from "../../core/roles/index-gateway/index-gateway.ts";
 import { opened, type Part } from "../../core/service/part.ts";
 import { withinTime } from "../../core/service/stop-time.ts";
 import { Target } from "../../core/service/target.ts";
+import { querierSources } from "../../core/settings/querier-sources.ts";
 import { reloadLimits } from "../../core/settings/reload-limits.ts";
+import type { Buckets } from "../../core/store/objects/buckets.ts";
 import { StoreCalls } from "../../core/store/objects/calls.ts";
 import type { LineJournal } from "../../core/telemetry/journal.ts";
+import type { Metrics } from "../../core/telemetry/metrics.ts";
 import { reachThisMachine } from "../common/proxy.ts";
 import { makeAdmin } from "./auth/admin.ts";
-import { openCluster, placesOf } from "./cluster/cluster.ts";
-import { ingesterCalls } from "./cluster/ingester-calls.ts";
+import { type Cluster, openCluster, placesOf } from "./cluster/cluster.ts";
+import { openIndex } from "./cluster/index-gateways.ts";
+import { follow, ingesterCalls, sourcesOf } from "./cluster/ingester-calls.ts";
 import { ringPages } from "./cluster/ring-pages.ts";
 import { sharesRings } from "./cluster/rings.ts";
 import { startedRoles } from "./cluster/roles.ts";
 import { startCompactor } from "./compactor/compactor.ts";
-import { openDeletes } from "./compactor/deletes.ts";
+import { type Deletes, openDeletes } from "./compactor/deletes.ts";
 import { openDeletesElsewhere } from "./compactor/deletes-elsewhere.ts";
 import { localFlush, serverBarrier } from "./compactor/flush-barrier.ts";
 import { retentionOf } from "./compactor/retention.ts";
 import type { AppSettings } from "./config.ts";
 import { beginFolder } from "./data-folder.ts";
 import { openWay } from "./ingest/distributor.ts";
-import { ingesterPart, instanceOf, isKept, openIngester } from "./ingest/ingester.ts";
+import {
+  type IngesterParts,
+  ingesterPart,
+  instanceOf,
+  isKept,
+  openIngester,
+} from "./ingest/ingester.ts";
 import { isPrepared } from "./ingest/shutdown-marker.ts";
 import { lockWalFolder } from "./ingest/wal-folder.ts";
 import { memoryLimit } from "./memory.ts";
+import { openFrontend } from "./query/frontend.ts";
 import { Patterns } from "./query/patterns.ts";
 import { queryMemory } from "./query/query-memory.ts";
-import { workerPart } from "./query/query-queue.ts";
-import { readingParts } from "./query/reading-parts.ts";
+import { openScheduler, workerPart } from "./query/query-queue.ts";
+import { evaluatesHere, openRuler } from "./ruler/ruler.ts";
 import { runtime } from "./runtime.ts";
 import { openServer, type Served } from "./server.ts";
-import { namesOf } from "./service-names.ts";
 import { makeChunkFolder } from "./storage/chunk-folder.ts";
-import { ServedStore } from "./storage/served-store.ts";
+import { fetchBounds, ServedStore } from "./storage/served-store.ts";
 import { throughCalls } from "./storage/store-config.ts";
 import { openMetrics } from "./telemetry/metrics.ts";
 import { exportOverrides } from "./telemetry/overrides-exporter.ts";
@@ -256,3 +267,133 @@ export async function startApp(settings: AppSettings): Promise<App> {
 
 /** How long calls of other processes may take at the end. */
 const GRPC_STOP_MS = 1000;
+
+// The parts of a process that run queries or hand them on: querier, frontend, scheduler and rules.
+
+interface ReadingNeeds {
+  readonly told: { readonly journal: LineJournal; readonly meter: Metrics };
+  readonly roles: readonly Role[];
+  /** These two are open by the time a part that needs them is. */
+  readonly cluster: { readonly it: Cluster };
+  readonly deletes: { readonly it: Deletes };
+  /** Undefined of a process that is no ingester. */
+  readonly memory: IngesterParts | undefined;
+  readonly buckets: Buckets;
+  readonly forQueries: QueryMemory;
+}
+
+function readingParts(
+  settings: AppSettings,
+  { told, roles, cluster, deletes, memory, buckets, forQueries }: ReadingNeeds,
+) {
+  const { clock, search } = runtime;
+  const {
+    limits,
+    loaded: { config },
+  } = settings;
+  const { journal } = told;
+  const isA = (role: Role) => roles.includes(role);
+  const querier = opened({
+    name: "querier",
+    needs: ["deletes", "ring"],
+    open: async (signal) => {
+      // Whoever answers for the index reads it.
+      const index = isA("index-gateway")
+        ? buckets.source
+        : await openIndex(settings, cluster.it, { buckets, journal, signal });
+      const withinMs = config.ms("querier.query_ingesters_within");
+      const from = sourcesOf(memory, cluster.it, {
+        buckets,
+        index,
+        withinMs,
+        schema: settings.schema,
+      });
+      return new Querier({
+        sources: querierSources(config, from).map(deletes.it.through),
+        schema: settings.schema,
+        follow: follow(memory, cluster.it),
+        limits,
+        search,
+        clock,
+        workers: runtime.workers,
+        memory: forQueries,
+        fetch: fetchBounds(config),
+      });
+    },
+  });
+  const frontend = opened({
+    name: "frontend",
+    needs: ["ring", "limits", ...(isA("querier") ? ["querier"] : [])],
+    open: async () => {
+      // A process that has lines in its memory, or knows no others, answers by itself.
+      if (isA("querier") && (isA("ingester") || !sharesRings(config))) return undefined;
+      const own = isA("querier") ? querier.it : undefined;
+      return await openFrontend(settings, cluster.it, { limits, querier: own, ...told });
+    },
+    close: (it) => it?.close(),
+    // Nobody is answered before there is a querier to ask.
+    unready: (it) => it?.unready(),
+  });
+  const scheduler = opened({
+    name: "scheduler",
+    needs: ["ring", "limits"],
+    open: (signal) => openScheduler(config, { limits, signal, ...told }),
+  });
+  const rules = opened({
+    name: "rules",
+    needs: ["deletes", evaluatesHere(config) ? "querier" : "ring"],
+    open: () => {
+      const asks = evaluatesHere(config) ? querier.it : undefined;
+      return openRuler(settings, {
+        ...told,
+        querier: asks,
+        deletes: deletes.it.filters,
+        rings: cluster.it.rings,
+      });
+    },
+  });
+  const ruler: Part = {
+    name: "ruler",
+    needs: [
+      "grpc",
+      "limits",
+      ...(isA("ingester") ? ["ingester"] : evaluatesHere(config) ? ["store"] : []),
+    ],
+    start: () => rules.it.start(),
+    stop: (waitMs) => rules.it.stop(waitMs),
+  };
+  return { querier, frontend, scheduler, rules, ruler };
+}
+
+// The parts that a process starts for its roles, by the names that Loki has for them.
+
+/** Loki's names of what this process has, in the order in which they start. */
+function namesOf({ loaded, limitsReloadMs }: AppSettings, roles: readonly Role[]): string[] {
+  const { config } = loaded;
+  const isShared = sharesRings(config);
+  // A querier beside an ingester answers its own port, and works for a queue only when one is configured.
+  const hasQueue =
+    config.text("frontend_worker.frontend_address") !== "" ||
+    config.text("frontend_worker.scheduler_address") !== "" ||
+    (isShared &&
+      loaded.isSet("query_scheduler.use_scheduler_ring") &&
+      config.bool("query_scheduler.use_scheduler_ring"));
+  return [
+    ...["server", ...(isShared ? ["ring"] : []), ...(usesStore(roles) ? ["store"] : [])],
+    ...(config.bool("pattern_ingester.enabled") && !roles.includes("pattern-ingester")
+      ? ["pattern-ingester"]
+      : []),
+    ...roles,
+    ...(roles.includes("querier") && (hasQueue || !roles.includes("ingester"))
+      ? ["querier-worker"]
+      : []),
+    ...(limitsReloadMs > 0 ? ["runtime-config"] : []),
+  ];
+}
+
+/** Distributors, frontends and schedulers never see a chunk. */
+function usesStore(roles: readonly Role[]): boolean {
+  return (["ingester", "querier", "index-gateway", "compactor"] as const).some((role) =>
+    roles.includes(role),
+  );
+}

@@ -148,7 +148,7 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
       "addresses circuit_breaker_consecutive_failures circuit_breaker_timeout host max_item_size service timeout update_interval tls_enabled tls_ca_path tls_cert_path tls_key_path tls_server_name tls_insecure_skip_verify",
     ),
   },
-  "cmd/wire/query/reading-parts.ts": { querier: "query_ingesters_within" },
+  "cmd/wire/app.ts": { querier: "query_ingesters_within" },
   "cmd/wire/cluster/index-gateways.ts": {
     "storage_config.tsdb_shipper.index_gateway_client": "server_address",
     "storage_config.boltdb_shipper.index_gateway_client": "server_address",

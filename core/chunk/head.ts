@@ -330,10 +330,14 @@ class HeadPairs {
   add(row: number, pairs: Uint32Array): void {
     const at = 2 * this.count;
     if (at + pairs.length > this.#pairs.length)
-      this.#pairs = grown(this.#pairs, Math.max(at + pairs.length, nextCapacity(this.#pairs.length, 4)));
+      this.#pairs = grown(
+        this.#pairs,
+        Math.max(at + pairs.length, nextCapacity(this.#pairs.length, 4)),
+      );
     for (let index = 0; index < pairs.length; index++) this.#pairs[at + index] = pairs[index]!;
     this.count += pairs.length >> 1;
-    if (row + 1 === this.#firsts.length) this.#firsts = grown(this.#firsts, nextCapacity(row + 1, 4));
+    if (row + 1 === this.#firsts.length)
+      this.#firsts = grown(this.#firsts, nextCapacity(row + 1, 4));
     this.#firsts[row + 1] = this.count;
   }
 
