@@ -94,3 +94,8 @@ test("bad shortcuts are refused by name, without repeating credentials", async (
     /contradicts/,
   );
 });
+
+test("a mistyped bucket address is not taken for a directory", async () => {
+  for (const address of ["s3:/logs", "gs:logs", "s3//logs"])
+    await assert.rejects(load(undefined, ["--store", address]), /invalid value for --store/);
+});

@@ -90,7 +90,9 @@ const SCHEMES: ReadonlyMap<string, BucketScheme> = new Map(
 
 /** The addresses that `--store` takes in other commands. */
 function storeSettings(address: string): Settings {
-  if (!address.includes("://") || address.startsWith("file://")) {
+  // `s3:/logs` is a mistyped bucket. As a directory it would keep the logs on this machine unnoticed.
+  const isUrl = address.includes("://") || /^(?:s3|gc?s|azure)(?::|\/\/)/i.test(address);
+  if (!isUrl || address.startsWith("file://")) {
     const path = address.startsWith("file://") ? decodeURIComponent(address.slice(7)) : address;
     return {
       "common.storage.filesystem.chunks_directory": path,
