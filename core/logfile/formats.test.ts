@@ -129,6 +129,7 @@ test("fields decide the level, inside any wrapper and with colours anywhere", ()
     "[09:30:07,123: ERROR/MainProcess] x": "error",
     "<warn>  no info": "warn",
     "sent ALERT <error>0</error> to error/": "",
+    '{"msg":"no info","id":1,"level":"error"},': "error",
     "SEVERE x": "error",
     "error  | x": "error",
     "a severe case of log.error(x)": "",

@@ -2,6 +2,7 @@
  * The log formats that the line reader knows beyond plain dates and level words. To add one, add a row: the tests check
  * each row against its sample. The time of every sample is 2024-05-14T09:30:07Z.
  */
+import { LEVEL_NAMES } from "../model/levels.ts";
 
 /** A prefix that a CI system or container runtime puts before the output of a program. */
 export interface Wrapper {
@@ -292,6 +293,10 @@ const PINO = [undefined, "trace", "debug", "info", "warn", "error", "fatal"];
 const byLetter = (code: string) => LETTERS[code];
 const byPriority = (code: string) => SYSLOG[Number(code) % 8];
 
+const LEVEL_CELL = [...LEVEL_NAMES.keys()]
+  .flatMap((name) => [name, name.toUpperCase(), name[0]!.toUpperCase() + name.slice(1)])
+  .join("|");
+
 export const LEVEL_FORMS: readonly LevelForm[] = [
   {
     name: "pino, bunyan",
@@ -326,6 +331,14 @@ export const LEVEL_FORMS: readonly LevelForm[] = [
     pattern: /^(?:\d[\d :.+TZ-]{7,34})?(fail|crit): [\w.+`]{1,200}\[\d/,
     level: (code) => (code === "fail" ? "error" : "critical"),
     sample: ["fail: Microsoft.AspNetCore.Server.Kestrel[13]", "error"],
+  },
+  {
+    name: "CSV that begins with the time: a cell that is only a level",
+    pattern: new RegExp(
+      String.raw`^"?\d[\d :./TZ+-]{9,34}"?[,;\t](?!\d{3}\W)(?:(?:"[^"]*(?:""[^"]*)*"|[^",;\t]*)[,;\t]){0,20}?"?(${LEVEL_CELL})"?(?:[,;\t]|$)`,
+    ),
+    level: (code) => LEVEL_NAMES.get(code.toLowerCase()),
+    sample: ['2024-05-14 09:30:07,"no ""user"",info,here",Error', "error"],
   },
   {
     name: "Telegraf",

@@ -71,7 +71,9 @@ function leadingLevel(message: string): string | undefined {
 }
 
 function parsedLevel(message: string, fallback: string): string {
-  const text = message.endsWith("}") ? message.replace(BEFORE_JSON, "") : message;
+  // An element of a JSON array, one to a line, ends with a comma.
+  const line = message.endsWith("},") ? message.slice(0, -1) : message;
+  const text = line.endsWith("}") ? line.replace(BEFORE_JSON, "") : line;
   return fieldLevel(text.trim(), FIELDS, formatLevel(text) ?? fallback, FIELD_VALUES);
 }
 
