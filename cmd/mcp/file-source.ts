@@ -8,7 +8,12 @@ import { filesOf, reasonOf } from "../query/file-names.ts";
 import { queryPlainFiles } from "../query/file-query.ts";
 import { type NamedLog, openLogs } from "../query/plain-files.ts";
 import type { PlainText } from "../query/plain-text.ts";
-import { filtersThroughColours, isWords, queryOfText } from "../query/search-text.ts";
+import {
+  filtersThroughColours,
+  isWords,
+  misreadWarning,
+  queryOfText,
+} from "../query/search-text.ts";
 import { guessedTimeRemarks, missingTimeRemarks } from "../query/time-remarks.ts";
 import { forWrappedLogs } from "../query/wrapped-query.ts";
 import { fileLines } from "../summary/read-lines.ts";
@@ -54,6 +59,8 @@ export async function fileSource(flags: Flags): Promise<Source> {
           const text = isWords(query.text, PLAIN)
             ? `${ALL_FILES} ${filtersThroughColours(query.text, PLAIN)}`
             : forWrappedLogs(queryOfText(query.text, ALL_FILES, PLAIN), texts);
+          if (misreadWarning(query.text, PLAIN) !== undefined)
+            note('the query was taken as literal text; a regular expression is written {} |~ "…"');
           [
             ...missingTimeRemarks(texts),
             ...guessedTimeRemarks(texts, zone, { isZoneGiven: flags.given("timezone") }),

@@ -57,6 +57,7 @@ test("files: answers are bounded, and only the named files are read", () =>
         await call("query", { query: "{}", limit: 2 }),
         /full"\}\n\[cut: there are more than 2/,
       );
+      assert.match(await call("query", { query: "disk.*full" }), /note: .*literal text/);
       const long = await call("query", { query: "xxx" });
       assert.ok(long.length < 31_000);
       assert.match(long, /more characters\]"\}\n\[cut: an answer/);
