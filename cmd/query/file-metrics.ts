@@ -10,7 +10,7 @@ import { FileSource } from "../../core/query/files/file-source.ts";
 import { Querier } from "../../core/query/service.ts";
 import { COMMAND_LIMITS } from "../wire/query/command-limits.ts";
 import { runtime } from "../wire/runtime.ts";
-import { stepsOf } from "./file-steps.ts";
+import { gapWarnings, stepsOf } from "./file-steps.ts";
 import { NEVER } from "./in-process.ts";
 import type { FileQueryOptions, PlainFiles } from "./plain-files.ts";
 import type { QueryResponse, UserQuery } from "./user-query.ts";
@@ -31,7 +31,15 @@ export async function numbersOf(
   const { result, stats, warnings } = await querier.prepare([SINGLE_TENANT], request).run(NEVER);
   if (result.kind === "streams") throw new Error("a metric query gave lines");
   if (times.untimed > 0) options.onRemark(untimedText(times));
-  return { kind: "metric", result, diagnostics: diagnosticsOf(warnings, () => stats) };
+  const gaps =
+    request.kind === "range" && userQuery.step === undefined
+      ? gapWarnings(expr, BigInt(request.stepMs) * 1_000_000n)
+      : [];
+  return {
+    kind: "metric",
+    result,
+    diagnostics: diagnosticsOf([...warnings, ...gaps], () => stats),
+  };
 }
 
 function untimedText({ lines, untimed }: { lines: number; untimed: number }): string {

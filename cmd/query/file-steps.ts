@@ -1,5 +1,6 @@
 /** The steps of a metric query over files, where nobody names them: each line is in one of them. */
 import { secondsOf } from "../../core/golang/civil.ts";
+import { printGoDuration } from "../../core/golang/duration.ts";
 import type { Zone } from "../../core/golang/zone.ts";
 import type { TimeSpan } from "../../core/logfile/time-span.ts";
 import type { Expr } from "../../core/logql/syntax/ast.ts";
@@ -34,6 +35,14 @@ export function stepsOf(
   const first = start === undefined ? up(from) : asked === undefined ? start + step : start;
   const last = end ?? (start === undefined ? up(to) : first + -floorTo(first - to, step));
   return { start: first < last ? first : last, end: last, step };
+}
+
+/** A warning if points are so far apart that some lines are in none. */
+export function gapWarnings(expr: Expr, step: bigint): string[] {
+  if (rangesOf(expr).every(({ range }) => range >= step)) return [];
+  return [
+    `points are ${printGoDuration(step)} apart, more than the query's [range], so lines between them are not counted: use a longer range, or --from and --to`,
+  ];
 }
 
 function ownStep(expr: Expr, from: bigint, length: bigint): bigint {

@@ -12,11 +12,13 @@ const POD =
   '[pod/web/app] 2024-05-14T09:30:07Z {"msg":"no user info","level":"error","id":12345678901234567891,"stack":"a\\nb\\u0007"}\n';
 const FILES: Readonly<Record<string, string>> = {
   "empty.log": "",
+  "month.log": "2024-05-01T00:00:00Z a\n2024-05-14T09:31:07Z boom\n2024-05-31T00:00:00Z b\n",
   "journal.log": 'May 14 09:30:07 web1 shop[12]: {"status":502}\n',
   "plain.log": "ERROR a boom <nil>\n",
   "colour.log": "\x1b[31merror\x1b[0m\x1b[1m: could not compile\x1b[0m\n",
   "pod.log": `${POD}[pod/web/proxy] 2024-05-14T09:30:08Z {"level":"info"}\n`,
 };
+const HOURLY = 'count_over_time({} |= "boom" [1h])';
 const GATE = "--fail-on-match";
 
 const CASES: readonly (readonly [args: string[], code: number, output: RegExp | string])[] = [
@@ -33,6 +35,10 @@ const CASES: readonly (readonly [args: string[], code: number, output: RegExp | 
   [["-E", "|x", "plain.log", GATE], 1, /a boom/],
   [["-E", "(", "plain.log", GATE], 2, /-E: /],
   [['| json | status="502"', "journal.log", GATE], 1, /web1 shop/],
+  [['count_over_time({} |= "boom" [1m])', "month.log", GATE], 3, /between them are not counted/],
+  [[HOURLY, "month.log", GATE], 1, /"1"/],
+  [[HOURLY, "month.log", GATE, "--to", "2024-05-14T09:45:00Z", "-z", "UTC"], 1, /"1"/],
+  [[HOURLY, "pod.log", GATE, "--to", "2024-05-14T10:45:00Z", "-z", "UTC"], 0, "[]"],
   [["<nil>", "plain.log", GATE], 1, /a boom/],
   [["boom", "plain.log", GATE, "--explain"], 2, /does not work/],
   [['{a="b"}', "--store", "empty.log", "-f"], 2, /--follow does not work on a bucket/],
