@@ -106,7 +106,8 @@ export const QUERY_ARGS: ArgsDef = {
   },
   "fail-on-empty": {
     type: "boolean",
-    description: "Exit code 1 when none was found, 3 when something failed",
+    description:
+      "Exit code 1 when none was found, 3 when something failed. With --fail-on-match: 3 when there are no lines to check",
   },
 };
 

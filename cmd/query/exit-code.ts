@@ -19,7 +19,8 @@ export function exitCodeOf(flags: Flags, { found, isWhole, isFailed = false }: O
   if (flags.on("fail-on-match") && found > 0) return 1;
   const hasFailed = isFailed || (flags.on("strict") && !isWhole);
   if (hasFailed || (isTest && found === 0 && !isWhole)) return isTest ? 3 : 1;
-  return flags.on("fail-on-empty") && found === 0 ? 1 : 0;
+  // With --fail-on-match, "empty" is about the input, which the caller has checked.
+  return flags.on("fail-on-empty") && !flags.on("fail-on-match") && found === 0 ? 1 : 0;
 }
 
 /** A failure with the code that the flags give it. */

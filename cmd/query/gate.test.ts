@@ -39,6 +39,9 @@ const CASES: readonly (readonly [args: string[], code: number, output: RegExp | 
   [[HOURLY, "month.log", GATE], 1, /"1"/],
   [[HOURLY, "month.log", GATE, "--to", "2024-05-14T09:45:00Z", "-z", "UTC"], 1, /"1"/],
   [[HOURLY, "pod.log", GATE, "--to", "2024-05-14T10:45:00Z", "-z", "UTC"], 0, "[]"],
+  [["boom", "plain.log", GATE, "--fail-on-empty"], 1, /a boom/],
+  [["bang", "plain.log", GATE, "--fail-on-empty"], 0, ""],
+  [["bang", "plain.log", "--fail-on-empty", "-q"], 1, ""],
   [["<nil>", "plain.log", GATE], 1, /a boom/],
   [["boom", "plain.log", GATE, "--explain"], 2, /does not work/],
   [['{a="b"}', "--store", "empty.log", "-f"], 2, /--follow does not work on a bucket/],
@@ -74,7 +77,7 @@ test("a gate passes only when it has read the lines and understood the query", (
     assert.deepEqual(wrong, []);
   }));
 
-test("a gate on a bucket or server passes only when its selector has lines", () =>
+test("a gate on a bucket or server warns or fails when its selector has no lines", () =>
   inFolder(async (folder) => {
     const file = join(folder, "shop.log");
     writeFileSync(file, "2024-05-14T09:30:07Z ready\n");
@@ -92,12 +95,15 @@ test("a gate on a bucket or server passes only when its selector has lines", () 
           [0, "instant-query", 'count_over_time({app="shop"}[1h]) > 1', ...now],
           [3, "instant-query", 'count_over_time({app="shop"}[1h] offset 1h)', ...now],
           [3, "query", '{app="shpo"}', ...addr],
-          [0, "query", '{app="shpo"}', "--allow-empty", ...addr],
         ];
-        const [, ...results] = await manyCommands([
+        const [, warned, allowed, ...results] = await manyCommands([
           { args: ["ingest", file, "--label", "app=shop", "--label", "level=info", ...store] },
-          ...cases.map(([, ...args]) => ({ args: [...args, GATE, "-q"] })),
+          { args: ["query", '{app="shpo"}', GATE, "-q", ...addr] },
+          { args: ["query", '{app="shpo"}', GATE, "-q", "--allow-empty", ...addr] },
+          ...cases.map(([, ...args]) => ({ args: [...args, GATE, "--fail-on-empty", "-q"] })),
         ]);
+        assert.deepEqual([warned!.code, allowed!.code, allowed!.stderr], [0, 0, ""]);
+        assert.match(warned!.stderr, /^warning: .*nothing was checked/);
         for (const [index, [code, ...args]] of cases.entries()) {
           assert.match(results[index]!.stderr, code === 0 ? /^$/ : /nothing was checked/);
           assert.equal(results[index]!.code, code, args.join(" "));

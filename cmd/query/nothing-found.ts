@@ -51,7 +51,7 @@ export async function explainNothingFound(
   }
 }
 
-/** Throws unless a selector of the query has a line in its time range: a gate must not pass on nothing. */
+/** Throws unless a selector of the query has a line in its time range. */
 export async function requireSelectedLines(
   userQuery: UserQuery,
   sample: LineSample,
@@ -70,7 +70,7 @@ export async function requireSelectedLines(
     }
   }
   throw new Error(
-    `${printMatchers(scans[0]!.log.matchers)} has no lines in the time range, so nothing was checked (--allow-empty accepts that)`,
+    `${printMatchers(scans[0]!.log.matchers)} has no lines in the time range, so nothing was checked`,
   );
 }
 

@@ -8,6 +8,7 @@ import { withBraces } from "../common/angle-selectors.ts";
 import { type Flags, UsageError } from "../common/flags.ts";
 import { closedPipe, print } from "../common/output.ts";
 import { logToStderr } from "../common/stderr-log.ts";
+import { warn } from "../common/warn.ts";
 import { withAdvice } from "./advice.ts";
 import { onAllStreams } from "./all-streams.ts";
 import { QUERY_ARGS, queryFlags, userQueryOf } from "./asked-query.ts";
@@ -102,7 +103,11 @@ async function runQuery(
   }
   if (flags.on("stats")) printer.printStats();
   if (found === 0 && flags.on("fail-on-match") && !flags.on("allow-empty") && !printer.warned)
-    await requireSelectedLines(userQuery, sample);
+    await requireSelectedLines(userQuery, sample).catch((error: Error) => {
+      if (flags.on("fail-on-empty")) throw error;
+      // The selector may be the gate's condition, as in `{stream="stderr"}`.
+      warn(`${error.message} (--fail-on-empty fails on that, --allow-empty accepts it)`);
+    });
   return exitCodeOf(flags, { found, isWhole: !printer.warned });
 }
 

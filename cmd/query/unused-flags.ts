@@ -92,6 +92,7 @@ export function checkUnusedFlags(
       where: "with -c and -l",
       harmless: ["output", "stats", "line-number", ...CONTEXT],
     },
+    { applies: flags.on("fail-on-empty"), where: "with --fail-on-empty", refused: ["allow-empty"] },
     { applies: flags.given("from"), where: "with --from", harmless: ["since"] },
     {
       applies: !flags.on("fail-on-match"),
