@@ -1,8 +1,8 @@
 /**
- * The one reading interface: whoever holds log lines — the ingester, the store, both, a member on
- * another machine, files in a CI job — answers with spans of streams. A span knows its bounds before
- * its bytes are fetched, so a reader can put spans in order, stop early and fetch ahead.
- * core/query/scan/ordered-scan.ts turns the spans of several sources into blocks in time order without repeats.
+ * The read interface of every source of log lines: ingesters, the store, remote members and files. A
+ * source returns spans, whose bounds are known before their bytes are fetched, so a reader can sort
+ * them, prefetch and stop early. core/query/scan/ordered-scan.ts orders and deduplicates their
+ * blocks.
  */
 import type { Block, StreamId } from "../model/block.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
@@ -19,35 +19,38 @@ export interface Select {
   readonly tenant: Tenant;
   /** All must hold; none means every stream. */
   readonly matchers: readonly Matcher[];
-  /** First nanosecond wanted. */
+  /** Unix nanoseconds, inclusive. */
   readonly from: bigint;
-  /** First nanosecond not wanted any more. */
+  /** Exclusive. */
   readonly through: bigint;
   /** Counts what the query touched; every source adds its own. */
   readonly stats?: ScanStats;
   readonly signal?: AbortSignal;
-  /** For volumes: of a chunk that lies partly outside whole KiB count, as Loki reckons it. */
+  /** For volumes: a chunk that is partly out of range counts in whole KiB, as in Loki. */
   readonly wholeKb?: boolean;
-  /** Only what index files name by now: the rest is counted by whoever has it in memory. */
+  /** Only chunks in uploaded index files; ingesters count the rest. */
   readonly uploadedOnly?: boolean;
   /** A source may leave out a line unless it contains one literal of each list. */
   readonly literals?: readonly (readonly string[])[];
   /** The pipeline as a plan message: another process may leave out the rows that it drops. */
   readonly encodedPipeline?: (() => Uint8Array) | undefined;
-  /** Other streams are of no use: a source may leave them out. */
+  /** A source may omit the streams that this rejects. */
   readonly wants?: (stream: StreamId) => boolean;
   /** The same as text, for another process: store/index/shard.ts reads it. */
   readonly shards?: readonly string[];
-  /** Spans may be `remote`. Who says so starts over without it after ReaderLost, and aborts the signal in the end. */
+  /**
+   * Spans may be `remote`. The caller must retry without it after ReaderLost, and abort the signal
+   * when done.
+   */
   readonly allowsPushdown?: boolean;
-  /** Streams are read one after the other, not side by side in the order of time. */
+  /** Streams are read one after another, not interleaved by time. */
   readonly byStream?: boolean;
-  /** Blocks are void when it has ended. Without one they stay for good. */
+  /** Blocks are invalid once it has ended. Without one they stay valid. */
   readonly loan?: Loan;
 }
 
 export interface LogSource {
-  /** The streams that match and may have entries in the time asked for, each with its spans, in any order. */
+  /** The matching streams that may have entries in the range, with their spans, in any order. */
   streams(select: Select): Promise<StreamSpans[]>;
   /** Sorted label names of matching series (matchers may be empty). Bounds are inclusive here. */
   labelNames(select: Select): Promise<string[]>;
@@ -55,7 +58,7 @@ export interface LogSource {
   labelValues(select: Select, name: string): Promise<string[]>;
   /** The matching series, each once. */
   series(select: Select): Promise<StreamId[]>;
-  /** What the matching streams weigh in that time, from the index alone. */
+  /** The size of the matching streams in the range, estimated from the index. */
   volume(select: Select): Promise<StreamVolume[]>;
 }
 
@@ -64,38 +67,41 @@ export interface StreamSpans {
   readonly spans: readonly Span[];
 }
 
-/** A piece of a stream with known bounds: a stored chunk, a chunk in memory. */
+/** A section of a stream with known bounds, such as a stored or in-memory chunk. */
 export interface Span {
   /** No entry is before this, Unix nanoseconds. May be earlier than the first entry. */
   readonly minTime: bigint;
   /** No entry is after this, Unix nanoseconds, inclusive. */
   readonly maxTime: bigint;
-  /** Roughly what `open` will hold in memory, bytes: for bounding what is fetched ahead. */
+  /** The estimated memory that `open` takes, which bounds prefetching. */
   readonly bytes: number;
   /** Roughly how many bytes of lines there are to read. `bytes` when left out. */
   readonly lineBytes?: number | undefined;
-  /** What it does hold, once it is open; where that is known. */
+  /** The actual memory once it is open, if known. */
   readonly held?: (() => number) | undefined;
   /** The stored chunk that it is, and the index that may cover it. */
   readonly stored?: (ChunkKey & { readonly index?: ChunkIndex | undefined }) | undefined;
   /** Pending deletes hide some of its rows, which the index still has. */
   readonly hasDeletes?: boolean | undefined;
-  /** Of a chunk in memory: the stored one that has the same lines. */
+  /** For an in-memory chunk, the stored chunk with the same lines. */
   readonly storedAs?: ChunkRef | undefined;
-  /** Spans of one slice are fetched together and held until the last is opened. Slices are best read by their numbers. */
+  /**
+   * Spans of one slice are fetched together and retained until the last is opened. Best read in
+   * ascending order.
+   */
   readonly slice?: number | undefined;
-  /** Lines still come in: blocks that have a moment in common may have an entry in common too. */
+  /** Still being appended to: blocks that share a timestamp may hold duplicates. */
   readonly isFilling?: boolean | undefined;
-  /** Fetches what is needed to tell the blocks apart. Damage is reported to the query's warnings and gives no blocks. */
+  /** Fetches the span and lists its blocks. Damage adds a query warning and gives no blocks. */
   open(selection?: RowSelection): Promise<readonly BlockHandle[]>;
   /**
-   * Fetches the same as plain data, for whoever reads it on another thread: core/store/open-span.ts opens it.
-   * Undefined when there is nothing left of it but a warning. Sources whose lines cost nothing to read have none.
+   * Fetches the span as plain data for another thread, where core/store/open-span.ts opens it.
+   * Resolves to undefined if only a warning remains. Absent for sources whose lines are free to read.
    */
   readonly data?: ((selection?: RowSelection) => Promise<SpanData | undefined>) | undefined;
-  /** What tells whether other spans have the same entries. Undefined when that is not at hand. */
+  /** Digests for detecting duplicate spans; undefined if unavailable. */
   readonly digests?: (() => Promise<Digests | undefined>) | undefined;
-  /** Who has the lines, and reads them for a metric query without sending them; by which number it knows their stream. */
+  /** The process that can aggregate these lines in place, and its number for their stream. */
   readonly remote?: { readonly reader: RemoteReader; readonly stream: number } | undefined;
 }
 
@@ -120,12 +126,12 @@ export function deriveSpan(span: Span, changes: Partial<Span>): Span {
   return Object.assign(copy, changes);
 }
 
-/** Another process, with its lines as they were when it named their spans. Where it fails, that is ReaderLost. */
+/** A snapshot of another process's lines, taken when it listed their spans. Failures are ReaderLost. */
 export interface RemoteReader {
-  /** What its lines in these windows come to. Work and result are plain data, as query/exchange/pushdown.ts encodes it. */
+  /** Partially aggregates these windows. query/exchange/pushdown.ts encodes the plan and decodes the result. */
   collect(work: Uint8Array, windows: readonly StreamWindow[]): Promise<Uint8Array>;
-  /** All its lines in a window, which have about so many bytes. */
-  spanOf(window: StreamWindow, bytes: number): Span;
+  /** A span of all lines in the window; `bytes` is their estimated size. */
+  windowSpan(window: StreamWindow, bytes: number): Span;
 }
 
 /** Unix nanoseconds, both inclusive. */
@@ -138,7 +144,7 @@ export interface StreamWindow {
 /** For each block of a stored chunk, the rows to read, ascending. */
 export type RowSelection = readonly (readonly number[] | "all")[];
 
-/** What a span holds: values that `structuredClone` takes. */
+/** The content of a span, in a form that `structuredClone` accepts. */
 export type SpanData = (
   | {
       readonly kind: "chunk";
@@ -148,22 +154,22 @@ export type SpanData = (
     }
   | { readonly kind: "held"; readonly blocks: readonly HeldBlock[] }
 ) & {
-  /** Requests that may take lines of it. */
+  /** Pending deletes that may hide some of its lines. */
   readonly deletes?: readonly DeleteRequest[];
 };
 
-/** A block in memory: its rows, or the bytes that they are packed in. */
+/** An in-memory block, decoded or compressed. */
 export interface HeldBlock {
   readonly minTime: bigint;
   readonly maxTime: bigint;
   readonly rows: number;
   readonly bytes: number;
   readonly content: Block | PackedRows;
-  /** Where it has come from another thread: in place of the symbols of its content. */
+  /** Replaces the symbols of `content` in a block from another thread. */
   readonly symbols?: SharedSymbols;
 }
 
-/** So many symbols, as a chunk stores them before compression. */
+/** Symbols in a chunk's uncompressed encoding. */
 export interface SharedSymbols {
   readonly count: number;
   readonly bytes: Uint8Array;
@@ -176,14 +182,14 @@ export interface PackedRows {
   readonly symbols: readonly string[];
 }
 
-/** A block whose bounds are known exactly and whose rows are decoded when asked for. */
+/** A block with exact bounds, decoded on demand. */
 export interface BlockHandle {
   readonly minTime: bigint;
   readonly maxTime: bigint;
   readonly rows: number;
   /** Decoded bytes, roughly. */
   readonly bytes: number;
-  /** Decodes the block. Rows outside the time asked for may be among them. Throws Corrupt on damage. */
+  /** Decodes the block, which may have rows outside the requested range. Throws Corrupt on damage. */
   read(): Block | Promise<Block>;
   /** What `read` decodes, where that is in memory. */
   readonly content?: () => Block | PackedRows;
@@ -192,7 +198,7 @@ export interface BlockHandle {
 export interface StreamVolume {
   readonly stream: StreamId;
   readonly chunks: number;
-  /** Estimates, and no whole numbers, where chunks lie partly outside. */
+  /** A fractional estimate if chunks are partly out of range. */
   readonly entries: number;
   /** Uncompressed bytes. */
   readonly bytes: number;

@@ -7,7 +7,12 @@ import { ask, EPOCH, isSameMatrix, MEMORY, querierOf, SECOND } from "../http/tes
 import { labelsOf } from "../labels/labels.ts";
 import { SINGLE_TENANT } from "../model/tenant.ts";
 import { Random } from "../sim/random.ts";
-import { inReadingOrder, lineBytesOf, partsOf, piecesOf } from "./exchange/partition.ts";
+import {
+  inReadingOrder,
+  partitionRanges,
+  scanRanges,
+  totalLineBytes,
+} from "./exchange/partition.ts";
 import type { Querier } from "./service.ts";
 
 const labels = labelsOf({ app: "x" });
@@ -109,7 +114,7 @@ test("each line counts once, wherever a run of chunks is cut and whoever else ha
   }
 });
 
-test("piecesOf() cuts a thousand chunks that touch into pieces of a few, without a gap", () => {
+test("scanRanges() cuts a thousand chunks that touch into ranges of a few, without a gap", () => {
   const spans = Array.from({ length: 1000 }, (_, age) => {
     const [low, high] = [BigInt(10 * age), BigInt(10 * age + 10)];
     return {
@@ -119,10 +124,10 @@ test("piecesOf() cuts a thousand chunks that touch into pieces of a few, without
       span: { minTime: low, maxTime: high, bytes: 100, open: async () => [] },
     };
   });
-  const pieces = [...piecesOf([{ stream: { labels, fingerprint: 1n }, spans }], 400)];
-  assert.ok(pieces.every((piece) => piece.spans.length <= 5));
+  const ranges = [...scanRanges([{ stream: { labels, fingerprint: 1n }, spans }], 400)];
+  assert.ok(ranges.every((range) => range.spans.length <= 5));
   assert.ok(
-    pieces.slice(1).every(({ minTime }, index) => minTime === pieces[index]!.maxTime! + 1n),
+    ranges.slice(1).every(({ minTime }, index) => minTime === ranges[index]!.maxTime! + 1n),
   );
 });
 
@@ -137,20 +142,23 @@ test("inReadingOrder() reads a slice of ingesters for all streams before the nex
   });
   const streams = [1n, 2n].map((fingerprint) => ({ stream: { labels, fingerprint }, spans }));
   assert.deepEqual(
-    Array.from(inReadingOrder(streams, 400), (piece) => piece.spans[0]!.low),
+    Array.from(inReadingOrder(streams, 400), (range) => range.spans[0]!.low),
     [0n, 0n, 10n, 10n],
   );
 });
 
-test("partsOf() ends with small parts where several threads share them", () => {
+test("partitionRanges() ends with small parts where several threads share them", () => {
   const span = { minTime: 0n, maxTime: 9n, bytes: 1, lineBytes: 100, open: async () => [] };
   const streams = Array.from({ length: 70 }, (_, index) => ({
     stream: { labels, fingerprint: BigInt(index) },
     spans: [{ age: 0, low: 0n, high: 9n, span }],
   }));
   const sizes = (width: number) => {
-    const bounds = { bytes: lineBytesOf(streams), width, bytesMax: 800, heldMax: 800 };
-    return Array.from(partsOf(piecesOf(streams, 800), bounds), ({ pieces }) => pieces.length);
+    const bounds = { bytes: totalLineBytes(streams), width, bytesMax: 800, inMemoryMax: 800 };
+    return Array.from(
+      partitionRanges(scanRanges(streams, 800), bounds),
+      ({ ranges }) => ranges.length,
+    );
   };
   assert.deepEqual(sizes(1), [8, 8, 8, 8, 8, 8, 8, 8, 6]);
   assert.deepEqual(sizes(2), [8, 8, 7, 6, 6, 5, 4, 4, 3, 3, 2, 2, 2, 2, 2, 2, 2, 2]);

@@ -56,7 +56,7 @@ export function scopeOf(
     fetch,
     workers,
     taskBytes,
-    places: memory?.places,
+    permits: memory?.permits,
     memoryBytesMax: joint.maxQueryMemoryBytes,
   };
   return {

@@ -2,53 +2,55 @@ import type { ScanStats } from "../../model/stats.ts";
 import type { HeldBlock, Span, SpanData } from "../../ports/log-source.ts";
 import { readOrWarn } from "../../store/open-span.ts";
 import type { OrderedSpan } from "../scan/scan-order.ts";
-import type { Part, Piece } from "./partition.ts";
+import type { Partition, ScanRange } from "./partition.ts";
 import type { TaskSpan, TaskStream } from "./tasks.ts";
 
-/** For the parts of one query, in their order. */
-export function taskFetcher(stats: ScanStats): (part: Part) => Promise<TaskStream[]> {
-  const dataOf = spanReader(stats);
-  const streamOf = async ({ stream: { labels, fingerprint }, spans, ...bounds }: Piece) => {
-    const all = await Promise.all(inAge(spans).map((span) => fetched(span, bounds, dataOf)));
+/** Fetches the partitions of one query, which must be passed in order. */
+export function taskFetcher(stats: ScanStats): (partition: Partition) => Promise<TaskStream[]> {
+  const fetchData = spanReader(stats);
+  const fetchRange = async ({ stream: { labels, fingerprint }, spans, ...bounds }: ScanRange) => {
+    const all = await Promise.all(
+      oldestFirst(spans).map((span) => fetchSpan(span, bounds, fetchData)),
+    );
     return { stream: { labels, fingerprint }, spans: all.flat() };
   };
-  return ({ pieces }) => Promise.all(pieces.map(streamOf));
+  return ({ ranges }) => Promise.all(ranges.map(fetchRange));
 }
 
-function inAge(spans: readonly OrderedSpan[]): OrderedSpan[] {
+function oldestFirst(spans: readonly OrderedSpan[]): OrderedSpan[] {
   return spans.toSorted((a, b) => a.age - b.age);
 }
 
-/** `goesOn`: the next piece of its stream has the span too. */
-type DataOf = (span: Span, goesOn: boolean) => Promise<SpanData | undefined>;
+/** `isReused`: the stream's next range includes the span too. */
+type FetchData = (span: Span, isReused: boolean) => Promise<SpanData | undefined>;
 
-/** Fetches each span once, however many pieces it reaches into. */
-function spanReader(stats: ScanStats): DataOf {
-  const kept = new Map<Span, ReturnType<DataOf>>();
-  return (span, goesOn) => {
-    const data = kept.get(span) ?? span.data?.() ?? readHere(span, stats);
-    if (goesOn) kept.set(span, data);
-    else kept.delete(span);
+/** Fetches each span once, however many ranges include it. */
+function spanReader(stats: ScanStats): FetchData {
+  const cache = new Map<Span, ReturnType<FetchData>>();
+  return (span, isReused) => {
+    const data = cache.get(span) ?? span.data?.() ?? decodeLocally(span, stats);
+    if (isReused) cache.set(span, data);
+    else cache.delete(span);
     return data;
   };
 }
 
-async function fetched(
+async function fetchSpan(
   { span, low, high }: OrderedSpan,
-  piece: Pick<Piece, "minTime" | "maxTime">,
-  dataOf: DataOf,
+  range: Pick<ScanRange, "minTime" | "maxTime">,
+  fetchData: FetchData,
 ): Promise<TaskSpan[]> {
-  const data = await dataOf(span, piece.maxTime !== undefined && piece.maxTime < high);
+  const data = await fetchData(span, range.maxTime !== undefined && range.maxTime < high);
   let [minTime, maxTime] = [low, high];
-  if (piece.minTime !== undefined && piece.minTime > minTime) minTime = piece.minTime;
-  if (piece.maxTime !== undefined && piece.maxTime < maxTime) maxTime = piece.maxTime;
+  if (range.minTime !== undefined && range.minTime > minTime) minTime = range.minTime;
+  if (range.maxTime !== undefined && range.maxTime < maxTime) maxTime = range.maxTime;
   if (data === undefined || minTime > maxTime) return [];
   const isCut = minTime !== span.minTime || maxTime !== span.maxTime;
   return [{ minTime, maxTime, isFilling: span.isFilling ?? false, isCut, data }];
 }
 
-/** The rows of a source that has no other form of them. */
-async function readHere(span: Span, stats: ScanStats): Promise<SpanData> {
+/** Decodes a span that has no serializable form. */
+async function decodeLocally(span: Span, stats: ScanStats): Promise<SpanData> {
   const blocks: HeldBlock[] = [];
   for (const handle of await span.open()) {
     const { minTime, maxTime, rows, bytes } = handle;

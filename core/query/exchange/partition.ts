@@ -1,4 +1,4 @@
-/** Cuts the spans of a metric query into parts of some megabytes that can be read apart: by stream, then by time. */
+/** Splits the spans of a metric query into independent partitions: by stream, then by time. */
 
 import type { Pacer } from "../../concurrency/pacer.ts";
 import type { StreamId } from "../../model/block.ts";
@@ -6,7 +6,7 @@ import type { SourceSpan } from "../scan/scan-order.ts";
 import {
   areDisjoint,
   byLow,
-  cutTo,
+  clipSpan,
   inWholeMs,
   type OrderedSpan,
   orderSpan,
@@ -16,12 +16,12 @@ import {
 
 const SPANS_PER_STEP = 2048;
 
-/** Objects that a part waits for. */
-const PART_SPANS = 32;
-/** A span in memory takes as long to copy for a thread as so many bytes more. */
-const HELD_SPAN_BYTES = 8 << 10;
+/** Object fetches per partition. */
+const PARTITION_SPANS = 32;
+/** The fixed cost of copying an in-memory span to a thread, expressed in bytes. */
+const IN_MEMORY_SPAN_BYTES = 8 << 10;
 
-/** A stream's spans, by where they begin. */
+/** A stream's spans, sorted by start. */
 export interface SpansInOrder {
   readonly stream: StreamId;
   readonly spans: readonly OrderedSpan[];
@@ -37,7 +37,7 @@ export async function groupByStream(
   const table = new StreamTable();
   const add = (input: SourceSpan) => {
     const span = orderSpan(input, window);
-    if (span !== undefined) table.get(input.stream).spans.push(cutTo(span, bounds)[0]!);
+    if (span !== undefined) table.get(input.stream).spans.push(clipSpan(span, bounds)[0]!);
   };
   for (let at = 0; at < spans.length; at += SPANS_PER_STEP) {
     spans.slice(at, at + SPANS_PER_STEP).forEach(add);
@@ -47,30 +47,34 @@ export async function groupByStream(
   return table.streams;
 }
 
-/** Lines that belong together: what two spans may both hold is only told apart by whoever has both. */
-export interface Piece extends SpansInOrder {
-  /** Rows before the one and after the other are those of another piece. */
+/** Spans that one task must read together in order to deduplicate them. */
+export interface ScanRange extends SpansInOrder {
+  /** Inclusive. Rows outside these bounds belong to another range. */
   readonly minTime: bigint | undefined;
   readonly maxTime: bigint | undefined;
 }
 
 /**
- * Runs of spans that overlap or touch, of each stream by itself. All chunks of a busy or replicated stream do: beyond
- * `bytesMax` a run is cut at a moment, and the spans that reach over it are in both pieces.
+ * Groups each stream's spans that overlap or touch, as all chunks of a busy or replicated stream do.
+ * A group larger than `bytesMax` is split at a timestamp, and spans that cross it are in both
+ * ranges.
  */
-export function* piecesOf(streams: Iterable<SpansInOrder>, bytesMax: number): Generator<Piece> {
+export function* scanRanges(
+  streams: Iterable<SpansInOrder>,
+  bytesMax: number,
+): Generator<ScanRange> {
   for (const { stream, spans: all } of streams) {
     let spans: OrderedSpan[] = [];
     let minTime: bigint | undefined;
     let [high, bytes, cutBytes] = [0n, 0, bytesMax];
     for (const next of all) {
       if (spans.length > 0 && (next.low > high || bytes >= cutBytes)) {
-        const over = spans.filter((span) => span.high >= next.low);
-        // A cut that has most spans fetched twice is worth nothing.
-        if (3 * over.length <= spans.length) {
-          const isCut = over.length > 0;
+        const crossing = spans.filter((span) => span.high >= next.low);
+        // A split is not worthwhile if many spans would be on both sides.
+        if (3 * crossing.length <= spans.length) {
+          const isCut = crossing.length > 0;
           yield { stream, spans, minTime, maxTime: isCut ? next.low - 1n : undefined };
-          [spans, bytes, cutBytes] = [over, 0, bytesMax];
+          [spans, bytes, cutBytes] = [crossing, 0, bytesMax];
           minTime = isCut ? next.low : undefined;
         } else cutBytes = 1.25 * bytes + 1;
       }
@@ -82,62 +86,65 @@ export function* piecesOf(streams: Iterable<SpansInOrder>, bytesMax: number): Ge
   }
 }
 
-/** Stream by stream, but the pieces that have spans of one slice together: it is held until the last of them is read. */
+/** Stream order, except that the ranges of one slice are adjacent: it stays in memory until all are read. */
 export function inReadingOrder(
   streams: readonly SpansInOrder[],
   bytesMax: number,
-): Iterable<Piece> {
-  const pieces = piecesOf(streams, bytesMax);
-  if (streams.every((stream) => sliceOf(stream) < 0)) return pieces;
-  return [...pieces].sort((a, b) => sliceOf(a) - sliceOf(b));
+): Iterable<ScanRange> {
+  const ranges = scanRanges(streams, bytesMax);
+  if (streams.every((stream) => sliceNumber(stream) < 0)) return ranges;
+  return [...ranges].sort((a, b) => sliceNumber(a) - sliceNumber(b));
 }
 
-function sliceOf({ spans }: SpansInOrder): number {
+function sliceNumber({ spans }: SpansInOrder): number {
   return spans.find(({ span }) => span.slice !== undefined)?.span.slice ?? -1;
 }
 
-export function lineBytesOf(streams: readonly SpansInOrder[]): number {
+export function totalLineBytes(streams: readonly SpansInOrder[]): number {
   let bytes = 0;
   for (const { spans } of streams)
     for (const { span } of spans) bytes += span.lineBytes ?? span.bytes;
   return bytes;
 }
 
-export interface Part {
-  readonly pieces: readonly Piece[];
+export interface Partition {
+  readonly ranges: readonly ScanRange[];
   readonly lineBytes: number;
 }
 
-export interface PartBounds {
-  /** Bytes of lines of all pieces, and how many threads share them. */
+export interface PartitionLimits {
+  /** Line bytes of all ranges, and the number of threads. */
   readonly bytes: number;
   readonly width: number;
   readonly bytesMax: number;
-  readonly heldMax: number;
+  readonly inMemoryMax: number;
 }
 
-/** Toward the end parts get smaller, down to a quarter: no thread is left alone with a large one. */
-export function* partsOf(all: Iterable<Piece>, bounds: PartBounds): Generator<Part> {
-  const { width, heldMax } = bounds;
+/** The last partitions shrink, down to a quarter, so that threads finish together. */
+export function* partitionRanges(
+  all: Iterable<ScanRange>,
+  bounds: PartitionLimits,
+): Generator<Partition> {
+  const { width, inMemoryMax } = bounds;
   let left = bounds.bytes;
-  let pieces: Piece[] = [];
-  let [lineBytes, held, fetches] = [0, 0, 0];
-  for (const piece of all) {
-    pieces.push(piece);
-    for (const { span } of piece.spans) {
+  let ranges: ScanRange[] = [];
+  let [lineBytes, inMemory, fetches] = [0, 0, 0];
+  for (const range of all) {
+    ranges.push(range);
+    for (const { span } of range.spans) {
       const bytes = span.lineBytes ?? span.bytes;
       lineBytes += bytes;
       if (span.bytes > 0 && span.slice === undefined) fetches++;
-      else held += bytes + HELD_SPAN_BYTES;
+      else inMemory += bytes + IN_MEMORY_SPAN_BYTES;
     }
     const fair = width === 1 ? Infinity : left / (4 * width);
     const bytesMax = Math.min(bounds.bytesMax, Math.max(fair, bounds.bytesMax / 4));
-    const isSmall = lineBytes < bytesMax && held < heldMax;
-    if (isSmall && fetches < PART_SPANS) continue;
-    yield { pieces, lineBytes };
+    const isSmall = lineBytes < bytesMax && inMemory < inMemoryMax;
+    if (isSmall && fetches < PARTITION_SPANS) continue;
+    yield { ranges, lineBytes };
     left -= lineBytes;
-    pieces = [];
-    [lineBytes, held, fetches] = [0, 0, 0];
+    ranges = [];
+    [lineBytes, inMemory, fetches] = [0, 0, 0];
   }
-  if (pieces.length > 0) yield { pieces, lineBytes };
+  if (ranges.length > 0) yield { ranges, lineBytes };
 }

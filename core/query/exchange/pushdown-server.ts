@@ -12,39 +12,39 @@ import { planMetricScan } from "../plan/physical.ts";
 import { Budget } from "../runtime/budget.ts";
 import type { QueryMemory } from "../runtime/query-memory.ts";
 import { aggregateSpans } from "../scan/aggregate-scan.ts";
-import { byLow, cutTo } from "../scan/scan-order.ts";
+import { byLow, clipSpan } from "../scan/scan-order.ts";
 import type { SpansInOrder } from "./partition.ts";
 import type { TaskWorkers } from "./tasks.ts";
 
-/** A result is sent and received as a whole. Who would collect more leaves that to the querier. */
+/** A result is one message. Larger aggregations are left to the querier. */
 const RESULT_BYTES_MAX = 64 << 20;
 
 export interface PushdownOptions {
-  /** Windows name them by their places. */
+  /** Windows refer to them by index. */
   readonly streams: readonly StreamSpans[];
   readonly workers: TaskWorkers;
-  /** What all queries of this process may hold together. */
+  /** The memory pool of all queries in this process. */
   readonly memory?: QueryMemory | undefined;
-  /** What one may hold; 0 is no limit. */
+  /** The limit per query; 0 is no limit. */
   readonly memoryBytesMax: number;
   readonly search: ByteSearch;
   readonly clock: Clock;
   readonly signal: AbortSignal;
 }
 
-/** Work and result are encoded. */
+/** Takes an encoded plan fragment and returns its encoded partial result. */
 export async function aggregateWindows(
   encoded: Uint8Array,
   windows: readonly StreamWindow[],
-  parts: PushdownOptions,
+  options: PushdownOptions,
 ): Promise<Uint8Array> {
-  const { workers, search, clock } = parts;
+  const { workers, search, clock } = options;
   const plan = planMetricScan(decodeMessage<MetricFragment>(encoded));
-  const memoryBytesMax = Math.min(parts.memoryBytesMax || Infinity, RESULT_BYTES_MAX);
-  const streams = await spansIn(windows, parts);
-  const collect = async (memory?: MemoryShare) => {
+  const memoryBytesMax = Math.min(options.memoryBytesMax || Infinity, RESULT_BYTES_MAX);
+  const streams = await spansIn(windows, options);
+  const aggregate = async (memory?: MemoryShare) => {
     const [stats, ended] = [newScanStats(), new AbortController()];
-    const signal = deriveSignal(parts.signal, ended.signal);
+    const signal = deriveSignal(options.signal, ended.signal);
     const leaves = openLeaves(plan, new Budget(memoryBytesMax, memory));
     const context = { stats, signal, search, clock, memory };
     try {
@@ -54,20 +54,20 @@ export async function aggregateWindows(
     }
     return encodeMessage(packResult(plan, leaves, stats));
   };
-  return await (parts.memory?.run(collect, parts.signal) ?? collect());
+  return await (options.memory?.run(aggregate, options.signal) ?? aggregate());
 }
 
-/** Each window by itself: they have no line in common. */
+/** One entry per window, since windows are disjoint. */
 async function spansIn(
   windows: readonly StreamWindow[],
   { streams, clock, signal }: PushdownOptions,
 ): Promise<SpansInOrder[]> {
   const pacer = new Pacer(clock, signal);
   const all: SpansInOrder[] = [];
-  for (const { stream: place, minTime: low, maxTime: high } of windows) {
-    const { stream, spans } = streams[place]!;
+  for (const { stream: index, minTime: low, maxTime: high } of windows) {
+    const { stream, spans } = streams[index]!;
     const within = spans.flatMap((span, age) =>
-      cutTo({ span, age, low: span.minTime, high: span.maxTime }, { low, high }),
+      clipSpan({ span, age, low: span.minTime, high: span.maxTime }, { low, high }),
     );
     all.push({ stream, spans: within.sort(byLow) });
     await pacer.step();

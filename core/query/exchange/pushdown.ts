@@ -2,7 +2,13 @@ import type { RemoteReader, Span, StreamWindow } from "../../ports/log-source.ts
 import type { MetricResult } from "../operators/partial-aggregate.ts";
 import { decodeMessage, encodeMessage } from "../plan/message.ts";
 import type { MetricFragment } from "../plan/physical.ts";
-import { byLow, cutTo, inWholeMs, type OrderedSpan, type ScanBounds } from "../scan/scan-order.ts";
+import {
+  byLow,
+  clipSpan,
+  inWholeMs,
+  type OrderedSpan,
+  type ScanBounds,
+} from "../scan/scan-order.ts";
 import type { SpansInOrder } from "./partition.ts";
 
 type Remote = NonNullable<Span["remote"]>;
@@ -10,24 +16,25 @@ type Remote = NonNullable<Span["remote"]>;
 export class Pushdown {
   readonly #windows = new Map<RemoteReader, StreamWindow[]>();
 
-  /** Gives what is left to be read here. */
-  take(one: SpansInOrder): SpansInOrder {
-    const { stream, spans } = one;
-    if (spans.every(({ span }) => span.remote === undefined)) return one;
-    const left = spans.filter(({ span }) => span.remote === undefined);
+  /** Claims the windows that can be pushed down, and returns the spans to read locally. */
+  take(input: SpansInOrder): SpansInOrder {
+    const { stream, spans } = input;
+    if (spans.every(({ span }) => span.remote === undefined)) return input;
+    const local = spans.filter(({ span }) => span.remote === undefined);
     const remotes = spans.flatMap(({ span }) => span.remote ?? []);
     for (const remote of new Map(remotes.map((each) => [each.reader, each])).values()) {
       const isOwn = ({ span }: OrderedSpan) => span.remote?.reader === remote.reader;
       const own = spans.filter(isOwn);
-      const others = united(spans.filter((span) => !isOwn(span)).map(inWholeMs));
-      for (const bounds of without(united(own), others)) this.#add(remote, bounds);
+      const others = mergeIntervals(spans.filter((span) => !isOwn(span)).map(inWholeMs));
+      for (const bounds of subtractIntervals(mergeIntervals(own), others))
+        this.#add(remote, bounds);
       for (const span of own)
-        for (const bounds of others) left.push(...cutTo(span, bounds).map(toBeFetched));
+        for (const bounds of others) local.push(...clipSpan(span, bounds).map(fetchableSpan));
     }
-    return { stream, spans: left.sort(byLow) };
+    return { stream, spans: local.sort(byLow) };
   }
 
-  /** Has all that was taken collected, by each reader at once. */
+  /** Starts the partial aggregation of the claimed windows on all readers concurrently. */
   start({ scan, leaves, steps }: MetricFragment): Promise<MetricResult>[] {
     return Array.from(this.#windows, async ([reader, windows]) => {
       const fragment = encodeMessage({ scan, leaves, steps });
@@ -41,16 +48,16 @@ export class Pushdown {
   }
 }
 
-/** No more of it than its bounds. */
-function toBeFetched({ span, age, low, high }: OrderedSpan): OrderedSpan {
+/** A span that fetches only the rows within these bounds. */
+function fetchableSpan({ span, age, low, high }: OrderedSpan): OrderedSpan {
   const { reader, stream } = span.remote!;
   const share = Number(high - low + 1n) / Number(span.maxTime - span.minTime + 1n);
   const window = { stream, minTime: low, maxTime: high };
-  return { span: reader.spanOf(window, Math.ceil(share * span.bytes)), age, low, high };
+  return { span: reader.windowSpan(window, Math.ceil(share * span.bytes)), age, low, high };
 }
 
-/** The time of all, in order; no two touch. */
-function united(all: readonly ScanBounds[]): ScanBounds[] {
+/** The union, as sorted intervals that do not touch. */
+function mergeIntervals(all: readonly ScanBounds[]): ScanBounds[] {
   const times: { low: bigint; high: bigint }[] = [];
   for (const { low, high } of all.toSorted(byLow)) {
     const last = times.at(-1);
@@ -60,8 +67,8 @@ function united(all: readonly ScanBounds[]): ScanBounds[] {
   return times;
 }
 
-/** Both are united. */
-function* without(times: readonly ScanBounds[], holes: readonly ScanBounds[]) {
+/** Both inputs must be sorted and disjoint. */
+function* subtractIntervals(times: readonly ScanBounds[], holes: readonly ScanBounds[]) {
   for (let { low, high } of times) {
     for (const hole of holes) {
       if (hole.high < low || hole.low > high) continue;

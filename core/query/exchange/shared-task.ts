@@ -1,13 +1,13 @@
 /**
- * A task as it goes to another thread. A message takes along the whole buffer of each view in it, and that of a head is as large
- * as a block from its first row on. So the bytes that count go into memory that threads share.
+ * Prepares a task for another thread. Cloning copies the whole buffer behind each view, and a head
+ * block's buffer is allocated at full size, so the used bytes are moved to shared memory.
  */
 import { shared } from "../../bytes/copy.ts";
 import { sharedSymbols, withSymbols } from "../../chunk/shared-symbols.ts";
 import type { HeldBlock } from "../../ports/log-source.ts";
 import type { QueryTask, TaskSpan } from "./tasks.ts";
 
-/** A smaller buffer is copied sooner than shared memory is made. */
+/** Copying a smaller buffer is faster than allocating shared memory. */
 const SHARED_MIN = 32 << 10;
 const SYMBOLS_MIN = 256;
 

@@ -1,4 +1,4 @@
-/** The streams of a task, seen through the delete requests that came with their data. */
+/** The streams of a task, with their pending delete requests applied. */
 
 import { sliceRows } from "../../chunk/copies.ts";
 import { rowsWithin } from "../../chunk/merge.ts";
@@ -14,12 +14,12 @@ import { openSpan } from "../../store/open-span.ts";
 import type { BlockDecoder } from "../scan/block-decoder.ts";
 import type { TaskSpan, TaskStream } from "./tasks.ts";
 
-/** What a part needs of wherever it is done. */
+/** What a task needs from its thread. */
 export interface TaskTools {
   readonly codecs: Codecs;
   readonly search: ByteSearch;
   readonly clock: Clock;
-  /** Lets go of garbage soon; for threads, which nobody else asks. */
+  /** Requests a garbage collection, which nothing else does on a worker thread. */
   readonly collect?: () => void;
 }
 
@@ -30,31 +30,31 @@ export function taskSpans(
   { codecs: blockCodecs }: BlockDecoder,
 ): StreamSpans[] {
   const filters = new Map<readonly DeleteRequest[], DeleteFilter>();
-  const filterOf = (requests: readonly DeleteRequest[]) => {
-    const known = filters.get(requests) ?? new DeleteFilter(requests, { search });
-    filters.set(requests, known);
-    return known;
+  const cachedFilter = (requests: readonly DeleteRequest[]) => {
+    const filter = filters.get(requests) ?? new DeleteFilter(requests, { search });
+    filters.set(requests, filter);
+    return filter;
   };
-  const spanOf = ({ data, isCut, ...bounds }: TaskSpan, { labels }: StreamId) => {
+  const makeSpan = ({ data, isCut, ...bounds }: TaskSpan, { labels }: StreamId) => {
     const { stats, from, through } = select;
     const open = async () => {
       const handles = await openSpan(data, { codecs, blockCodecs, stats });
-      return isCut ? handles.flatMap((handle) => within(handle, bounds)) : handles;
+      return isCut ? handles.flatMap((handle) => clipBlock(handle, bounds)) : handles;
     };
     const span: Span = { ...bounds, bytes: 0, open };
     const { deletes = [] } = data;
     if (deletes.length === 0) return [span];
-    const own = filterOf(deletes).of(labels, from, through - 1n);
+    const own = cachedFilter(deletes).of(labels, from, through - 1n);
     return own === undefined ? [span] : (new StreamView(own, select, deletes).span(span) ?? []);
   };
   return streams.map(({ stream, spans }) => ({
     stream,
-    spans: spans.flatMap((span) => spanOf(span, stream)),
+    spans: spans.flatMap((span) => makeSpan(span, stream)),
   }));
 }
 
-/** What a block has within these bounds. */
-function within(handle: BlockHandle, bounds: Pick<Span, "minTime" | "maxTime">): BlockHandle[] {
+/** The block clipped to the bounds. */
+function clipBlock(handle: BlockHandle, bounds: Pick<Span, "minTime" | "maxTime">): BlockHandle[] {
   const minTime = handle.minTime > bounds.minTime ? handle.minTime : bounds.minTime;
   const maxTime = handle.maxTime < bounds.maxTime ? handle.maxTime : bounds.maxTime;
   if (minTime > maxTime) return [];

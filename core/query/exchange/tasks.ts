@@ -20,26 +20,26 @@ export const TASK_BYTES = 8 << 20;
 
 export interface TaskStream {
   readonly stream: StreamId;
-  /** Oldest data first: of entries of one moment it tells which came before. */
+  /** Oldest data first, which orders entries with equal timestamps. */
   readonly spans: readonly TaskSpan[];
 }
 
 export type TaskSpan = Pick<Span, "minTime" | "maxTime" | "isFilling"> & {
   readonly data: SpanData;
-  /** It may have rows beyond its bounds, which are another part's. */
+  /** The data may have rows outside the bounds, which belong to another task. */
   readonly isCut?: boolean;
 };
 
-/** Lines of a metric query, to be collected. */
+/** Spans of a metric query, for partial aggregation. */
 export interface MetricTask {
   readonly kind: "metric";
   readonly plan: MetricScan;
   readonly streams: readonly TaskStream[];
-  /** Roughly: what reading them takes. */
+  /** An estimate of the work. */
   readonly lineBytes: number;
   /** The memory that it may hold; 0 is no limit. */
   readonly memoryBytesMax: number;
-  /** What its query holds of the memory of all queries. */
+  /** The query's reservation in the shared memory pool. */
   readonly claim?: MemoryClaim;
 }
 
@@ -48,7 +48,7 @@ export interface FilterTask {
   readonly kind: "filter";
   readonly log: LogExpr;
   readonly literals: readonly LiteralSet[];
-  /** First nanosecond wanted, and the first that is not any more. */
+  /** Unix nanoseconds, `through` exclusive. */
   readonly from: bigint;
   readonly through: bigint;
   /** Each has one span at most. */
@@ -59,7 +59,7 @@ export interface FilterTask {
 export interface FilterResult {
   /** For each of the task's streams, the matches of each block that has any. */
   readonly blocks: Block[][];
-  /** Rows that were looked at. */
+  /** Rows scanned. */
   readonly rows: number;
   readonly stats: ScanStats;
 }
@@ -70,9 +70,9 @@ export interface TextTask {
   readonly plan: MetricScan;
   readonly stream: StreamId;
   readonly text: Uint8Array;
-  /** What is known of the log's times where the text begins. */
+  /** The state of timestamp inference at the start of the text. */
   readonly clock: ClockState;
-  /** Whether a stack trace is one line with the line before it. */
+  /** Whether a stack trace is joined to the preceding line. */
   readonly isMultiline: boolean;
   readonly lineBytes: number;
   readonly memoryBytesMax: number;
@@ -80,6 +80,6 @@ export interface TextTask {
 
 export interface TextResult extends MetricResult {
   readonly lines: number;
-  /** Lines without a time, but for those that go on from others. */
+  /** Lines without a timestamp, not counting continuation lines. */
   readonly untimed: number;
 }

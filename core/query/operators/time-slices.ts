@@ -1,7 +1,7 @@
 /**
- * Runs the stages over a block in stretches of rows, so that neither long lines nor many stages keep the
- * rest of the process waiting, and the query's own time-out with it. How long a stretch may be is learnt
- * from how long the last ones took; most blocks are one.
+ * Runs the stages over a block in batches, so that neither long lines nor many stages block the
+ * event loop and the query's timeout. The batch size adapts to measured durations; most blocks are
+ * one batch.
  */
 
 import type { Pacer } from "../../concurrency/pacer.ts";
@@ -13,20 +13,20 @@ import { joinSurvivors, type Survivors } from "../../logql/stages/survivors.ts";
 import type { Block } from "../../model/block.ts";
 import type { Clock } from "../../ports/clock.ts";
 
-/** The weight of a stretch: its bytes, and so many for each row. */
+/** The weight of a batch is its bytes plus this much per row. */
 const ROW_WEIGHT = 64;
 const WEIGHT_FIRST = 1 << 19;
 const WEIGHT_MIN = ROW_WEIGHT;
 
 /**
- * The most weight times stages, whatever was learnt: rows that a first filter dropped say nothing about
- * what the stages behind it will take with the first row that passes.
+ * A fixed cap on weight times stages: rows that an early filter drops say nothing about the cost of
+ * those that pass.
  */
 const WORK_MAX = 1 << 22;
 
 /** The stages of one stream: what pipelines and extractors have in common. */
 export interface Stages<T> {
-  /** Roughly how many things they do with a row. */
+  /** The approximate number of operations per row. */
   readonly steps: number;
   run(block: Block, rows: RowRange, options: RunOptions): T;
 }
@@ -41,62 +41,64 @@ export class TimeSlicer {
     this.#pacer = pacer;
   }
 
-  /** As `run` of the pipeline. A promise only when there is more than one stretch. */
+  /** As `run` of the pipeline. A promise only when there is more than one batch. */
   survivors(
     pipeline: Stages<Survivors>,
     block: Block,
     rows: RowRange,
     options: RunOptions = {},
   ): Survivors | Promise<Survivors> {
-    const stretch = this.#cut(block, rows, pipeline.steps, options.backward);
-    const first = this.#timed(pipeline, block, stretch, options);
-    if (isAll(stretch.rows, rows)) return first;
-    const parts = this.#go(pipeline, block, rows, { options, stretch, first });
-    return parts.then((each) => joinSurvivors(block, each));
+    const batch = this.#nextBatch(block, rows, pipeline.steps, options.backward);
+    const first = this.#timed(pipeline, block, batch, options);
+    if (isAll(batch.rows, rows)) return first;
+    const results = this.#runRemaining(pipeline, block, rows, { options, batch, first });
+    return results.then((each) => joinSurvivors(block, each));
   }
 
-  /** As `run` of the extractor. A promise only when there is more than one stretch. */
+  /** As `run` of the extractor. A promise only when there is more than one batch. */
   samples(extractor: Stages<Samples>, block: Block, rows: RowRange): Samples | Promise<Samples> {
-    const stretch = this.#cut(block, rows, extractor.steps);
-    const first = this.#timed(extractor, block, stretch, {});
-    if (isAll(stretch.rows, rows)) return first;
-    return this.#go(extractor, block, rows, { options: {}, stretch, first }).then(joinSamples);
+    const batch = this.#nextBatch(block, rows, extractor.steps);
+    const first = this.#timed(extractor, block, batch, {});
+    if (isAll(batch.rows, rows)) return first;
+    return this.#runRemaining(extractor, block, rows, { options: {}, batch, first }).then(
+      joinSamples,
+    );
   }
 
-  /** What comes of all stretches, by their places in the block. The first is done. */
-  async #go<T extends { readonly count: number }>(
+  /** Runs the batches after the first, and returns all results in row order. */
+  async #runRemaining<T extends { readonly count: number }>(
     stages: Stages<T>,
     block: Block,
     rows: RowRange,
-    done: { options: RunOptions; stretch: Stretch; first: T },
+    done: { options: RunOptions; batch: Batch; first: T },
   ): Promise<T[]> {
     const { backward = false, limit = Number.POSITIVE_INFINITY } = done.options;
-    const parts = [done.first];
-    let { stretch } = done;
+    const results = [done.first];
+    let { batch } = done;
     let { first, end } = rows;
     let left = limit - done.first.count;
     for (;;) {
-      if (backward) end = stretch.rows.first;
-      else first = stretch.rows.end;
+      if (backward) end = batch.rows.first;
+      else first = batch.rows.end;
       if (first >= end || left <= 0) break;
       await this.#pacer.step();
-      stretch = this.#cut(block, { first, end }, stages.steps, backward);
-      const part = this.#timed(stages, block, stretch, { backward, limit: left });
-      parts.push(part);
+      batch = this.#nextBatch(block, { first, end }, stages.steps, backward);
+      const part = this.#timed(stages, block, batch, { backward, limit: left });
+      results.push(part);
       left -= part.count;
     }
-    return backward ? parts.reverse() : parts;
+    return backward ? results.reverse() : results;
   }
 
   /** The next rows, at least one: from the start, or backward from the end. */
-  #cut(
+  #nextBatch(
     { starts, ends, scattered }: Block,
     { first, end }: RowRange,
     steps: number,
     backward = false,
-  ): Stretch {
+  ): Batch {
     const allowed = Math.min(this.#weight, WORK_MAX / Math.max(1, steps));
-    // Fast path: all of it, when the text from the first row to the last is not too much.
+    // Fast path: the whole range fits in one batch.
     if (!scattered && end > first) {
       const weight = ends[end - 1]! - starts[first]! + ROW_WEIGHT * (end - first);
       if (weight <= allowed) return { rows: { first, end }, weight };
@@ -112,7 +114,7 @@ export class TimeSlicer {
     return { rows, weight };
   }
 
-  #timed<T>(stages: Stages<T>, block: Block, { rows, weight }: Stretch, options: RunOptions): T {
+  #timed<T>(stages: Stages<T>, block: Block, { rows, weight }: Batch, options: RunOptions): T {
     const startMs = this.#clock.ticksMs();
     const result = stages.run(block, rows, options);
     const ms = this.#clock.ticksMs() - startMs;
@@ -125,7 +127,7 @@ export class TimeSlicer {
   }
 }
 
-interface Stretch {
+interface Batch {
   readonly rows: RowRange;
   readonly weight: number;
 }

@@ -33,7 +33,7 @@ const [PLACE_BYTES, PLACES_MIN] = [24 << 20, 3];
 
 export class QueryMemory {
   /** For parts of metric queries: the pieces of one that a frontend has cut would else take the room from each other. */
-  readonly places: Semaphore;
+  readonly permits: Semaphore;
   readonly #parts: QueryMemoryParts;
   /** Whoever is inside has the first right. */
   readonly #first = new Semaphore(1);
@@ -41,7 +41,7 @@ export class QueryMemory {
   constructor(parts: QueryMemoryParts) {
     this.#parts = parts;
     const count = Math.max(PLACES_MIN, Math.floor(parts.pool.allowed / PLACE_BYTES));
-    this.places = new Semaphore(count);
+    this.permits = new Semaphore(count);
   }
 
   /** For work that cannot start over, and needs little. Whoever asks closes it. */

@@ -10,10 +10,10 @@ import type { Span } from "../../ports/log-source.ts";
 import { taskFetcher } from "../exchange/fetch-task.ts";
 import {
   inReadingOrder,
-  lineBytesOf,
-  type Part,
-  partsOf,
+  type Partition,
+  partitionRanges,
   type SpansInOrder,
+  totalLineBytes,
 } from "../exchange/partition.ts";
 import { Pushdown } from "../exchange/pushdown.ts";
 import { type MetricTask, TASK_BYTES, type TaskWorkers } from "../exchange/tasks.ts";
@@ -23,7 +23,7 @@ import type { MetricScan } from "../plan/physical.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import type { Extent } from "./index-scan.ts";
 import { IndexScan, isIndexFailure, locateChunks, type ScanTarget } from "./index-scan.ts";
-import { dropCopies, likelyReplicas } from "./replicas.ts";
+import { dropDuplicates, likelyReplicas } from "./replicas.ts";
 import { areDisjoint, byLow, type OrderedSpan } from "./scan-order.ts";
 
 export interface AggregateOptions {
@@ -31,7 +31,7 @@ export interface AggregateOptions {
   /** The memory that one task may hold; 0 is no limit. */
   readonly memoryBytesMax: number;
   /** Bounds the running tasks of all queries. */
-  readonly places?: Semaphore | undefined;
+  readonly permits?: Semaphore | undefined;
   /** Bytes of lines in a task. */
   readonly taskBytes?: number | undefined;
 }
@@ -127,7 +127,7 @@ async function dropReplicas(
     const digests = new Map(await Promise.all(candidates.map(readDigests)));
     for (const at of batch) {
       const { stream, spans } = streams[at]!;
-      streams[at] = { stream, spans: await dropCopies(spans, digests, pacer) };
+      streams[at] = { stream, spans: await dropDuplicates(spans, digests, pacer) };
     }
   }
   return streams;
@@ -158,17 +158,17 @@ async function* runTasks(
   streams: readonly SpansInOrder[],
   plan: MetricScan,
   { stats, signal, clock, memory }: ScanContext,
-  { workers, memoryBytesMax, places, taskBytes = TASK_BYTES }: AggregateOptions,
+  { workers, memoryBytesMax, permits, taskBytes = TASK_BYTES }: AggregateOptions,
 ): AsyncGenerator<MetricResult> {
   const pacer = new Pacer(clock, signal);
-  const fetchPart = taskFetcher(stats);
-  const run = async (part: Part, bytes: number) => {
+  const fetchPartition = taskFetcher(stats);
+  const run = async (partition: Partition, bytes: number) => {
     memory?.hold(bytes);
     const task: MetricTask = {
       kind: "metric",
       plan,
-      streams: await fetchPart(part),
-      lineBytes: part.lineBytes,
+      streams: await fetchPartition(partition),
+      lineBytes: partition.lineBytes,
       memoryBytesMax,
       ...(memory && { claim: memory.claim }),
     };
@@ -176,22 +176,22 @@ async function* runTasks(
     memory?.release(bytes);
     return result;
   };
-  const parts = partsOf(inReadingOrder(streams, taskBytes), {
-    bytes: lineBytesOf(streams),
+  const partitions = partitionRanges(inReadingOrder(streams, taskBytes), {
+    bytes: totalLineBytes(streams),
     width: workers.width,
     bytesMax: taskBytes,
-    heldMax: IN_MEMORY_SHARE * taskBytes,
+    inMemoryMax: IN_MEMORY_SHARE * taskBytes,
   });
   const running: Promise<MetricResult>[] = [];
-  for (const part of parts) {
+  for (const partition of partitions) {
     // One more than there are workers: its chunks are fetched while they work.
     if (running.length > workers.width) yield await running.shift()!;
     await pacer.step();
-    const spans = part.pieces.flatMap((piece) => piece.spans);
+    const spans = partition.ranges.flatMap((range) => range.spans);
     const bytes = spans.reduce((sum, { span }) => sum + span.bytes, 0);
-    const start = () => run(part, bytes);
-    const bypasses = places === undefined || bytes < SEMAPHORE_BYPASS_BYTES;
-    running.push(deferRejection(bypasses ? start() : places.through(start, signal)));
+    const start = () => run(partition, bytes);
+    const bypasses = permits === undefined || bytes < SEMAPHORE_BYPASS_BYTES;
+    running.push(deferRejection(bypasses ? start() : permits.through(start, signal)));
   }
   while (running.length > 0) yield await running.shift()!;
 }

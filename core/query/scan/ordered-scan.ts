@@ -15,19 +15,19 @@ import { FETCH_BOUNDS, type FetchBounds, Prefetcher } from "./prefetch.ts";
 import type { SourceSpan } from "./scan-order.ts";
 import {
   addPending,
-  boundsOf,
+  blockPosition,
   byAge,
   byLow,
   bytesAtStart,
-  lowOf,
-  lowOfBlock,
-  mustJoin,
+  mustMerge,
+  nextPosition,
   type OrderedHandle,
   type OrderedSpan,
   orderSpan,
   type ScanWindow,
   type StreamProgress,
   StreamTable,
+  scanBounds,
   takeUpTo,
 } from "./scan-order.ts";
 
@@ -74,9 +74,9 @@ export async function* readInOrder(
       table.get(own.stream).spans.push(own);
       prefetched.push(own.span);
     });
-    const bounds = endsSoon ? { ...fetch, sureBytes: bytesAtStart(wave, window) } : fetch;
+    const bounds = endsSoon ? { ...fetch, requiredBytes: bytesAtStart(wave, window) } : fetch;
     prefetch ??= new Prefetcher(prefetched, bounds, context.memory);
-    const horizon = queue[0] && boundsOf(queue[0].span!, window).low;
+    const horizon = queue[0] && scanBounds(queue[0].span!, window).low;
     yield* readUpTo(horizon, table.streams, { window, prefetch, stats: context.stats, pacer });
   }
 }
@@ -88,7 +88,9 @@ function takeWave(queue: SourceSpan[], bytes: number, window: ScanWindow): Sourc
     return queue.findIndex(({ span }) => (sum += span!.lineBytes ?? span!.bytes) > bytes) + 1;
   };
   if (bytes === Infinity || count() === 0) return queue.splice(0);
-  const keyed = queue.splice(0).map((input) => ({ input, bounds: boundsOf(input.span!, window) }));
+  const keyed = queue
+    .splice(0)
+    .map((input) => ({ input, bounds: scanBounds(input.span!, window) }));
   for (const { input } of keyed.sort((a, b) => byLow(a.bounds, b.bounds))) queue.push(input);
   return queue.splice(0, count() || queue.length);
 }
@@ -120,7 +122,7 @@ async function* readUpTo(
 ): AsyncGenerator<StreamBlock> {
   const heap = new Heap<{ low: bigint; progress: StreamProgress }>((a, b) => a.low < b.low);
   const enqueue = (progress: StreamProgress) => {
-    const low = lowOf(progress);
+    const low = nextPosition(progress);
     if (low !== undefined) heap.push({ low, progress });
   };
   streams.forEach(enqueue);
@@ -142,7 +144,7 @@ async function* readUpTo(
       const block = await readGroup(progress, await takeGroup(progress, reader), reader);
       // Deleted or filtered rows make a block start later than its bounds said.
       if (block !== undefined) {
-        const low = lowOfBlock(block, reader.window);
+        const low = blockPosition(block, reader.window);
         if (low > top.low) progress.ready = { block, low };
         else yield { stream, block };
       }
@@ -163,7 +165,7 @@ async function takeGroup(progress: StreamProgress, reader: Reader): Promise<Orde
   const { high } = group[0]!;
   while (progress.next < progress.spans.length && progress.spans[progress.next]!.low <= high)
     await openNext(progress, reader);
-  while (mustJoin(high, spans, progress.pending)) {
+  while (mustMerge(high, spans, progress.pending)) {
     const next = progress.pending.shift()!;
     group.push(next);
     spans.add(next.span);
@@ -171,7 +173,7 @@ async function takeGroup(progress: StreamProgress, reader: Reader): Promise<Orde
   return group;
 }
 
-/** Up to the end of its first block: those of replicas overlap in a chain as long as the stream. */
+/** Reads only to the end of the first block: replicas' blocks can overlap along the whole stream. */
 async function readGroup(
   progress: StreamProgress,
   group: readonly OrderedHandle[],

@@ -1,4 +1,4 @@
-/** Opens spans before they are asked for, in the order in which a scan will ask, within a bound of bytes. */
+/** Prefetches spans in scan order, within a byte limit. */
 import type { MemoryShare } from "../../concurrency/memory-pool.ts";
 import type { BlockHandle, Span } from "../../ports/log-source.ts";
 
@@ -8,10 +8,10 @@ export interface FetchBounds {
   /** Spans of one scan being fetched at once. */
   readonly spans: number;
   /**
-   * For a scan that may have enough soon: the bytes that it will surely want. Beyond those it fetches ahead about as much as it
-   * has taken, or the newest thousand lines would cost thirty chunks.
+   * For a scan that may end early: the bytes that it certainly needs. Beyond them the prefetch window
+   * grows with consumption, or the newest thousand lines would cost thirty chunks.
    */
-  readonly sureBytes?: number;
+  readonly requiredBytes?: number;
 }
 
 /** Spans prefetched at first, by a scan that may end soon and by any other. Each one taken adds two. */
@@ -22,7 +22,7 @@ export const FETCH_BOUNDS: FetchBounds = { bytes: 48 << 20, spans: 128 };
 
 interface Opening {
   readonly blocks: Promise<readonly BlockHandle[]>;
-  /** What it counts for: an estimate until it is there. */
+  /** An estimate until the fetch completes. */
   bytes: number;
 }
 
@@ -34,10 +34,10 @@ export class Prefetcher {
   readonly #taken = new Set<Span>();
   #next = 0;
   #bytes = 0;
-  /** Both since the start. */
+  /** Cumulative. */
   #openedBytes = 0;
   #takenBytes = 0;
-  /** Fetched spans taken beyond the sure bytes. */
+  /** Fetched spans taken beyond the required bytes. */
   #takenSpans = 0;
 
   /** Spans in roughly the order in which they will be taken. The caller may append more. */
@@ -47,14 +47,14 @@ export class Prefetcher {
     this.#memory = memory;
   }
 
-  /** The blocks of a span. Each span may be taken once. Throws MemoryShort when others leave no room for it. */
+  /** Each span may be taken once. Throws MemoryShort if its memory cannot be reserved. */
   async take(span: Span): Promise<readonly BlockHandle[]> {
     this.#taken.add(span);
-    const { sureBytes = 0 } = this.#bounds;
-    if (span.bytes > 0 && this.#takenBytes > sureBytes) this.#takenSpans++;
+    const { requiredBytes = 0 } = this.#bounds;
+    if (span.bytes > 0 && this.#takenBytes > requiredBytes) this.#takenSpans++;
     this.#takenBytes += span.bytes;
-    const opening = this.#opening.get(span) ?? this.#needed(span);
-    this.#ahead();
+    const opening = this.#opening.get(span) ?? this.#openNow(span);
+    this.#prefetch();
     try {
       return await opening.blocks;
     } finally {
@@ -64,23 +64,24 @@ export class Prefetcher {
     }
   }
 
-  #needed(span: Span): Opening {
+  #openNow(span: Span): Opening {
     this.#memory?.hold(span.bytes);
     return this.#open(span);
   }
 
-  #ahead(): void {
-    const { sureBytes } = this.#bounds;
-    // Lines in the memory of this process count for no bytes: while they are enough, nothing is fetched.
+  #prefetch(): void {
+    const { requiredBytes } = this.#bounds;
+    // In-memory spans count as zero bytes, so nothing is fetched while they suffice.
     const short = this.#takenBytes > 0 ? FIRST_SPANS_SHORT : 0;
-    const window = (sureBytes === undefined ? FIRST_SPANS : short) + 2 * this.#takenSpans;
+    const window = (requiredBytes === undefined ? FIRST_SPANS : short) + 2 * this.#takenSpans;
     for (; this.#next < this.#spans.length; this.#next++) {
       const span = this.#spans[this.#next]!;
       if (this.#taken.has(span) || this.#opening.has(span)) continue;
       const hasRoom = this.#bytes + span.bytes <= this.#bounds.bytes;
       if (!hasRoom || this.#opening.size >= this.#bounds.spans) return;
-      const isSure = sureBytes !== undefined && this.#openedBytes + span.bytes <= sureBytes;
-      if (!isSure && this.#opening.size >= window) return;
+      const isRequired =
+        requiredBytes !== undefined && this.#openedBytes + span.bytes <= requiredBytes;
+      if (!isRequired && this.#opening.size >= window) return;
       if (span.bytes > 0 && this.#memory?.holdSpare(span.bytes) === false) return;
       this.#open(span);
     }
@@ -91,7 +92,7 @@ export class Prefetcher {
     this.#opening.set(span, opening);
     this.#bytes += opening.bytes;
     this.#openedBytes += span.bytes;
-    // Whoever takes it sees the failure; until then it must not count as unhandled.
+    // `take` reports the failure; until then it must not count as unhandled.
     opening.blocks.then(
       () => this.#correct(span, opening),
       () => {},
@@ -99,7 +100,7 @@ export class Prefetcher {
     return opening;
   }
 
-  /** Lines that hardly compress make a chunk larger than the index lets expect. */
+  /** A chunk that compresses poorly is larger than the estimate from the index. */
   #correct(span: Span, opening: Opening): void {
     if (this.#opening.get(span) !== opening || span.held === undefined) return;
     const held = span.held();

@@ -1,63 +1,63 @@
 /**
- * Leaves out of a stream's spans what others have too. Replicas that cut their chunks in other places are stored side by side,
- * and their digests tell in which time they have the same entries:
+ * Deduplicates a stream's spans without reading them. Replicas store chunks with different boundaries,
+ * and digests show in which intervals they hold the same entries:
  *
  *     |------- a1 -------|---------- a2 ----------|        a1 + a2 = b, in the time of b
  *               |~~~~~~~~~~ b ~~~~~~~~~~|
  *
- * Time is halved until sums agree or cells are as small as they are stored. What is left over is told apart by its text.
+ * Intervals are bisected until the sums agree, down to the stored resolution. The text scan does the rest.
  */
 import type { Pacer } from "../../concurrency/pacer.ts";
 import { type Digest, type Digests, digestOf, timeOf } from "../../model/digests.ts";
 import { msCeilOf, NS_PER_MS, nsOf } from "../../model/time.ts";
-import { areDisjoint, byLow, cutTo, type OrderedSpan } from "./scan-order.ts";
+import { areDisjoint, byLow, clipSpan, type OrderedSpan } from "./scan-order.ts";
 
-/** Of more spans than these in some time, its halves are looked at. */
+/** An interval with more spans than this is bisected without comparing them. */
 const COMPARED_MAX = 8;
-/** Times that are left out of a span, the longest ones: each piece between them has a block decoded anew. */
+/** Only the longest gaps are cut out of a span, since each one costs another block decode. */
 const GAPS_MAX = 8;
 
-interface Time {
+interface Interval {
   readonly fromMs: number;
   readonly endMs: number;
 }
 
-interface Copy extends Time {
+interface Copy extends Interval {
   readonly span: OrderedSpan;
   readonly digests: Digests;
   /** The bounds of the span. */
-  readonly wanted: Time;
-  /** Spans that follow one another have one lane, mostly those of a replica. The first lanes stay, so that few are fetched. */
+  readonly wanted: Interval;
+  /** Consecutive spans, usually of one replica, share a lane. Keeping low lanes minimizes fetches. */
   readonly lane: number;
   /** In order. */
-  readonly dropped: Time[];
+  readonly dropped: Interval[];
 }
 
 /**
- * The spans, by where they begin, some with narrower bounds or in several pieces. Where they are cut already, all are cut alike: one
- * stands in for another with all that its digests have.
+ * The spans sorted by start, with duplicate intervals cut out. All inputs must be clipped to the
+ * same window, because one replaces another wherever their digests agree.
  */
-export async function dropCopies(
+export async function dropDuplicates(
   spans: readonly OrderedSpan[],
   found: ReadonlyMap<OrderedSpan, Digests | undefined>,
   pacer: Pacer,
 ): Promise<readonly OrderedSpan[]> {
-  const copies = copiesOf(spans, found);
+  const copies = assignLanes(spans, found);
   if (copies.length < 2) return spans;
   const fromMs = copies.reduce((least, copy) => Math.min(least, copy.fromMs), Infinity);
   const endMs = copies.reduce((most, copy) => Math.max(most, copy.endMs), -Infinity);
   let widthMs = 1;
   while (widthMs < endMs - fromMs) widthMs *= 2;
   const firstMs = Math.floor(fromMs / widthMs) * widthMs;
-  const open = halvesOf({ fromMs: firstMs, endMs: firstMs + 2 * widthMs }, copies);
+  const open = bisect({ fromMs: firstMs, endMs: firstMs + 2 * widthMs }, copies);
   for (let next = open.pop(); next !== undefined; next = open.pop()) {
     const left = dropIn(...next);
-    if (left.length >= 2) open.push(...halvesOf(next[0], left));
-    const turn = pacer.step();
-    if (turn !== undefined) await turn;
+    if (left.length >= 2) open.push(...bisect(next[0], left));
+    const pause = pacer.step();
+    if (pause !== undefined) await pause;
   }
   const others = spans.filter((span) => found.get(span) === undefined);
-  return [...others, ...copies.flatMap(leftOf)].sort(byLow);
+  return [...others, ...copies.flatMap(remainingSpans)].sort(byLow);
 }
 
 /** The spans, sorted by start, whose digests are worth reading. */
@@ -75,7 +75,7 @@ export function likelyReplicas(spans: readonly OrderedSpan[]): readonly OrderedS
   return spans.filter((_, at) => isShared[at - 1] || isShared[at] || isShared[at + 1]);
 }
 
-function copiesOf(
+function assignLanes(
   spans: readonly OrderedSpan[],
   found: ReadonlyMap<OrderedSpan, Digests | undefined>,
 ): Copy[] {
@@ -93,8 +93,11 @@ function copiesOf(
   });
 }
 
-/** The later one first. A half of which nothing is wanted is left out. */
-function halvesOf({ fromMs, endMs }: Time, copies: readonly Copy[]): [Time, readonly Copy[]][] {
+/** The later half first. A half outside all spans' bounds is omitted. */
+function bisect(
+  { fromMs, endMs }: Interval,
+  copies: readonly Copy[],
+): [Interval, readonly Copy[]][] {
   const middleMs = (fromMs + endMs) / 2;
   const halves = [
     { fromMs: middleMs, endMs },
@@ -105,41 +108,44 @@ function halvesOf({ fromMs, endMs }: Time, copies: readonly Copy[]): [Time, read
     .map((half) => [half, copies]);
 }
 
-function overlap(a: Time, b: Time): boolean {
+function overlap(a: Interval, b: Interval): boolean {
   return a.fromMs < b.endMs && a.endMs > b.fromMs;
 }
 
-/** Gives those that stay, which have all that is dropped. `time` is a power of two long, and begins at a multiple of that. */
-function dropIn(time: Time, all: readonly Copy[]): readonly Copy[] {
+/** Returns the copies that are kept. `time` is a power of two long and aligned to its length. */
+function dropIn(time: Interval, all: readonly Copy[]): readonly Copy[] {
   const widthMs = time.endMs - time.fromMs;
   let copies = all.filter((copy) => overlap(copy, time) && copy.digests.widthMs <= widthMs);
   while (copies.length >= 2 && copies.length <= COMPARED_MAX) {
-    const spare = spareOf(copies, time);
-    if (spare === undefined) break;
-    for (const { dropped } of spare) {
+    const redundant = findRedundant(copies, time);
+    if (redundant === undefined) break;
+    for (const { dropped } of redundant) {
       const before = dropped.at(-1)?.endMs === time.fromMs ? dropped.pop()! : time;
       dropped.push({ fromMs: before.fromMs, endMs: time.endMs });
     }
-    copies = copies.filter((copy) => !spare.includes(copy));
+    copies = copies.filter((copy) => !redundant.includes(copy));
   }
   return copies;
 }
 
-interface Some extends Digest {
+interface DigestSum extends Digest {
   readonly copies: readonly Copy[];
   readonly lane: number;
 }
 
-/** One or two that have nothing but what none, one or two others have together. */
-function spareOf(copies: readonly Copy[], time: Time): readonly Copy[] | undefined {
-  const ones: Some[] = copies.map((copy) => ({
+/** One or two copies whose digest equals the sum of at most two others. */
+function findRedundant(copies: readonly Copy[], time: Interval): readonly Copy[] | undefined {
+  const singles: DigestSum[] = copies.map((copy) => ({
     ...digestOf(copy.digests, time),
-    ...{ copies: [copy], lane: copy.lane },
+    copies: [copy],
+    lane: copy.lane,
   }));
-  const twos = ones.flatMap((one, index) => ones.slice(0, index).map((other) => both(one, other)));
-  const known = new Map<string, Some>([["0 0", { a: 0, b: 0, copies: [], lane: -1 }]]);
-  // Ones come first: so two sums that agree have no copy in common.
-  for (const some of [...ones, ...twos]) {
+  const pairs = singles.flatMap((one, index) =>
+    singles.slice(0, index).map((other) => addDigests(one, other)),
+  );
+  const known = new Map<string, DigestSum>([["0 0", { a: 0, b: 0, copies: [], lane: -1 }]]);
+  // Singles come first, so two equal sums have no copy in common.
+  for (const some of [...singles, ...pairs]) {
     const key = `${some.a} ${some.b}`;
     const same = known.get(key);
     if (same !== undefined) return (same.lane > some.lane ? same : some).copies;
@@ -148,7 +154,7 @@ function spareOf(copies: readonly Copy[], time: Time): readonly Copy[] | undefin
   return undefined;
 }
 
-function both(one: Some, other: Some): Some {
+function addDigests(one: DigestSum, other: DigestSum): DigestSum {
   return {
     a: (one.a + other.a) | 0,
     b: (one.b + other.b) | 0,
@@ -157,7 +163,7 @@ function both(one: Some, other: Some): Some {
   };
 }
 
-function leftOf({ span, dropped, fromMs, endMs }: Copy): OrderedSpan[] {
+function remainingSpans({ span, dropped, fromMs, endMs }: Copy): OrderedSpan[] {
   const longest = new Set(
     dropped.toSorted((a, b) => b.endMs - b.fromMs - (a.endMs - a.fromMs)).slice(0, GAPS_MAX),
   );
@@ -165,11 +171,11 @@ function leftOf({ span, dropped, fromMs, endMs }: Copy): OrderedSpan[] {
   let { low } = span;
   for (const gap of dropped) {
     if (!longest.has(gap)) continue;
-    // A moment within a millisecond counts as its end.
+    // Timestamps are rounded up to milliseconds.
     const high = nsOf(gap.fromMs - 1);
-    if (gap.fromMs > fromMs) left.push(...cutTo(span, { low, high }));
+    if (gap.fromMs > fromMs) left.push(...clipSpan(span, { low, high }));
     if (gap.endMs >= endMs) return left;
     low = nsOf(gap.endMs - 1) + 1n;
   }
-  return [...left, ...cutTo(span, { low, high: span.high })];
+  return [...left, ...clipSpan(span, { low, high: span.high })];
 }

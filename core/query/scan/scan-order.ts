@@ -1,7 +1,6 @@
 /**
- * The order in which a scan meets things. Bounds are turned so that one algorithm serves both
- * directions: `low` is where a scan meets a span or block first, `high` where it leaves it — times for
- * a forward scan, negated times for a backward one.
+ * Scan order. `low` is where a scan enters a span or block and `high` where it leaves it: timestamps
+ * for a forward scan and negated timestamps for a backward one, so one algorithm serves both.
  */
 
 import { firstRowAt, lanesOf } from "../../bytes/lanes.ts";
@@ -22,7 +21,7 @@ export interface ScanBounds {
 
 export interface OrderedSpan extends ScanBounds {
   readonly span: Span;
-  /** Place among the spans of the stream by age, oldest first: entries of one moment keep the order they came in. */
+  /** Rank by age, oldest first. Entries with equal timestamps keep their arrival order. */
   readonly age: number;
   /** Its entry in the index, once that has been looked up. */
   readonly chunk?: IndexedChunk;
@@ -31,24 +30,21 @@ export interface OrderedSpan extends ScanBounds {
 export interface OrderedHandle extends ScanBounds {
   readonly handle: BlockHandle;
   readonly span: Span;
-  /** Whether what was sent twice may be in two blocks of its span. */
+  /** Whether two blocks of its span may hold duplicates. */
   readonly isMixed: boolean;
   readonly age: number;
-  /** Place among the blocks of the span. */
+  /** Index among the blocks of the span. */
   readonly index: number;
 }
 
-/** A stream on its way through a scan: spans to open and opened blocks to hand out, both by `low`. */
+/** The scan state of a stream: unopened spans and pending blocks, both sorted by `low`. */
 export interface StreamProgress {
   readonly stream: StreamId;
   readonly spans: OrderedSpan[];
   /** Index of the first span that is not open yet. */
   next: number;
   readonly pending: OrderedHandle[];
-  /**
-   * A block that is read and waits for its turn: rows at its start were damaged or are deleted, so
-   * that others come first.
-   */
+  /** A decoded block that is deferred, because its first rows are damaged, deleted or filtered. */
   ready?: { readonly block: Block; readonly low: bigint } | undefined;
 }
 
@@ -127,23 +123,23 @@ export function areDisjoint(spans: readonly ScanBounds[]): boolean {
   return true;
 }
 
-/** Where a scan meets the stream next. Undefined when it is through. */
-export function lowOf({ spans, next, pending, ready }: StreamProgress): bigint | undefined {
-  // Whatever else there is of the stream begins no earlier than this block ends.
+/** The stream's next scan position; undefined at its end. */
+export function nextPosition({ spans, next, pending, ready }: StreamProgress): bigint | undefined {
+  // The rest of the stream starts no earlier than this block ends.
   if (ready !== undefined) return ready.low;
   const [opened, unopened] = [pending[0]?.low, spans[next]?.low];
   if (opened === undefined || unopened === undefined) return opened ?? unopened;
   return opened < unopened ? opened : unopened;
 }
 
-/** Where a scan meets the first row of a block that has rows. */
-export function lowOfBlock({ times, rows }: Block, { direction }: ScanWindow): bigint {
+/** The scan position at which a non-empty block starts. */
+export function blockPosition({ times, rows }: Block, { direction }: ScanWindow): bigint {
   return direction === "forward" ? times[0]! : -times[rows - 1]!;
 }
 
-/** Of the spans that reach the moment at which a scan starts: each may have its first row. */
+/** Bytes of the spans that cover the start of the scan: any of them may hold its first row. */
 export function bytesAtStart(spans: readonly OrderedSpan[], window: ScanWindow): number {
-  const start = boundsOf({ minTime: window.from, maxTime: window.through - 1n }, window).low;
+  const start = scanBounds({ minTime: window.from, maxTime: window.through - 1n }, window).low;
   return spans.reduce((sum, { low, span }) => sum + (low <= start ? span.bytes : 0), 0);
 }
 
@@ -154,18 +150,18 @@ export function addPending(
   handles: readonly BlockHandle[],
   window: ScanWindow,
 ): void {
-  // Blocks that are one and the same nanosecond keep the order of their rows only if turned with the scan.
+  // Blocks with equal bounds must follow the scan direction to keep their rows in order.
   const indexed = handles.map((handle, index) => ({ handle, index }));
   if (window.direction === "backward") indexed.reverse();
   const isMixed = areMixed(handles, span);
   for (const { handle, index } of indexed) {
     if (handle.rows === 0 || !isInside(handle, window)) continue;
-    progress.pending.push({ handle, span, isMixed, age, index, ...boundsOf(handle, window) });
+    progress.pending.push({ handle, span, isMixed, age, index, ...scanBounds(handle, window) });
   }
   progress.pending.sort(byLow);
 }
 
-/** The rows of a block up to where a scan meets `high`. The others are pending again, and decoded already. */
+/** The rows of a block up to `high`. The rest is requeued, already decoded. */
 export function takeUpTo(
   { pending }: StreamProgress,
   { block, of }: { block: Block; of: OrderedHandle },
@@ -180,7 +176,7 @@ export function takeUpTo(
   if (rest.rows === 0) return block;
   const handle = handleOf(rest);
   if (isInside(handle, window)) {
-    const left = { ...of, handle, ...boundsOf(handle, window) };
+    const left = { ...of, handle, ...scanBounds(handle, window) };
     const place = pending.findIndex((other) => byLow(left, other) <= 0);
     pending.splice(place < 0 ? pending.length : place, 0, left);
   }
@@ -195,20 +191,20 @@ function isInside({ minTime, maxTime }: Span | BlockHandle, window: ScanWindow):
  * Whether a group that ends at `high` must be merged with what comes next: a block that overlaps it, or that touches it and may
  * hold the same entry. `pending` is in the order of `low`.
  */
-export function mustJoin(
+export function mustMerge(
   high: bigint,
   spans: ReadonlySet<Span>,
   pending: readonly OrderedHandle[],
 ): boolean {
   for (const next of pending) {
     if (next.low !== high) return next.low < high;
-    // Blocks of a span that only touch each other do not end the look: another span may touch them all.
+    // Keep looking past adjacent blocks of one span: another span may touch them all.
     if (next.isMixed || spans.size > 1 || !spans.has(next.span)) return true;
   }
   return false;
 }
 
-/** Whether any block begins before one that came earlier has ended; while lines come in, at its end too. */
+/** Whether any block overlaps its predecessor. In a span that is still filling, touching counts. */
 function areMixed(handles: readonly BlockHandle[], { isFilling = false }: Span): boolean {
   return handles.some(({ minTime }, index) => {
     const before = handles[index - 1];
@@ -216,15 +212,15 @@ function areMixed(handles: readonly BlockHandle[], { isFilling = false }: Span):
   });
 }
 
-/** What a span has within other bounds: itself, less or nothing. */
-export function cutTo(span: OrderedSpan, bounds: ScanBounds): OrderedSpan[] {
+/** The span clipped to the bounds; empty if it lies outside them. */
+export function clipSpan(span: OrderedSpan, bounds: ScanBounds): OrderedSpan[] {
   if (bounds.low <= span.low && bounds.high >= span.high) return [span];
   const low = bounds.low > span.low ? bounds.low : span.low;
   const high = bounds.high < span.high ? bounds.high : span.high;
   return low <= high ? [{ ...span, low, high }] : [];
 }
 
-/** Of a forward scan. The index knows no less: bounds within a millisecond would have a block decoded for the rest of it. */
+/** Widens forward bounds to the index's resolution. Finer ones would force a block to be decoded. */
 export function inWholeMs({ low, high }: ScanBounds): ScanBounds {
   return { low: nsOf(msOf(low - 1n)) + 1n, high: nsOf(msCeilOf(high)) };
 }
@@ -233,7 +229,7 @@ export function byLow(a: ScanBounds, b: ScanBounds): number {
   return compare(a.low, b.low) || compare(a.high, b.high);
 }
 
-/** The order in which entries of one moment came in, as far as it is known. */
+/** Arrival order, as far as it is known. */
 export function byAge(a: OrderedHandle, b: OrderedHandle): number {
   return a.age - b.age || a.index - b.index;
 }
@@ -242,7 +238,7 @@ function compare(a: bigint, b: bigint): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-export function boundsOf(
+export function scanBounds(
   { minTime, maxTime }: { minTime: bigint; maxTime: bigint },
   { direction }: ScanWindow,
 ): ScanBounds {

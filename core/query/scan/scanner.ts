@@ -24,7 +24,7 @@ import { listSpans, type ScanWindow } from "./scan-order.ts";
 
 export type LineSource = Pick<LogSource, "streams">;
 
-export interface ScannerOptions extends Pick<AggregateOptions, "places" | "taskBytes"> {
+export interface ScannerOptions extends Pick<AggregateOptions, "permits" | "taskBytes"> {
   readonly fetch?: FetchBounds | undefined;
   /** Without them, tasks run on this thread with the portable codecs. */
   readonly workers?: TaskWorkers | undefined;

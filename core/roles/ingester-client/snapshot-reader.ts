@@ -73,7 +73,7 @@ export class SnapshotReader implements RemoteReader {
     return out.view();
   }
 
-  spanOf(window: StreamWindow, bytes: number): Span {
+  windowSpan(window: StreamWindow, bytes: number): Span {
     const { minTime, maxTime } = window;
     const open = async () => (await this.#blocksIn(window)).map(handleOf);
     return { minTime, maxTime, bytes, isFilling: true, open };
@@ -82,7 +82,7 @@ export class SnapshotReader implements RemoteReader {
   #described(stream: number, span: SpanMessage): Span {
     const { minTime, maxTime, lineBytes, storedAs: ref } = span;
     return {
-      ...this.spanOf({ stream, minTime, maxTime }, lineBytes),
+      ...this.windowSpan({ stream, minTime, maxTime }, lineBytes),
       storedAs: ref && refOf({ fromMs: ref.from, throughMs: ref.through, checksum: ref.checksum }),
       digests: async () => decodeDigests(span.digests),
       remote: { reader: this, stream },
