@@ -220,7 +220,7 @@ test("a query is stopped within a block", async () => {
       ...STILL,
       ticksMs: () => (ms += 20),
       sleep: async () => {
-        if (++turns === 5) controller.abort(new Error("stopped"));
+        if (scanner.handedOut > 0 && ++turns === 5) controller.abort(new Error("stopped"));
       },
     };
     const stats = newScanStats();
