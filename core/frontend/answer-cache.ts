@@ -27,7 +27,7 @@ export async function knownOrAsked<T>(
   return answer;
 }
 
-export async function readJson<T>(cache: Cache, key: string): Promise<T | undefined> {
+async function readJson<T>(cache: Cache, key: string): Promise<T | undefined> {
   const [bytes] = await cache.get([key]);
   try {
     return bytes && (JSON.parse(fromUtf8(bytes)) as T);

@@ -39,3 +39,29 @@ export function stepPieces(params: QueryParams, splitMs: number, longestRange: b
   }
   return pieces;
 }
+
+/** Adjacent pieces that are sent as one request. */
+export interface PieceGroup extends Piece {
+  readonly pieces: readonly Piece[];
+}
+
+/** Groups up to `maxPieces` pieces, of which each starts `distance` after the end of the previous one. */
+export function coalesce(
+  pieces: readonly Piece[],
+  distance: bigint,
+  maxPieces: number,
+): PieceGroup[] {
+  const groups: { start: bigint; end: bigint; pieces: Piece[] }[] = [];
+  for (const piece of pieces) {
+    const last = groups.at(-1);
+    if (
+      last !== undefined &&
+      last.pieces.length < maxPieces &&
+      last.end + distance === piece.start
+    ) {
+      last.end = piece.end;
+      last.pieces.push(piece);
+    } else groups.push({ start: piece.start, end: piece.end, pieces: [piece] });
+  }
+  return groups;
+}

@@ -2,14 +2,13 @@
  * Answers of pieces of metric queries, kept as extents: times that are known, and the series in them. What a query asks
  * beyond them is asked of queriers, and kept too (spec cluster §5.1). Of log queries it is kept where there was nothing.
  */
-import { utf8 } from "../bytes/text.ts";
+import { fromUtf8, utf8 } from "../bytes/text.ts";
 import type { MatrixSeries, QueryResult } from "../model/result.ts";
 import { msOf } from "../model/time.ts";
 import type { Cache } from "../ports/cache.ts";
 import type { QueryAnswer } from "../ports/query-service.ts";
-import { readJson } from "./answer-cache.ts";
 import type { Generation } from "./generation.ts";
-import { joinStats, joinSteps } from "./join-answers.ts";
+import { joinSteps } from "./join-answers.ts";
 import type { Piece } from "./pieces.ts";
 
 /** Both ends belong to it. */
@@ -17,18 +16,26 @@ interface Extent extends Piece {
   readonly series: readonly MatrixSeries[];
 }
 
-interface Asked {
-  /** Whatever else the answer depends on. */
-  readonly key: string;
-  readonly piece: Piece;
-  /** Nanoseconds; the ends of the piece are steps. */
-  readonly step: bigint;
+export interface CachedQuery {
+  /** Earliest first. Each has a cache entry, however they are grouped into requests. */
+  readonly splits: readonly Piece[];
+  /** Includes everything else that the result of a split depends on. */
+  readonly key: (split: Piece) => string;
+  /** Nanoseconds between the steps of a metric query; undefined for a log query. */
+  readonly step: bigint | undefined;
+  readonly limit: number;
   /** Later moments may still get lines: what is known of them is not kept. */
   readonly settled: bigint;
   readonly generation: Generation;
 }
 
-type Ask = (piece: Piece) => Promise<QueryAnswer>;
+export interface CacheLookup {
+  readonly known: readonly Extent[];
+  /** Earliest first, each within one split. */
+  readonly gaps: readonly Piece[];
+  /** Caches the answer for one gap, or for adjacent gaps together. */
+  store(range: Piece, answer: QueryAnswer): void;
+}
 
 export class ResultsCache {
   readonly #cache: Cache;
@@ -37,55 +44,74 @@ export class ResultsCache {
     this.#cache = cache;
   }
 
-  /** The steps of a piece, those that are known not asked for again. */
-  async steps({ key, piece, step, settled, generation }: Asked, ask: Ask): Promise<QueryAnswer> {
-    const extents = await this.#read(key);
-    const { known, gaps } = divide(piece, step, extents);
-    const answers = await Promise.all(gaps.map(ask));
-    const fresh = answers.map(({ result }, index) => ({
-      ...gaps[index]!,
-      series: seriesOf(result),
-    }));
-    const warnings = answers.flatMap((answer) => answer.warnings);
-    const parts = [...known, ...fresh].sort((a, b) => (a.start < b.start ? -1 : 1));
-    const lasting = fresh.flatMap((one) => until(one, settled, step));
-    if (lasting.length > 0 && warnings.length === 0 && generation.isAgreed)
-      this.#write(key, joined([...extents, ...lasting], step));
-    const whole = joinSteps(parts.map(({ series }) => ({ kind: "matrix", series })));
-    const result = { kind: "matrix", series: within(whole.series, piece) } as const;
-    return { result, stats: joinStats(answers, 0), warnings };
+  async lookUp(query: CachedQuery): Promise<CacheLookup> {
+    const { splits, step, generation } = query;
+    const keys = splits.map((split) => PREFIX + query.key(split));
+    const entries = (await this.#cache.get(keys)).map(decodeExtents);
+    const parts = splits.map((split, i) => {
+      if (step !== undefined) return divide(split, step, entries[i]!);
+      const isEmpty = divide(inclusive(split), 1n, entries[i]!).gaps.length === 0;
+      return { known: [], gaps: isEmpty ? [] : [split] };
+    });
+    return {
+      known: parts.flatMap(({ known }, i) => known.flatMap((extent) => clip(extent, splits[i]!))),
+      gaps: parts.flatMap(({ gaps }) => gaps),
+      store: (range, { result, warnings }) => {
+        if (warnings.length > 0 || !generation.isAgreed) return;
+        const cacheable = cacheableParts(query, range, result);
+        splits.forEach((split, i) => {
+          const fresh = cacheable(split);
+          if (fresh.length === 0) return;
+          entries[i] = joined([...entries[i]!, ...fresh], step ?? 1n);
+          void this.#cache.put(keys[i]!, utf8(JSON.stringify(entries[i], replace)));
+        });
+      },
+    };
   }
+}
 
-  /** The lines of a piece; where there were none before nobody is asked. */
-  async lines(
-    { key, piece, settled, generation }: Omit<Asked, "step">,
-    ask: Ask,
-  ): Promise<QueryAnswer> {
-    const extents = await this.#read(key);
-    const last = { start: piece.start, end: piece.end - 1n };
-    if (divide(last, 1n, extents).gaps.length === 0) {
-      return { result: { kind: "streams", streams: [] }, stats: joinStats([], 0), warnings: [] };
-    }
-    const answer = await ask(piece);
-    const { result, warnings } = answer;
-    const isEmpty = result.kind === "streams" && result.streams.length === 0;
-    if (isEmpty && warnings.length === 0 && piece.end <= settled && generation.isAgreed) {
-      this.#write(key, joined([...extents, { ...last, series: [] }], 1n));
-    }
-    return answer;
+/** What the result for a range adds to the entry of a split. */
+function cacheableParts(
+  { step, limit, settled }: CachedQuery,
+  { start, end }: Piece,
+  result: QueryResult,
+): (split: Piece) => Extent[] {
+  if (step !== undefined) {
+    const lasting = until({ start, end, series: seriesOf(result) }, settled, step);
+    return (split) => lasting.flatMap((extent) => clip(extent, split));
   }
+  if (result.kind !== "streams") return () => [];
+  const lines = result.streams.flatMap(({ entries }) => entries);
+  return (split) => {
+    // A result that reached its limit has not looked at all of the range.
+    if (lines.length >= limit || split.start < start || split.end > end || split.end > settled)
+      return [];
+    const hasLines = lines.some(({ time }) => time >= split.start && time < split.end);
+    return hasLines ? [] : [{ ...inclusive(split), series: [] }];
+  };
+}
 
-  async #read(key: string): Promise<readonly Extent[]> {
-    const kept = (await readJson<Extent[]>(this.#cache, PREFIX + key)) ?? [];
-    return kept.map(({ start, end, series }) => ({
-      ...{ start: BigInt(start), end: BigInt(end) },
+function inclusive({ start, end }: Piece): Piece {
+  return { start, end: end - 1n };
+}
+
+function clip(extent: Extent, split: Piece): Extent[] {
+  const start = extent.start > split.start ? extent.start : split.start;
+  const end = extent.end < split.end ? extent.end : split.end;
+  return start > end ? [] : [{ start, end, series: within(extent.series, { start, end }) }];
+}
+
+/** An unreadable entry is a miss. */
+function decodeExtents(bytes: Uint8Array | undefined): Extent[] {
+  if (bytes === undefined) return [];
+  try {
+    return (JSON.parse(fromUtf8(bytes)) as Extent[]).map(({ start, end, series }) => ({
+      start: BigInt(start),
+      end: BigInt(end),
       series: series.map((one) => ({ ...one, values: one.values.map(Number) })),
     }));
-  }
-
-  /** No answer waits for it. */
-  #write(key: string, extents: readonly Extent[]): void {
-    void this.#cache.put(PREFIX + key, utf8(JSON.stringify(extents, replace)));
+  } catch {
+    return [];
   }
 }
 

@@ -5,7 +5,6 @@
 import { Semaphore } from "../concurrency/semaphore.ts";
 import { printMatchers } from "../labels/matcher.ts";
 import { BadRequest } from "../model/errors.ts";
-import type { Schema } from "../model/schema.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type {
   ContextRequest,
@@ -21,9 +20,8 @@ import type {
   VolumeRequest,
 } from "../ports/query-service.ts";
 import type { TailBatch, TailRequest } from "../ports/tail.ts";
-import { checkWhole, readingsOf } from "../query/limits/estimate.ts";
+import { checkWhole } from "../query/limits/estimate.ts";
 import { kindOf } from "../query/limits/frontend-limits.ts";
-import { makePlan } from "../query/plan/plan.ts";
 import { type Asked, askedOf, nothingOf } from "../query/prepare-query.ts";
 import { scopeOf } from "../query/scope.ts";
 import { answerPieces, type PiecesParts } from "./answer-pieces.ts";
@@ -38,7 +36,6 @@ import { type AskQuery, ShardedQuery, type Weigh } from "./sharded-query.ts";
 export interface FrontendParts extends PiecesParts, IndexParts {
   /** Whether queries that read much are asked of several queriers, of each for some streams. */
   readonly isSharding?: boolean;
-  readonly schema?: Schema;
   /** Follows queries on a querier; without it there is no tail. */
   readonly tail?: QueryService["tail"];
   /** Of a querier in this process: lines as they are found have no place in a queue. */
@@ -71,19 +68,14 @@ export class Frontend implements QueryService {
     const whole: AskQuery = (one, by) => turns.through(() => askQuery(api, one, by), by.signal);
     const weigh: Weigh = async ({ from, through, matchers }, { tenants, signal }) =>
       (await this.indexStats(tenants, { matchers, start: from, end: through }, signal)).bytes;
-    const { maxQueryBytesRead } = asked.params.limits;
-    if (maxQueryBytesRead > 0) {
-      // Queriers see their pieces only.
-      const sizes = readingsOf(makePlan(asked.expr, asked.params)).map((one) => weigh(one, asking));
-      checkWhole(
-        (await Promise.all(sizes)).reduce((sum, size) => sum + size, 0),
-        maxQueryBytesRead,
-      );
-    }
     const sharded = new ShardedQuery(asked, { ask: whole, weigh, clock, schema });
+    const totalBytes = () => sharded.totalBytes(asking);
+    const { maxQueryBytesRead } = asked.params.limits;
+    // Queriers see their pieces only.
+    if (maxQueryBytesRead > 0) checkWhole(await totalBytes(), maxQueryBytesRead);
     const ask: AskQuery = isSharding ? (one, by) => sharded.ask(one, by) : whole;
     if (request.kind === "instant") return await ask(request, asking);
-    return await answerPieces(asked, request, { ask, asking }, this.#parts);
+    return await answerPieces(asked, request, { ask, asking, totalBytes }, this.#parts);
   }
 
   lines(tenants: readonly Tenant[], request: LinesRequest, signal: AbortSignal): LinesAnswer {

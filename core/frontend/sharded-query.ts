@@ -84,6 +84,13 @@ export class ShardedQuery {
     }
   }
 
+  /** What the whole query reads according to the index, requested once. */
+  totalBytes(asking: Asking): Promise<number> {
+    const { expr, params } = this.#asked;
+    this.#bytes ??= this.#bytesOf(makePlan(expr, params), asking);
+    return this.#bytes;
+  }
+
   #mayBeSharded(request: QueryRequest): boolean {
     const { expr, params } = this.#asked;
     const { shardBytes, minShardingLookbackMs } = params.limits;
@@ -98,8 +105,7 @@ export class ShardedQuery {
 
   /** A power of two, so that each shard reads no more than it should if streams are alike. */
   async #shardsOf(plan: Plan, asking: Asking): Promise<number> {
-    const { expr, params } = this.#asked;
-    const { shardBytes } = params.limits;
+    const { shardBytes } = this.#asked.params.limits;
     // For boltdb-shipper, Loki's queriers miss streams unless the count is the period's row_shards.
     const { schema = [] } = this.#parts;
     if (
@@ -107,8 +113,7 @@ export class ShardedQuery {
     )
       return 1;
     // Mostly it is little, and one question tells that of all pieces.
-    this.#bytes ??= this.#bytesOf(makePlan(expr, params), asking);
-    if ((await this.#bytes) <= shardBytes) return 1;
+    if ((await this.totalBytes(asking)) <= shardBytes) return 1;
     const bytes = await this.#bytesOf(plan, asking);
     return Math.min(SHARDS_MAX, 2 ** Math.ceil(Math.log2(Math.max(1, bytes / shardBytes))));
   }
