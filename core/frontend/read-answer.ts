@@ -43,6 +43,7 @@ interface JsonStats {
   readonly summary?: Readonly<Record<string, number>>;
   readonly querier?: { readonly store?: JsonStore };
   readonly ingester?: { readonly totalChunksMatched?: number; readonly store?: JsonStore };
+  readonly cache?: Readonly<Record<string, { entriesFound?: number; entriesRequested?: number }>>;
   readonly blocks?: { readonly read?: number; readonly skipped?: number };
 }
 
@@ -132,9 +133,12 @@ function readStats({
   querier = {},
   ingester = {},
   blocks = {},
+  cache = {},
 }: JsonStats): QueryStats {
   const { store = {} } = querier;
   const chunk = store.chunk ?? {};
+  const hits = (name: string) => cache[name]?.entriesFound ?? 0;
+  const misses = (name: string) => (cache[name]?.entriesRequested ?? 0) - hits(name);
   const head = ingester.store?.chunk ?? {};
   return {
     scan: {
@@ -149,6 +153,10 @@ function readStats({
       decompressedBytes: chunk["decompressedBytes"] ?? 0,
       decompressedMetadataBytes: chunk["decompressedStructuredMetadataBytes"] ?? 0,
       compressedBytes: chunk["compressedBytes"] ?? 0,
+      chunkCacheHits: hits("chunk"),
+      chunkRequests: misses("chunk"),
+      segmentCacheHits: hits("index"),
+      segmentRequests: misses("index"),
       blocksRead: blocks.read ?? 0,
       blocksSkipped: blocks.skipped ?? 0,
       duplicates: chunk["totalDuplicates"] ?? 0,
