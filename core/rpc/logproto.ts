@@ -199,9 +199,23 @@ export const CHUNK_REFS_REQUEST = message({
   matchers: [3, string],
   filters: [4, repeated(PLAN)],
   plan: [5, PLAN],
+  /** Ours: asks for `streams`, or with `totals` for `volumes`, in place of `refs`. Other gateways ignore it. */
+  byStream: [1000, message({ totals: [1, bool] })],
 });
+
+const STREAM_TOTALS = message({
+  labels: [1, string],
+  chunks: [2, int],
+  entries: [3, int],
+  bytes: [4, int],
+});
+
+/** `table` is described in roles/index-gateway/stream-chunks.ts. */
+export const STREAM_CHUNKS = message({ labels: [1, repeated(string)], table: [2, bytes] });
 
 export const CHUNK_REFS_RESPONSE = message({
   refs: [1, repeated(CHUNK_REF)],
   stats: [2, INDEX_QUERY_STATS],
+  streams: [1000, STREAM_CHUNKS],
+  volumes: [1001, message({ streams: [1, repeated(STREAM_TOTALS)] })],
 });

@@ -19,6 +19,7 @@ import { inShards, resolveShards } from "../../store/index/shard.ts";
 import { shareOf } from "../../store/index/weigh.ts";
 import { tenantOfCall } from "../caller.ts";
 import { shardsByWeight } from "./index-shards.ts";
+import { encodeStreamChunks, storedChunks } from "./stream-chunks.ts";
 
 /** The matcher by which queriers ask for a part of the streams. */
 const SHARD = "__cortex_shard__";
@@ -50,7 +51,18 @@ export function serveIndex(
   return {
     ...answering(INDEX_GATEWAY.chunkRefs, async (request, call) => {
       const [source, select] = ask(request, call);
+      if (request.byStream?.totals) {
+        const volumes = await weighed(source, select, request);
+        const streams = volumes.map(({ stream, chunks, entries, bytes }) => ({
+          labels: printLabels(stream.labels),
+          chunks,
+          entries,
+          bytes,
+        }));
+        return { volumes: { streams } };
+      }
       const found = await source.streams(select);
+      if (request.byStream) return { streams: encodeStreamChunks(found.map(storedChunks)) };
       const refs = found.flatMap(({ stream, spans }) =>
         spans.flatMap(({ stored }) => {
           const ref = stored?.ref;

@@ -11,6 +11,7 @@ import type { Matcher } from "../../model/matcher.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { SILENT } from "../../ports/journal.ts";
 import type { LogSource } from "../../ports/log-source.ts";
+import type { RpcHandlers } from "../../ports/rpc.ts";
 import { answering } from "../../rpc/call.ts";
 import { INDEX_GATEWAY, PUSHER } from "../../rpc/methods.ts";
 import { PeerPool } from "../../rpc/peer-pool.ts";
@@ -25,7 +26,7 @@ import { IndexGatewaysSource } from "./index-gateways-source.ts";
 
 const [START, END] = [1_698_807_600_000_000_000n, 1_698_809_420_000_000_000n];
 
-async function given() {
+async function given({ asLoki = false } = {}) {
   const objects = new MemoryObjectStore();
   const limits = { of: () => DEFAULT_LIMITS };
   const bucketsOf = (uploader: string, clock: TestIngesters["clock"]) => {
@@ -50,7 +51,10 @@ async function given() {
   }
   await new Flusher(ingester, stored!).sweep({ force: true });
   const names = ["gateway-0", "gateway-1"];
-  for (const name of names) net.listen(name, serveIndex(bucketsOf(name, clock).source, { limits }));
+  for (const name of names) {
+    const handlers = serveIndex(bucketsOf(name, clock).source, { limits });
+    net.listen(name, asLoki ? withoutExtension(handlers) : handlers);
+  }
   const buckets = bucketsOf("querier", clock);
   const peers = new PeerPool({
     dialer: net.dialer("querier"),
@@ -60,6 +64,15 @@ async function given() {
   });
   const parts = { gateways: () => names, peers, buckets, clock, journal: SILENT };
   return { net, names, clock, links, own: buckets.source, asked: new IndexGatewaysSource(parts) };
+}
+
+function withoutExtension(handlers: RpcHandlers): RpcHandlers {
+  const { path, request } = INDEX_GATEWAY.chunkRefs;
+  const handler = handlers[path]!;
+  assert.ok("unary" in handler);
+  const strip = (bytes: Uint8Array) =>
+    request.encode({ ...request.decode(bytes), byStream: undefined });
+  return { ...handlers, [path]: { unary: (bytes, call) => handler.unary(strip(bytes), call) } };
 }
 
 /** All that a source says of some streams, in an order of its own. */
@@ -93,6 +106,21 @@ test("index gateways say what the index says", async () => {
     assert.ok(said.chunks.length > 1 && said.pods.length > 0);
     assert.deepEqual(said, await saidBy(own, matchers));
   }
+});
+
+test("our gateways also tell chunk sizes, and otherwise agree with those that do not", async () => {
+  const { own, asked } = await given();
+  const { asked: plain } = await given({ asLoki: true });
+  assert.deepEqual(await saidBy(plain, SOME), await saidBy(asked, SOME));
+  const select = { tenant: SINGLE_TENANT, matchers: SOME, from: (START + END) / 2n, through: END };
+  const refs = async (source: LogSource) =>
+    (await source.streams(select)).map(({ spans }) => spans.map(({ stored }) => stored!.ref));
+  assert.deepEqual(await refs(asked), await refs(own));
+  const bytes = async (source: LogSource) =>
+    (await source.volume(select))
+      .map(({ stream, bytes }) => `${stream.fingerprint} ${bytes}`)
+      .sort();
+  assert.deepEqual(await bytes(asked), await bytes(plain));
 });
 
 test("a gateway that hangs costs two seconds, and without any the index is read here", async () => {

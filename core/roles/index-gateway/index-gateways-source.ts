@@ -23,6 +23,7 @@ import { asTenant } from "../caller.ts";
 import type { AskPeer } from "../ingester-client/ingesters-source.ts";
 import { KnownStreams } from "../ingester-client/known-streams.ts";
 import { volumesOf } from "../peer-volumes.ts";
+import { decodeStreamChunks } from "./stream-chunks.ts";
 
 export interface IndexGatewaysParts {
   /** Addresses of those that know a tenant's index, the one to ask first in front. */
@@ -47,6 +48,8 @@ export class IndexGatewaysSource implements LogSource {
   /** Told once, not with each query. */
   #areAway = false;
   #nextTryMs = 0;
+  /** Whether the last gateway understood our extension of GetChunkRef. */
+  #hasExtension = false;
 
   constructor(parts: IndexGatewaysParts) {
     this.#parts = parts;
@@ -54,17 +57,16 @@ export class IndexGatewaysSource implements LogSource {
 
   async streams(select: Select): Promise<StreamSpans[]> {
     const { buckets } = this.#parts;
-    const request = { ...boundsOf(select), matchers: indexedSelectorOf(select) };
-    const found = await this.#ask(select, (peer, options) =>
-      Promise.all([
-        ask(peer, INDEX_GATEWAY.chunkRefs, request, options),
-        ask(peer, INDEX_GATEWAY.series, request, options),
-      ]),
-    );
+    const found = await this.#chunkRefs(select, { totals: false });
     if (found === undefined) return await buckets.source.streams(select);
-    const [{ refs }, { series }] = found;
+    const { refs } = found;
+    if (found.streams !== undefined)
+      return decodeStreamChunks(found.streams, this.#known).map(({ stream, chunks }) => ({
+        stream,
+        spans: buckets.spans(select, stream, chunks),
+      }));
     const streams = new Map(
-      this.#streamsOf(series).map((stream) => [stream.fingerprint, stream] as const),
+      (await this.series(select)).map((stream) => [stream.fingerprint, stream] as const),
     );
     const chunks = new Map<bigint, ChunkRef[]>();
     for (const ref of refs) {
@@ -114,6 +116,14 @@ export class IndexGatewaysSource implements LogSource {
   }
 
   async volume(select: Select): Promise<StreamVolume[]> {
+    const sized = this.#hasExtension ? await this.#chunkRefs(select, { totals: true }) : undefined;
+    if (sized?.volumes !== undefined)
+      return sized.volumes.streams.map(({ labels, chunks, entries, bytes }) => ({
+        stream: this.#known.named(labels),
+        chunks,
+        entries,
+        bytes,
+      }));
     const names = await this.labelNames(select);
     if (names.length === 0) return [];
     const known = this.#known;
@@ -121,6 +131,15 @@ export class IndexGatewaysSource implements LogSource {
       volumesOf(peer, INDEX_GATEWAY, { select, names, known, options }),
     );
     return found ?? this.#parts.buckets.source.volume(select);
+  }
+
+  async #chunkRefs(select: Select, byStream: { readonly totals: boolean }) {
+    const request = { ...boundsOf(select), matchers: indexedSelectorOf(select), byStream };
+    const found = await this.#ask(select, (peer, options) =>
+      ask(peer, INDEX_GATEWAY.chunkRefs, request, options),
+    );
+    this.#hasExtension = (found?.streams ?? found?.volumes) !== undefined;
+    return found;
   }
 
   #streamsOf(series: readonly ({ readonly labels: readonly (Pair | undefined)[] } | undefined)[]) {
