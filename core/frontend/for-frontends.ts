@@ -36,7 +36,7 @@ export function forFrontends(fetch: Fetch): Fetch {
 
 const SCALAR = /^(\{"status":"success","data":\{"resultType":"scalar","result":\[)(\d+)/;
 
-/** It is Loki's frontend that makes milliseconds of a scalar's time (spec query-evaluation §8). */
+/** It is Loki's frontend that makes milliseconds of a scalar's time. */
 async function scalarInSeconds(answer: Response): Promise<Response> {
   const text = (await answer.text()).replace(SCALAR, (_, start, ms) => `${start}${ms / 1000}`);
   return new Response(text, { status: answer.status, headers: answer.headers });

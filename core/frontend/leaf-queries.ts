@@ -1,6 +1,6 @@
 /**
  * The range aggregations of a metric query as queries of their own, where what several parts of the streams give can be
- * put together again: numbers that add up, the largest, the smallest (spec cluster §5.2).
+ * put together again: numbers that add up, the largest, the smallest.
  */
 
 import type { Pacer } from "../concurrency/pacer.ts";

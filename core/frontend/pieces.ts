@@ -1,4 +1,4 @@
-/** The pieces of time of a query that are answered by themselves, at multiples of `split_queries_by_interval` (spec cluster §5). */
+/** The pieces of time of a query that are answered by themselves, at multiples of `split_queries_by_interval`. */
 
 import { nsOf } from "../model/time.ts";
 import type { QueryParams } from "../query/plan/params.ts";

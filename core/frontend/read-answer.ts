@@ -1,4 +1,4 @@
-/** Answers of queriers, in Loki's JSON, as results again (spec query-evaluation §8, §9). */
+/** Answers of queriers, in Loki's JSON, as results again. */
 import { byName } from "../labels/labels.ts";
 import type { Labels } from "../model/labels.ts";
 import type { QueryResult, ResultStream } from "../model/result.ts";

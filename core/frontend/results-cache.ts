@@ -1,6 +1,6 @@
 /**
  * Answers of pieces of metric queries, kept as extents: times that are known, and the series in them. What a query asks
- * beyond them is asked of queriers, and kept too (spec cluster §5.1). Of log queries it is kept where there was nothing.
+ * beyond them is asked of queriers, and kept too. Of log queries it is kept where there was nothing.
  */
 import { fromUtf8, utf8 } from "../bytes/text.ts";
 import type { MatrixSeries, QueryResult } from "../model/result.ts";

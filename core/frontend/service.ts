@@ -1,6 +1,6 @@
 /**
  * The query frontend: holds queries against the tenants' limits, cuts them into pieces of time, has queriers answer those,
- * and puts the answers together (spec cluster §5). To the HTTP API it is what a querier is.
+ * and puts the answers together. To the HTTP API it is what a querier is.
  */
 import { Semaphore } from "../concurrency/semaphore.ts";
 import { printMatchers } from "../labels/matcher.ts";

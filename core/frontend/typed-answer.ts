@@ -1,4 +1,4 @@
-/** A querier's answer for a frontend that asked in protobuf (spec wire §2.10). Most fields are called as in JSON. */
+/** A querier's answer for a frontend that asked in protobuf. Most fields are called as in JSON. */
 import { fromBase64, fromUtf8, utf8 } from "../bytes/text.ts";
 import { printLabels } from "../labels/labels.ts";
 import type { Labels } from "../model/labels.ts";

@@ -1,5 +1,5 @@
 /**
- * Asks what was asked of Loki 2.9.1 and 3.7.6 (../shared/golden, compared by its own rules), over the
+ * Asks what was asked of Loki 2.9.1 and 3.7.6 (fixtures/golden, compared by its own rules), over the
  * same lines in blocks of 500 rows. Requests that need no execution, such as labels, are left out.
  */
 import assert from "node:assert/strict";

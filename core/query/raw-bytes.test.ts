@@ -1,4 +1,4 @@
-/** `|=` and `!=` look for bytes, also for those that are no UTF-8 by themselves (spec logql §2.5). */
+/** `|=` and `!=` look for bytes, also for those that are no UTF-8 by themselves. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ask, EPOCH, MEMORY, querierOf, SECOND } from "../http/testing/kept-lines.ts";

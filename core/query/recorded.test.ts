@@ -1,5 +1,5 @@
 /**
- * Asks what was asked of Loki 2.9.1 (../shared/golden) of lines that went the whole way: pushed to an
+ * Asks what was asked of Loki 2.9.1 (fixtures/golden) of lines that went the whole way: pushed to an
  * ingester, flushed into a bucket, and read from that bucket alone by a querier, as `query --store`
  * does; of the ingester alone, before it flushes; and of the bucket once its index was lost and made
  * again from the chunks.

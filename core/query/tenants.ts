@@ -1,6 +1,6 @@
 /**
  * Several tenants asked as one (`a|b` in the header): each keeps its streams apart under the label
- * `__tenant_id__`, which selectors may use to choose among them (spec http-api §1.1).
+ * `__tenant_id__`, which selectors may use to choose among them.
  */
 import { compareText } from "../bytes/text.ts";
 import { byName, labelValue } from "../labels/labels.ts";

@@ -43,7 +43,7 @@ interface Context {
   readonly templates: StageTemplateOptions;
 }
 
-/** Throws BadRequest in Loki's words when a stage cannot be built (spec logql-parse-errors §6). */
+/** Throws BadRequest in Loki's words when a stage cannot be built. */
 export function compileStages(stages: readonly LokiStage[], context: Context): Program {
   const [first, ...rest] = reorder(stages);
   const filters = filtersOf(first!, context);

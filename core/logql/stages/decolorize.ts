@@ -1,5 +1,5 @@
 /**
- * `| decolorize`: takes terminal escapes out of the line (spec logql §11). A hand-written scan of the
+ * `| decolorize`: takes terminal escapes out of the line. A hand-written scan of the
  * pattern given there, in time linear in the line.
  */
 import { isDigit, isLetter } from "../../bytes/ascii.ts";

@@ -1,4 +1,4 @@
-/** `| drop a, b="x"` and `| keep …` (spec logql §11). Their patterns are anchored. */
+/** `| drop a, b="x"` and `| keep …`. Their patterns are anchored. */
 import { type CompiledMatcher, compileMatcher } from "../../labels/matcher.ts";
 import type { NamesStage } from "../syntax/ast-stages.ts";
 import { DETAILS, ERROR, PRESERVE } from "./error-labels.ts";

@@ -1,6 +1,6 @@
 /**
  * From blocks to the samples of a range aggregation: each row that the stages leave gives a value, and
- * of its labels what the grouping asks for (spec query-evaluation §3.5, logql §12 to §14).
+ * of its labels what the grouping asks for.
  */
 import { shortened } from "../../bytes/copy.ts";
 import type { Block, StreamId } from "../../model/block.ts";

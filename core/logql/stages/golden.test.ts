@@ -30,7 +30,7 @@ test("log queries over structured metadata give the recorded streams of Loki 3",
   checkAll(readAnswers("answers-3x.json"), readCorpus({ metadata: true }));
 });
 
-/** What was asked of real Loki, and what it answered (shared/golden/README.md). */
+/** What was asked of real Loki, and what it answered (fixtures/golden/README.md). */
 interface Answer {
   readonly id: string;
   readonly group: string;

@@ -1,5 +1,5 @@
 /**
- * Finds which labels the later stages of a query need, so that parsers extract no others (spec logql §14). It is an
+ * Finds which labels the later stages of a query need, so that parsers extract no others. It is an
  * optimisation that users see: what a parser does not read can neither fail nor overwrite.
  */
 import type { Grouping, Unwrap } from "../syntax/ast.ts";

@@ -1,5 +1,5 @@
 /**
- * `| json a="b.c[0]"`: one lenient pass that enters only what a path leads through (spec logql §8.2).
+ * `| json a="b.c[0]"`: one lenient pass that enters only what a path leads through.
  * What stands elsewhere may be as broken as it likes.
  */
 import type { Extraction } from "../syntax/ast-stages.ts";

@@ -1,5 +1,5 @@
 /**
- * The lenient JSON scanner behind `json` and `unpack` (spec logql §8.1): where values end, and in
+ * The lenient JSON scanner behind `json` and `unpack`: where values end, and in
  * what words it fails. It validates nothing that it passes over.
  */
 

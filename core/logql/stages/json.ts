@@ -1,5 +1,5 @@
 /**
- * `| json`: one pass over the bytes of the first object in the line (spec logql §8.1). Fields that
+ * `| json`: one pass over the bytes of the first object in the line. Fields that
  * nobody asks for are passed over; the others become labels that stay bytes until they are looked at.
  */
 

@@ -1,5 +1,5 @@
 /**
- * The labels of the row at hand (spec logql §6.1): those of the stream below, what structured metadata
+ * The labels of the row at hand: those of the stream below, what structured metadata
  * and stages added above, and what stages deleted.
  */
 
@@ -13,7 +13,7 @@ export interface LabelTest {
   test(labels: LabelBuilder): boolean;
 }
 
-/** What parsers are told (spec logql §14): see hints.ts. */
+/** What parsers are told: see hints.ts. */
 export interface BuilderHints {
   /** By number of name, 1 for a label that is wanted when not all are. */
   readonly wanted: Uint8Array;
@@ -61,7 +61,7 @@ export class LabelBuilder extends AddedLabels {
     return this.#found === this.#hints.wantedCount && this.#found > 0;
   }
 
-  /** True when the labels are those of the stream. Error details alone do not count (spec logql §6.1). */
+  /** True when the labels are those of the stream. Error details alone do not count. */
   get untouched(): boolean {
     return this.count === 0 && this.#deleted.length === 0 && this.error === "";
   }
@@ -116,7 +116,7 @@ export class LabelBuilder extends AddedLabels {
     return slot >= 0 && this.category(slot) === METADATA ? this.names.extracted(id) : id;
   }
 
-  /** Takes a label that a parser found in the bytes of the line. False drops the row (spec logql §14.1). */
+  /** Takes a label that a parser found in the bytes of the line. False drops the row. */
   extract(name: number, form: ValueForm, start: number, end: number): boolean {
     const id = this.target(name);
     if (this.isParsed(id)) return true;

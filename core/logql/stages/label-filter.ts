@@ -1,4 +1,4 @@
-/** `| level="error" and took > 1s`: conditions on labels (spec logql §9). */
+/** `| level="error" and took > 1s`: conditions on labels. */
 
 import { utf8 } from "../../bytes/text.ts";
 import { compileIp } from "../../regex/ip.ts";

@@ -1,4 +1,4 @@
-/** `| label_format a=b, c="{{ .d }}"`: renames and computes labels (spec logql §10.1). */
+/** `| label_format a=b, c="{{ .d }}"`: renames and computes labels. */
 import type { TemplateData } from "../../golang/template/values.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { LabelFormat } from "../syntax/ast-stages.ts";

@@ -5,7 +5,7 @@ import type { Names } from "./names.ts";
 import type { StreamBase } from "./stream-base.ts";
 import { hashText } from "./text.ts";
 
-/** Which labels a row keeps. Rows with an error keep all (spec logql §13). */
+/** Which labels a row keeps. Rows with an error keep all. */
 export type Projection =
   | { readonly kind: "all" }
   | { readonly kind: "by"; readonly ids: readonly number[] }

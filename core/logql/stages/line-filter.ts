@@ -1,4 +1,4 @@
-/** `|= "a"`, `!~ "b|c"`, `|> "<_> d"`, `|= ip("10.0.0.0/8")`: conditions on lines (spec logql §7, §15). */
+/** `|= "a"`, `!~ "b|c"`, `|> "<_> d"`, `|= ip("10.0.0.0/8")`: conditions on lines. */
 
 import { rawBytes } from "../../bytes/raw-text.ts";
 import { BadRequest } from "../../model/errors.ts";

@@ -1,4 +1,4 @@
-/** `| line_format "{{ .msg }}"`: a new line from the labels (spec logql §10). */
+/** `| line_format "{{ .msg }}"`: a new line from the labels. */
 import type { TemplateData } from "../../golang/template/values.ts";
 import type { Row, RowStage } from "./row.ts";
 import {

@@ -1,4 +1,4 @@
-/** `| logfmt [flags] a="key", b`: chosen keys under chosen names (spec logql §8.4). */
+/** `| logfmt [flags] a="key", b`: chosen keys under chosen names. */
 import type { Extraction } from "../syntax/ast-stages.ts";
 import { type Key, KeyTable, newKeyBudget } from "./keys.ts";
 import type { LabelBuilder } from "./label-builder.ts";

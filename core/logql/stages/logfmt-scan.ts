@@ -1,5 +1,5 @@
 /**
- * The byte scanner behind `logfmt` (spec logql §8.3). Space is any byte up to 0x20. It stands on one
+ * The byte scanner behind `logfmt`. Space is any byte up to 0x20. It stands on one
  * pair at a time and tells what is wrong with it.
  */
 import { unescapeText } from "./json-text.ts";

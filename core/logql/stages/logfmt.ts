@@ -1,4 +1,4 @@
-/** `| logfmt [--strict] [--keep-empty]` (spec logql §8.3). */
+/** `| logfmt [--strict] [--keep-empty]`. */
 
 import { CLEAN } from "./added-labels.ts";
 import type { Hints } from "./hints.ts";

@@ -26,7 +26,7 @@ export interface MachineOptions {
   readonly search: ByteSearch;
   /** The clock of the templates, Unix nanoseconds. Without it `now` is the time of the row. */
   readonly now?: () => bigint;
-  /** Keeps rows apart whose labels are equal but came from elsewhere (spec query-evaluation §9). */
+  /** Keeps rows apart whose labels are equal but came from elsewhere. */
   readonly categorize?: boolean;
   /** Memory that the different label sets of the query may take. */
   readonly labelBytesMax?: number;

@@ -1,4 +1,4 @@
-/** Structured metadata of a row as labels (spec logql §6.2). */
+/** Structured metadata of a row as labels. */
 import type { MetadataColumn } from "../../model/block.ts";
 import { DETAILS, ERROR } from "./error-labels.ts";
 import type { LabelBuilder } from "./label-builder.ts";

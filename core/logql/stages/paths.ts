@@ -1,5 +1,5 @@
 /**
- * The expressions of `json a="b.c[0]"` and `logfmt a="key"` (spec logql §8.2, §8.4), and the words in
+ * The expressions of `json a="b.c[0]"` and `logfmt a="key"`, and the words in
  * which they are refused: those of a generated parser, which names what it would have taken.
  */
 import { BadRequest } from "../../model/errors.ts";

@@ -1,5 +1,5 @@
 /**
- * `|> "a <_> b"` and `!>` (spec logql §15): the literals of a pattern in their order, each at its first
+ * `|> "a <_> b"` and `!>`: the literals of a pattern in their order, each at its first
  * place after the one before, without ever going back.
  */
 import { BadRequest } from "../../model/errors.ts";

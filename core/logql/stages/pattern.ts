@@ -1,4 +1,4 @@
-/** `| pattern "<ip> - <user> …"` (spec logql §8.6). */
+/** `| pattern "<ip> - <user> …"`. */
 
 import { EXACT } from "./added-labels.ts";
 import { findBytes } from "./bytes-find.ts";

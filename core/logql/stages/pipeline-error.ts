@@ -1,4 +1,4 @@
-/** What a metric query answers when a line that failed in the pipeline would be counted (spec logql §13). */
+/** What a metric query answers when a line that failed in the pipeline would be counted. */
 import { BadRequest } from "../../model/errors.ts";
 
 export class PipelineError extends BadRequest {

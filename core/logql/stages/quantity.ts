@@ -1,4 +1,4 @@
-/** The three kinds of values that can be compared and unwrapped: numbers, durations, sizes (spec logql §9.1, §12). */
+/** The three kinds of values that can be compared and unwrapped: numbers, durations, sizes. */
 import { byteSizeError, parseByteSize } from "../../golang/bytes-size.ts";
 import { goDurationError, goDurationSeconds } from "../../golang/duration.ts";
 import { floatError, parseGoFloat } from "../../golang/float.ts";

@@ -1,4 +1,4 @@
-/** `| regexp "(?P<name>…)"`: labels from the named groups of the leftmost match (spec logql §8.5). */
+/** `| regexp "(?P<name>…)"`: labels from the named groups of the leftmost match. */
 import { compileRegex, type Regex } from "../../regex/regex.ts";
 import type { Hints } from "./hints.ts";
 import { wantsName } from "./hints.ts";

@@ -1,5 +1,5 @@
 /**
- * The order in which stages run (spec logql §7.1): line filters before everything else that does not
+ * The order in which stages run: line filters before everything else that does not
  * change the line. `decolorize` changes it and is passed over all the same, as users of Loki see.
  */
 import type { BeyondStage, LineFilterStage, Stage } from "../syntax/ast-stages.ts";

@@ -1,4 +1,4 @@
-/** Names of fields made into names of labels (spec logql §6.3). */
+/** Names of fields made into names of labels. */
 import { trimSpace } from "../../golang/space.ts";
 
 const NOT_A_NAME = /[^A-Za-z0-9_]/gu;

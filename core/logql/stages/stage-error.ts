@@ -1,4 +1,4 @@
-/** Stages that cannot be built (spec logql-parse-errors §6). */
+/** Stages that cannot be built. */
 import { BadRequest } from "../../model/errors.ts";
 import type { Stage } from "../syntax/ast-stages.ts";
 import { printStage } from "../syntax/print.ts";

@@ -83,7 +83,7 @@ export class StreamSets {
     this.#count = 0;
     this.#idsHash = 0;
     this.#hash = 0;
-    // Details without anything else do not count (spec logql §6.1).
+    // Details without anything else do not count.
     if (labels.untouched && this.#projection.kind !== "by") return;
     const projection = labels.error === "" ? this.#projection : ALL;
     if (projection.kind === "by") {

@@ -1,4 +1,4 @@
-/** Templates over the labels of a row: `{{ .level | ToUpper }}` (spec logql §10). */
+/** Templates over the labels of a row: `{{ .level | ToUpper }}`. */
 import {
   compileTemplate,
   type Template,

@@ -1,4 +1,4 @@
-/** `| unpack`: the line and labels that Promtail packed into a JSON object (spec logql §8.7). */
+/** `| unpack`: the line and labels that Promtail packed into a JSON object. */
 import type { Hints } from "./hints.ts";
 import { wantsName } from "./hints.ts";
 import {

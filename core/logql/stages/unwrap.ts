@@ -1,4 +1,4 @@
-/** `| unwrap duration(took) | __error__=""`: the value of a sample from a label (spec logql §12). */
+/** `| unwrap duration(took) | __error__=""`: the value of a sample from a label. */
 import type { Unwrap } from "../syntax/ast.ts";
 import type { LabelTest } from "./label-builder.ts";
 import { compileLabelFilter } from "./label-filter.ts";

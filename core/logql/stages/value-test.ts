@@ -1,4 +1,4 @@
-/** Conditions on the text of a label's value, as `| a=~"…"` has them (spec logql §9.2). */
+/** Conditions on the text of a label's value, as `| a=~"…"` has them. */
 import { type Simplified, simplifyRegex, type TextFilter } from "../../regex/simplify.ts";
 import { lowerRunes } from "./line-test.ts";
 

@@ -1,4 +1,4 @@
-/** Which lines of the sequence are taken when lines must be `interval` apart (spec query-evaluation §2.4). */
+/** Which lines of the sequence are taken when lines must be `interval` apart. */
 import { pieceOf } from "../plan/time-splits.ts";
 
 export class IntervalSampler {

@@ -11,9 +11,8 @@ export interface Steps {
 
 /**
  * The steps of a metric query. A range query starts and ends at multiples of its step since the
- * epoch, so that the answer does not change with the second in which it is asked (spec
- * query-evaluation §3.2). When that leaves one moment, it is the one that was asked for. Where
- * queries are not split, Loki leaves the range as it is (spec http-api, step alignment).
+ * epoch, so that the answer does not change with the second in which it is asked. When that leaves one moment, it is the one that was asked for. Where
+ * queries are not split, Loki leaves the range as it is.
  */
 export function stepsOf(params: QueryParams): Steps {
   if (params.instant) return { first: params.end, step: NS_PER_MS, count: 1 };

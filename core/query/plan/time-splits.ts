@@ -1,8 +1,7 @@
 /**
  * The pieces of time into which Loki's frontend splits a query, at multiples of `split_queries_by_interval` since
  * the epoch. We do not need the cuts, but two of their effects are visible and kept: `interval` starts
- * anew in each piece, and the answer of several pieces is in another order than that of one (spec
- * query-evaluation §2.4, §2.5, §3.3, §8).
+ * anew in each piece, and the answer of several pieces is in another order than that of one.
  */
 import { NS_PER_MS } from "../../model/time.ts";
 import type { Direction } from "../../ports/query-service.ts";

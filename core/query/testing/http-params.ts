@@ -1,4 +1,4 @@
-/** HTTP parameters as Loki reads them (spec query-evaluation §1), as much as recorded requests need. */
+/** HTTP parameters as Loki reads them, as much as recorded requests need. */
 import { parseGoDuration } from "../../golang/duration.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Limits } from "../../model/limits.ts";

@@ -1,4 +1,4 @@
-/** Range aggregations as their definitions read (spec query-evaluation §3.4, §4): slow, and plain to check. */
+/** Range aggregations as their definitions read: slow, and plain to check. */
 import type { Leaf } from "../plan/scans.ts";
 import type { Steps } from "../plan/steps.ts";
 

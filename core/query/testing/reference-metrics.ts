@@ -1,5 +1,5 @@
 /**
- * Metric queries as their definitions read (spec query-evaluation §3 to §6, logql §12 to §14): each step for
+ * Metric queries as their definitions read: each step for
  * itself, each line anew, over the stages of the reference. Slow, and written without a look at the engine.
  */
 import { printLabels } from "../../labels/labels.ts";

@@ -1,5 +1,5 @@
 /**
- * The index gateway: what the store's index knows, for queriers that do not read it themselves (spec grpc-flows §6). Sizes
+ * The index gateway: what the store's index knows, for queriers that do not read it themselves. Sizes
  * are reckoned as Loki does it, in whole KiB of each chunk.
  */
 import { printLabels } from "../../labels/labels.ts";

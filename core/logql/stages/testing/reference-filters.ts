@@ -1,4 +1,4 @@
-/** What filters say of a line and of labels, as the spec tells it (logql §7, §9). */
+/** What filters say of a line and of labels, as the spec tells it. */
 import { compileIp } from "../../../regex/ip.ts";
 import type { LabelFilter, LineFilterStage } from "../../syntax/ast-stages.ts";
 import { QUANTITIES } from "../quantity.ts";

@@ -1,4 +1,4 @@
-/** `label_replace(v, target, replacement, source, pattern)` (spec query-evaluation §6.4). */
+/** `label_replace(v, target, replacement, source, pattern)`. */
 
 import type { Pacer } from "../../../concurrency/pacer.ts";
 import { byName, labelValue, printLabels } from "../../../labels/labels.ts";

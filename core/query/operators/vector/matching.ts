@@ -1,5 +1,5 @@
 /**
- * Two vectors, sample by sample (spec query-evaluation §6.2). One side is the "one" side: at each step
+ * Two vectors, sample by sample. One side is the "one" side: at each step
  * a signature may stand there once. It is read whole; the other side, the "many" side, passes by it.
  */
 import { byName, printLabels } from "../../../labels/labels.ts";

@@ -1,4 +1,4 @@
-/** `and`, `or`, `unless`: which samples are there, by signature and step (spec query-evaluation §6.2). */
+/** `and`, `or`, `unless`: which samples are there, by signature and step. */
 import { printLabels } from "../../../labels/labels.ts";
 import type { VectorMatching } from "../../../logql/syntax/ast.ts";
 import type { SetNode } from "../../plan/nodes.ts";

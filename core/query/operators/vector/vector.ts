@@ -1,4 +1,4 @@
-/** Aggregations of series by labels, at each step for itself (spec query-evaluation §5). */
+/** Aggregations of series by labels, at each step for itself. */
 
 import type { Pacer } from "../../../concurrency/pacer.ts";
 import { printLabels } from "../../../labels/labels.ts";
