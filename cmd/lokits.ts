@@ -88,13 +88,14 @@ async function overview(): Promise<string> {
   const commands = (await describeCommands()).filter(({ name }) => COMMANDS[name] !== undefined);
   const width = Math.max(...commands.map(({ name }) => name.length));
   const lines = commands.map(({ name, summary }) => `  ${name.padEnd(width)}  ${summary}`);
-  return `lokits ${VERSION}: a log database that reads and writes Loki's buckets, and a CLI for buckets, servers and files
+  return `lokits ${VERSION}: a log database and command line, compatible with Grafana Loki
 
 Usage: lokits COMMAND [options]
 
 ${lines.join("\n")}
 
-lokits COMMAND --help has options and examples. Options for a server (--addr, --org-id, …) may stand before the command.`;
+lokits COMMAND --help shows options and examples.
+Server options (--addr, --org-id, …) may come before the command.`;
 }
 
 async function usageOf(called: string, command: CommandDef): Promise<string> {

@@ -24,9 +24,9 @@ const args: ArgsDef = {
   dir: { type: "positional", description: "Folder of the WAL", required: true },
   verify: {
     type: "boolean",
-    description: "Check it and print no lines; exit code 1 and the place of each damage",
+    description: "Only verify; print the location of any damage and exit with 1",
   },
-  store: { type: "string", description: "Bucket to store the lines in", valueHint: "file:///path" },
+  store: { type: "string", description: "Bucket to store the lines in", valueHint: "BUCKET" },
   "config.file": {
     type: "string",
     description: "Loki's configuration, for the schema of --store",
@@ -39,7 +39,7 @@ const args: ArgsDef = {
 export const command = defineCommand({
   meta: {
     name: "wal-replay",
-    description: `Read a write-ahead log that lokits or Loki left
+    description: `Print, verify or store a lokits or Loki write-ahead log
 
 Examples:
   lokits wal-replay /var/loki/wal --output jsonl
@@ -54,6 +54,7 @@ async function walReplay(rawArgs: readonly string[]): Promise<number> {
   const flags = parseFlags(rawArgs, { args, repeatable: LINE_REPEATABLE });
   const [dir] = flags.positionals;
   if (dir === undefined) throw new UsageError("the folder of a WAL is wanted");
+  if (flags.on("stdin")) console.error("warning: --stdin has no effect on wal-replay");
   const disk = new DiskLogDisk(dir);
   const names = existsSync(dir) ? readdirSync(dir) : [];
   if (!names.some((name) => /^(checkpoint\.)?\d+$/.test(name))) {

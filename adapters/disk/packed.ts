@@ -46,7 +46,7 @@ function byTool(source: Readable, tool: "bzip2" | "xz" | "zstd"): Readable {
   child.stdout.pipe(output, { end: false });
   child.on("error", (error: NodeJS.ErrnoException) => {
     const reason = error.code === "ENOENT" ? `there is no ${tool} on this machine` : error.message;
-    output.destroy(new Error(`${tool} must unpack it, and ${reason}`));
+    output.destroy(new Error(`${tool} is needed to decompress it, and ${reason}`));
   });
   child.on("close", (code) => {
     if (code === 0) output.end();

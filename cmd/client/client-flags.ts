@@ -2,14 +2,14 @@
 import type { ArgsDef } from "citty";
 
 export const CLIENT_ARGS: ArgsDef = {
-  addr: { type: "string", description: "Server to talk to (LOKI_ADDR)", valueHint: "URL" },
+  addr: { type: "string", description: "Server URL (LOKI_ADDR)", valueHint: "URL" },
   "org-id": {
     type: "string",
     description: "Tenant, sent as X-Scope-OrgID (LOKI_ORG_ID)",
     valueHint: "ID",
   },
   username: { type: "string", description: "User of HTTP basic auth (LOKI_USERNAME)" },
-  password: { type: "string", description: "Its password (LOKI_PASSWORD)" },
+  password: { type: "string", description: "Password of HTTP basic auth (LOKI_PASSWORD)" },
   "bearer-token": {
     type: "string",
     description: "Token for the Authorization header (LOKI_BEARER_TOKEN)",
@@ -40,10 +40,14 @@ export const CLIENT_ARGS: ArgsDef = {
   },
   cert: {
     type: "string",
-    description: "Certificate to show (LOKI_CLIENT_CERT_PATH)",
+    description: "Client certificate (LOKI_CLIENT_CERT_PATH)",
     valueHint: "FILE",
   },
-  key: { type: "string", description: "Its key (LOKI_CLIENT_KEY_PATH)", valueHint: "FILE" },
+  key: {
+    type: "string",
+    description: "Key of the client certificate (LOKI_CLIENT_KEY_PATH)",
+    valueHint: "FILE",
+  },
   "tls-skip-verify": {
     type: "boolean",
     description: "Trust any certificate (LOKI_TLS_SKIP_VERIFY)",
@@ -59,24 +63,24 @@ export const CLIENT_ARGS: ArgsDef = {
   },
   compress: {
     type: "boolean",
-    description: "Ask for compressed answers, which is done anyway (LOKI_HTTP_COMPRESSION)",
+    description: "Request compressed responses; always on (LOKI_HTTP_COMPRESSION)",
   },
   nocache: { type: "boolean", description: "Send Cache-Control: no-cache (LOKI_NO_CACHE)" },
   retries: {
     type: "string",
     valueHint: "N",
-    description: "More tries when the server does not answer (LOKI_CLIENT_RETRIES)",
+    description: "Retries after a network error, 429 or 5xx (LOKI_CLIENT_RETRIES)",
   },
   "min-backoff": {
     type: "string",
     valueHint: "N",
-    description: "Seconds before the second try, then doubled (LOKI_CLIENT_MIN_BACKOFF)",
+    description: "Seconds before the first retry, then doubled (LOKI_CLIENT_MIN_BACKOFF)",
     default: "0",
   },
   "max-backoff": {
     type: "string",
     valueHint: "N",
-    description: "Most seconds between tries (LOKI_CLIENT_MAX_BACKOFF)",
+    description: "Maximum seconds between retries (LOKI_CLIENT_MAX_BACKOFF)",
     default: "0",
   },
 };
@@ -108,8 +112,8 @@ export const CLIENT_REPEATABLE = ["header"];
 
 /** logcli has these for every command, whatever they do there. */
 export const GLOBAL_ARGS: ArgsDef = {
-  quiet: { type: "boolean", alias: "q", description: "No remarks on stderr" },
-  stats: { type: "boolean", description: "Print what the query touched to stderr" },
+  quiet: { type: "boolean", alias: "q", description: "Suppress informational messages on stderr" },
+  stats: { type: "boolean", description: "Print query statistics to stderr" },
   stdin: { type: "boolean", description: "Search the lines of standard input" },
   timezone: {
     type: "enum",
@@ -118,9 +122,9 @@ export const GLOBAL_ARGS: ArgsDef = {
     default: "Local",
     valueHint: "ZONE",
     description:
-      "Zone in which times are printed, and read where they name none: Local, UTC or one such as Europe/Berlin",
+      "Time zone for output and for times without one: Local, UTC or a name such as Europe/Berlin",
   },
-  "log.level": { type: "string", description: "logcli's; nothing here listens to it" },
+  "log.level": { type: "string", description: "Has no effect" },
   cpuprofile: { type: "string", description: "logcli's; use bun --cpu-prof" },
   memprofile: { type: "string", description: "logcli's; use bun --heap-prof" },
 };

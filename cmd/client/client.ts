@@ -51,9 +51,9 @@ export class Client {
     return headersOf(this.#flags);
   }
 
-  /** The whole address of a request, for people. */
-  url(path: string, params: URLSearchParams): string {
-    return this.base + withParams(path, params);
+  /** Logs the URL as logcli does, for scripts. On a terminal it would bury the result. */
+  logRequest(path: string, params: URLSearchParams): void {
+    if (!process.stderr.isTTY) logToStderr(this.base + withParams(path, params));
   }
 
   /** The answer's body. Throws with the server's own words when it refuses. */
@@ -101,7 +101,11 @@ export class Client {
       const body = (await response.text()).trim().slice(0, REFUSAL_MAX);
       // A refusal stays a refusal: only what may pass is tried again.
       const final = status < 500 && status !== 429;
-      const text = `Error response from server: ${body} (${status}) attempts remaining: ${final ? 0 : left}`;
+      const refusal = `Error response from server: ${body} (${status})`;
+      // Scripts get logcli's wording. On a terminal, attempts matter only if there are retries.
+      if (process.stderr.isTTY && (final || this.retries === 0))
+        return { error: new Error(refusal), final };
+      const text = `${refusal} attempts remaining: ${final ? 0 : left}`;
       if (left > 0 && !final) return { error: new Error(text), final };
       const end = `${this.#failure}: run out of attempts while querying the server`;
       return { error: new Error(`${text}\n${end}`), final };

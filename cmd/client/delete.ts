@@ -3,7 +3,6 @@ import { type ArgsDef, type CommandDef, defineCommand } from "citty";
 import { printSeconds } from "../../core/model/time.ts";
 import { type Flags, UsageError } from "../common/flags.ts";
 import { print } from "../common/output.ts";
-import { logToStderr } from "../common/stderr-log.ts";
 import { lastHour, windowOf } from "../common/times.ts";
 import { runtime } from "../wire/runtime.ts";
 import { Client, withParams } from "./client.ts";
@@ -20,17 +19,17 @@ const args: ArgsDef = {
   ...API_ARGS,
   "max-interval": {
     type: "string",
-    description: "With create: most time that is deleted in one piece",
+    description: "With create: split the request into ranges of at most this length",
     valueHint: "DURATION",
   },
   "request-id": { type: "string", description: "With cancel: the request", valueHint: "ID" },
-  force: { type: "boolean", description: "With cancel: also when a part of it is done" },
+  force: { type: "boolean", description: "With cancel: even if it is partly processed" },
 };
 
 export const command: CommandDef = defineCommand({
   meta: {
     name: "delete",
-    description: `Ask a server to delete lines, list such requests, take one back
+    description: `Create, list or cancel delete requests on a server
 
 Examples:
   lokits delete create '{app="shop"} |= "card number"' --from 2026-11-01T00:00:00Z --to 2026-11-02T00:00:00Z
@@ -46,7 +45,7 @@ const PATH = "/loki/api/v1/delete";
 async function run(rawArgs: readonly string[]): Promise<number> {
   const flags = apiFlags(rawArgs, { args });
   if (flags.text("store") !== undefined)
-    throw new UsageError("lokits delete asks a server; a bucket alone has nobody who would do it");
+    throw new UsageError("lokits delete needs a server; it does not take --store");
   const [action] = flags.positionals;
   switch (action) {
     case "create":
@@ -131,7 +130,7 @@ async function say(flags: Flags, text: string, object: Record<string, string>): 
 
 async function send(flags: Flags, method: string, params: URLSearchParams): Promise<Response> {
   const client = new Client(flags);
-  if (!flags.on("quiet")) logToStderr(client.url(PATH, params));
+  if (!flags.on("quiet")) client.logRequest(PATH, params);
   return await client.send(withParams(PATH, params), { method }).catch((error: Error) => {
     if (error.message.includes("404 page not found"))
       error.message +=

@@ -10,11 +10,16 @@ const args: ArgsDef = {
   query: { type: "positional", description: "Log query", required: true },
   field: { type: "positional", description: "Print the values of this field", required: false },
   ...API_ARGS,
-  limit: { type: "string", valueHint: "N", description: "Most fields or values", default: "100" },
+  limit: {
+    type: "string",
+    valueHint: "N",
+    description: "Maximum fields or values to print",
+    default: "100",
+  },
   "line-limit": {
     type: "string",
     valueHint: "N",
-    description: "Lines that are looked at",
+    description: "Number of lines to sample",
     default: "1000",
   },
   step: {
@@ -28,7 +33,7 @@ const args: ArgsDef = {
 export const command = defineCommand({
   meta: {
     name: "detected-fields",
-    description: `Look at some lines and list the fields in them, with types and numbers of values
+    description: `List the fields of sampled lines, with type and cardinality
 
 Examples:
   lokits detected-fields '{app="shop"}'

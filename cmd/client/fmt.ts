@@ -16,7 +16,7 @@ const args: ArgsDef = { output: OUTPUT_ARG, ...CLIENT_ARGS, ...GLOBAL_ARGS };
 export const command = defineCommand({
   meta: {
     name: "fmt",
-    description: `Lay out a query from standard input
+    description: `Format a query from standard input
 
 Examples:
   echo 'sum(rate({app="x"}|json|status>=500[5m]))' | lokits fmt`,

@@ -21,7 +21,6 @@ import {
   refuseMore,
   UsageError,
 } from "../common/flags.ts";
-import { logToStderr } from "../common/stderr-log.ts";
 import { lastHour, windowOf } from "../common/times.ts";
 import { withAdvice } from "../query/advice.ts";
 import { onlyTenant } from "../query/bucket.ts";
@@ -80,7 +79,7 @@ function serverApi(flags: Flags): LokiApi {
   const client = new Client(flags);
   return {
     get: async (path, params) => {
-      if (!flags.on("quiet")) logToStderr(client.url(path, params));
+      if (!flags.on("quiet")) client.logRequest(path, params);
       return await client.get(path, params);
     },
     window: () => {

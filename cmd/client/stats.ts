@@ -14,7 +14,7 @@ const args: ArgsDef = {
 export const command = defineCommand({
   meta: {
     name: "stats",
-    description: `Say how many bytes, chunks, streams and entries a selector has, by the index alone
+    description: `Show index statistics: bytes, chunks, streams and entries
 
 Examples:
   lokits stats '{namespace="shop"}' --since 24h

@@ -12,7 +12,7 @@ import { parseQueryResult } from "./query-result.ts";
 const args: ArgsDef = {
   query: { type: "positional", description: "Selector", required: true },
   ...API_ARGS,
-  limit: { type: "string", valueHint: "N", description: "Most series to print", default: "30" },
+  limit: { type: "string", valueHint: "N", description: "Maximum series to print", default: "30" },
   targetLabels: {
     type: "string",
     description: "Label to group by, may be repeated",
@@ -24,13 +24,18 @@ const args: ArgsDef = {
 
 const rangeArgs: ArgsDef = {
   ...args,
-  step: { type: "string", description: "Distance of points", default: "1h", valueHint: "DURATION" },
+  step: {
+    type: "string",
+    description: "Time between points",
+    default: "1h",
+    valueHint: "DURATION",
+  },
 };
 
 export const command = defineCommand({
   meta: {
     name: "volume",
-    description: `Say which series hold the most bytes, by the index alone
+    description: `Show the series with the most bytes, from the index
 
 Examples:
   lokits volume '{namespace="shop"}' --since 24h
@@ -43,7 +48,7 @@ Examples:
 export const rangeCommand = defineCommand({
   meta: {
     name: "volume_range",
-    description: `Say which series hold the most bytes, over time
+    description: `Show the series with the most bytes, over time
 
 Examples:
   lokits volume_range '{namespace="shop"}' --since 24h --step 1h`,

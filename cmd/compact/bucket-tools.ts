@@ -16,12 +16,12 @@ export const REPORT_ARGS: ArgsDef = {
     alias: "o",
     options: ["default", "jsonl"],
     default: "default",
-    description: "Form of the report",
+    description: "Output format",
   },
 };
 
 export const BUCKET_ARGS: ArgsDef = {
-  store: { type: "string", description: "The bucket", valueHint: "file:///path" },
+  store: { type: "string", description: "The bucket", valueHint: "BUCKET" },
   "config.file": {
     type: "string",
     description: "Loki's configuration, instead of --store or for its schema",
@@ -37,7 +37,7 @@ export const QUIET_ARGS: ArgsDef = {
 export const RESUME_ARGS: ArgsDef = {
   resume: {
     type: "string",
-    description: "Keep how far this came in a file, and go on from there",
+    description: "Save progress in this file and resume from it",
     valueHint: "FILE",
   },
 };

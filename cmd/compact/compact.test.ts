@@ -73,9 +73,12 @@ test("compact keeps to retention as configured, asks before it keeps less, and s
 
     // A bucket that retention has emptied is one still.
     await writeFile(file, config(cwd, { period: "1h" }));
-    assert.equal((await compact("--confirm", "-q")).code, 0);
+    const confirmed = await compact("--confirm", "-q");
+    assert.equal(confirmed.code, 0);
+    assert.match(confirmed.stdout, /^retention: 1 lines/m);
     const emptied = await compact("-q");
     assert.deepEqual([emptied.code, emptied.stderr], [0, ""]);
+    assert.equal((await compact("-q")).stdout, "", "a quiet pass that changes nothing is silent");
 
     const odd = await compact("--streams=-3");
     assert.deepEqual([odd.code, odd.stdout], [2, ""]);

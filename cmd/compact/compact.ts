@@ -17,10 +17,10 @@ const tools: Record<string, () => Promise<CommandDef>> = {
 const summaries: Record<string, string> = {
   inspect: "show one chunk or index file",
   verify: "list what is missing, truncated, damaged or orphaned",
-  rebuild: "make the index again from the chunks alone",
-  migrate: "copy a bucket in another encoding, schema, tenant or a part of its time",
+  rebuild: "rebuild the index from the chunks",
+  migrate: "copy a bucket, or convert its index",
   stats: "count lines, bytes, streams and label values by tenant and day",
-  "skip-files": "make what lets queries pass over text, for chunks that Loki wrote",
+  "skip-files": "build missing index segments",
 };
 
 /** One pass, once it is sure that it was meant: a mistyped tool would change the bucket it was to look at. */

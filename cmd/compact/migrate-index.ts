@@ -25,7 +25,7 @@ const OF_COPIES = ["to", "to-store", "chunk-encoding", "schema", "index-prefix",
 export async function migrateIndexes(flags: Flags, signal: AbortSignal): Promise<number> {
   const other = OF_COPIES.find((name) => flags.given(name));
   if (other !== undefined)
-    throw new UsageError(`--${other} is about a copy, --index about the bucket as it lies`);
+    throw new UsageError(`--${other} applies to a copy, but --index converts in place`);
   const file = flags.text("config.file");
   const config =
     file === undefined

@@ -54,7 +54,7 @@ const args: ArgsDef = {
   },
   "index-prefix": {
     type: "string",
-    description: "Tables of the target are named so; as they are, or as in the source unless given",
+    description: "Table name prefix in the target; by default its own or the source's",
     valueHint: "PREFIX",
   },
   tenant: {
@@ -75,14 +75,13 @@ const args: ArgsDef = {
 export const command = defineCommand({
   meta: {
     name: "compact migrate",
-    description: `Copy a bucket into another one: in another encoding or schema, under other tenants, or a part of its time
+    description: `Copy a bucket, optionally changing encoding, schema, tenants or time range
 
-Lines are counted on both sides; exit code 1 when any could not be read. A run that was killed can
-be started again; with --resume it does not do again what it did.
+Lines are counted on both sides; exit code 1 when any could not be read. An interrupted run can
+be repeated; with --resume it skips finished work.
 
---index tsdb is other work: an index of boltdb-shipper or boltdb is rewritten as tsdb where it lies, read
-back and found equal before the old files go. It may be killed and started again at any moment. At the end
-it prints the periods for the configuration.
+--index tsdb instead converts a boltdb-shipper or boltdb index in place, and verifies it before deleting the
+old files. It is safe to interrupt. At the end it prints the new schema_config.
 
 Examples:
   lokits compact migrate --index tsdb --config.file /etc/loki/config.yaml

@@ -28,10 +28,10 @@ import { commandSegments } from "../wire/storage/segments.ts";
 import { storeOfConfig } from "../wire/storage/store-config.ts";
 import { stderrJournal } from "../wire/telemetry/journal.ts";
 import { REPORT_ARGS, untilInterrupted } from "./bucket-tools.ts";
-import { jsonReport, tableFailures, textReport } from "./report.ts";
+import { isUneventful, jsonReport, tableFailures, textReport } from "./report.ts";
 
 const args: ArgsDef = {
-  store: { type: "string", description: "Bucket to compact", valueHint: "file:///path" },
+  store: { type: "string", description: "Bucket to compact", valueHint: "BUCKET" },
   "config.file": {
     type: "string",
     description:
@@ -40,7 +40,7 @@ const args: ArgsDef = {
   },
   "dry-run": {
     type: "boolean",
-    description: "Say what would be done, by tenant, stream and day, and change nothing",
+    description: "Report changes by tenant, stream and day without making them",
   },
   "skip-files": {
     type: "boolean",
@@ -49,26 +49,30 @@ const args: ArgsDef = {
   "join-after": {
     type: "string",
     description:
-      "Join the small chunks of each stream in days that ended so long ago; as configured, or not at all",
+      "Join small chunks in days that ended this long ago; overrides compactor.join_after",
     valueHint: "6h",
   },
   "pack-after": {
     type: "string",
     description:
-      "Compress chunks of days that ended so long ago harder; as configured, or not at all",
+      "Recompress chunks of days that ended this long ago; overrides compactor.pack_after",
     valueHint: "48h",
   },
   confirm: {
     type: "boolean",
-    description: "Take rules of retention that keep less than those before",
+    description: "Apply retention that is shorter than before",
   },
   streams: {
     type: "string",
-    description: "Streams that the report names, those that lose most",
+    description: "Number of most affected streams to report",
     default: "10",
     valueHint: "N",
   },
-  quiet: { type: "boolean", alias: "q", description: "No progress and only errors on stderr" },
+  quiet: {
+    type: "boolean",
+    alias: "q",
+    description: "Log only errors, and print no text report if nothing changed",
+  },
   ...REPORT_ARGS,
 };
 
@@ -80,11 +84,11 @@ const UNCONFIRMED = 4;
 export const command = defineCommand({
   meta: {
     name: "compact",
-    description: `Merge the index files of a bucket, and apply retention and deletes
+    description: `Compact a bucket's index and apply retention and deletes
 
-One file is left for each tenant and table. Then, with a configuration
-that says so, retention and deletes, and the sweep of chunks that were marked long enough ago.
-Exit codes: 1 a table failed, 3 another compactor is at work, 4 shorter retention waits for --confirm
+Leaves one index file per tenant and table. With --config.file it also applies retention and
+delete requests, and deletes marked chunks after retention_delete_delay.
+Exit codes: 1 a table failed, 3 another compactor is running, 4 shorter retention waits for --confirm
 
 Examples:
   lokits compact --store file:///srv/loki
@@ -120,6 +124,8 @@ async function compact(rawArgs: readonly string[], signal: AbortSignal): Promise
   if (isShown) process.stderr.write("\r\x1b[K");
   if (report === undefined) return BUSY;
   const told = flags.text("output") === "jsonl" ? jsonReport : textReport;
+  // cron mails any output.
+  if (quiet && told === textReport && !options.dryRun && isUneventful(report)) return 0;
   const { sizeBytes } = options.retention;
   await print([told(report, { dryRun: flags.on("dry-run"), streams, sizeBytes })]);
   if (tableFailures(report).length > 0) return 1;

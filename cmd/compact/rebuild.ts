@@ -29,17 +29,17 @@ const args: ArgsDef = {
   schema: {
     type: "enum",
     options: ["v11", "v12", "v13"],
-    description: "Schema of all tables; without it and a configuration the chunks' format says it",
+    description: "Schema of all tables; by default from the configuration or the chunks",
   },
   "index-prefix": {
     type: "string",
-    description: `Tables are named so when there is none to go by, ${TABLE_PREFIX} unless given`,
+    description: `Table name prefix if no table exists, ${TABLE_PREFIX} unless given`,
     valueHint: "PREFIX",
   },
   tenant: { type: "string", description: "Only this tenant, may be repeated", valueHint: "ID" },
   replace: {
     type: "boolean",
-    description: "Also write tables that have an index, and remove their old index files then",
+    description: "Rewrite existing tables too, then remove their old index files",
   },
   "without-marked": {
     type: "boolean",
@@ -53,12 +53,11 @@ const args: ArgsDef = {
 export const command = defineCommand({
   meta: {
     name: "compact rebuild",
-    description: `Make the index of a bucket again from its chunks alone, one file for each tenant and table
+    description: `Rebuild a bucket's index from its chunks, one file for each tenant and table
 
-Tables of tenants that have an index get what it leaves out: chunks that no index names and no compactor
-has marked. --replace writes them whole. In tables without an index, chunks that retention or a delete has
-taken out of it and not yet out of the bucket come back, unless --without-marked leaves them out or the
-compactor has swept before. Chunks that cannot be read are reported and left out.
+Existing tables gain the chunks that are neither indexed nor marked for deletion. In tables without an index,
+chunks that retention or a delete has marked but not yet removed are indexed again, unless --without-marked
+is given. Unreadable chunks are reported and skipped.
 
 Examples:
   lokits compact rebuild --store file:///srv/loki

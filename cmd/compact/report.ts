@@ -16,6 +16,23 @@ export function tableFailures({ compaction, retention, joined }: PassReport) {
   return [compaction, retention, joined].flatMap((step) => step?.failures ?? []);
 }
 
+/** The pass changed nothing, and nothing needs the operator's attention. */
+export function isUneventful(report: PassReport): boolean {
+  const { compaction, retention, sweep, segments, joined, packed } = report;
+  return ![
+    compaction.filesIn,
+    retention?.losses.total.chunks,
+    retention?.losses.total.lines,
+    retention?.finished.length,
+    retention?.shrinkages.length,
+    sweep?.chunksDeleted,
+    segments.written + segments.removed,
+    joined?.chunksBefore,
+    packed?.packed,
+    tableFailures(report).length,
+  ].some(Boolean);
+}
+
 export function jsonReport(report: PassReport, { dryRun, streams }: ReportOptions): string {
   const { compaction, retention, sweep, segments, packed } = report;
   const { made, missing, missingKb, written, removed } = segments;

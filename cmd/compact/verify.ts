@@ -29,17 +29,17 @@ const args: ArgsDef = {
   ...BUCKET_ARGS,
   sample: {
     type: "string",
-    description: "Read only this part of the objects; all are listed",
+    description: "Read only this fraction of the objects; all are listed",
     valueHint: "1%",
   },
   seed: {
     type: "string",
-    description: "Which objects a sample takes; by chance unless given",
+    description: "Seed for --sample; random by default",
     valueHint: "N",
   },
   grace: {
     type: "string",
-    description: `Chunks that no index names are orphans from this age on, ${GRACE} unless given`,
+    description: `Minimum age at which an unindexed chunk is orphaned, ${GRACE} unless given`,
     valueHint: "1h",
   },
   ...RESUME_ARGS,

@@ -17,7 +17,7 @@ export const completionCommand = (
   defineCommand({
     meta: {
       name: "completion",
-      description: `Print a script that completes lokits in your shell
+      description: `Print a shell completion script
 
 Examples:
   lokits completion bash > /etc/bash_completion.d/lokits

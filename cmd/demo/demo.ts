@@ -13,7 +13,7 @@ const FOLDER = "lokits-demo";
 const args: ArgsDef = {
   folder: {
     type: "positional",
-    description: `Where to put it, ${FOLDER} here when not named`,
+    description: `Directory to create (default ${FOLDER})`,
     required: false,
   },
   serve: { type: "boolean", description: "Show the demo in the web UI of a temporary server" },
@@ -27,7 +27,7 @@ const args: ArgsDef = {
 export const command = defineCommand({
   meta: {
     name: "demo",
-    description: `Fill a folder with an hour of a small shop's logs, and print queries worth trying
+    description: `Generate an hour of sample logs and print queries to try
 
 The folder is a bucket as Loki writes them; no server is needed. Remove it when you are done.
 
@@ -85,7 +85,7 @@ export const QUESTIONS: readonly (readonly [question: string, query: string])[] 
     "How long do people wait?",
     `'quantile_over_time(0.95, {app="web"} | json | unwrap took_ms [5m]) by (path)' --step 5m`,
   ],
-  ["What stood around the first sign?", `'{app="payments"} |= "has expired"' -C 2`],
+  ["What was logged around the first warning?", `'{app="payments"} |= "has expired"' -C 2`],
 ];
 
 function queriesOn(folder: string): string {

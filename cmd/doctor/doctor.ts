@@ -25,7 +25,7 @@ const OWN: ArgsDef = {
 export const command = defineCommand<ArgsDef>({
   meta: {
     name: "doctor",
-    description: `Check a configuration against its bucket, ring, caches and receivers
+    description: `Check a configuration against the services it names
 
 It only reads, and joins no ring. Give it the flags and the environment of the server. The exit code is 1 if it finds an error.
 

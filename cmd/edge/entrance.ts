@@ -19,7 +19,7 @@ import { SignInFiles } from "../wire/auth/sign-in.ts";
 import { type Bindings, readerOf, textOf } from "./bindings.ts";
 
 const OPEN =
-  "anybody could read and write here: bind a secret LOKITS_TOKEN, or give LOKITS_CONFIG an auth block; LOKITS_OPEN=true opens it all the same";
+  "requests would not be authenticated: bind a secret LOKITS_TOKEN, or give LOKITS_CONFIG an auth block; LOKITS_OPEN=true opens it all the same";
 
 const ARGON2 =
   "auth.users has a hash of argon2, which takes more memory than a worker has: make it with lokits hash-password --algorithm bcrypt";

@@ -54,7 +54,7 @@ async function openS3(address: string, bindings: Bindings, world: World): Promis
       ? { accessKeyId, secretAccessKey, ...(sessionToken && { sessionToken }) }
       : undefined);
   if (keys === undefined)
-    throw new BadRequest("S3 wants keys: bind AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+    throw new BadRequest("S3 needs keys: bind AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
   const { makeFetchS3Store } = await import("../../adapters/fetch/s3/object-store.ts");
   const credentials = staticCredentials(keys);
   return bucketView(
@@ -72,7 +72,7 @@ async function openGcs(address: string, bindings: Bindings, world: World): Promi
   const { tokensOf } = await import("../../adapters/fetch/gcs/credentials.ts");
   const account = textOf(bindings, "GOOGLE_CREDENTIALS");
   if (account === undefined && endpoint === "")
-    throw new BadRequest("GCS wants the key file of a service account: bind GOOGLE_CREDENTIALS");
+    throw new BadRequest("GCS needs the key file of a service account: bind GOOGLE_CREDENTIALS");
   const noFile = () => Promise.reject(new BadRequest("a worker has no files"));
   const tokens =
     account === undefined

@@ -12,7 +12,7 @@ const args: ArgsDef = {
   algorithm: {
     type: "enum",
     options: [...ALGORITHMS],
-    description: "Of the hash",
+    description: "Hash algorithm",
     default: "argon2id",
   },
   cost: {
@@ -25,7 +25,7 @@ const args: ArgsDef = {
 export const command = defineCommand({
   meta: {
     name: "hash-password",
-    description: `Print a password's hash for auth.users of a server's configuration
+    description: `Hash a password for auth.users
 
 It asks for the password on a terminal, and else reads it from standard input. Every push with a
 password that the server has not seen for five minutes costs it one such hash.
@@ -46,7 +46,7 @@ async function run(rawArgs: readonly string[]): Promise<number> {
   const flags = parseFlags(rawArgs, { args });
   if (flags.positionals.length > 0) {
     throw new UsageError(
-      "a password on the command line is seen by everybody on this machine; it is asked for, or read from standard input",
+      "a password on the command line is visible to other users; enter it at the prompt or on standard input",
     );
   }
   const options = hashOptions(flags.text("algorithm")!, flags.count("cost", 1));
@@ -99,7 +99,7 @@ function decoded(bytes: Uint8Array): string {
   try {
     return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
   } catch {
-    throw new Error("the password is no UTF-8, and sign-in takes nothing else");
+    throw new Error("the password is not valid UTF-8");
   }
 }
 

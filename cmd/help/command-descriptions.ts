@@ -31,7 +31,9 @@ export async function describeCommand(
   actions: readonly string[],
 ): Promise<CommandDescription> {
   const [summary = "", ...rest] = (await descriptionOf(command)).split("\n");
-  const entries = Object.entries((command.args ?? {}) as ArgsDef);
+  const entries = Object.entries((command.args ?? {}) as ArgsDef).filter(([option]) =>
+    appliesTo(name, option),
+  );
   return {
     name,
     summary,
@@ -49,6 +51,14 @@ export async function describeCommand(
     actions,
   };
 }
+
+/** Commands share sets of flags with logcli, and parse some that they have no use for. */
+function appliesTo(command: string, option: string): boolean {
+  if (option === "stdin") return command === "query" || command === "instant-query";
+  return !(command === "delete" && BUCKET_OPTIONS.includes(option));
+}
+
+const BUCKET_OPTIONS = ["store", "config.file", "remote-schema", "schema-store"];
 
 const HELP = describeOption([
   "help",

@@ -48,11 +48,11 @@ export const GROUPS: Readonly<Record<string, readonly string[]>> = {
       "verify",
     ],
   ],
-  "Words in files, as grep has them": [
+  "Text search": [
     ...["ignore-case", "word-regexp", "invert-match", "fixed-strings", "extended-regexp"],
     ...["count", "files-with-matches", "line-number"],
   ],
-  When: [
+  "Time range": [
     "since",
     "from",
     "to",
@@ -63,8 +63,8 @@ export const GROUPS: Readonly<Record<string, readonly string[]>> = {
     "baseline-from",
     "baseline-to",
   ],
-  "How much": [...["limit", "line-limit", "batch", "targetLabels", "aggregateByLabels"]],
-  "Around a line, and what comes": [
+  "Limits and grouping": [...["limit", "line-limit", "batch", "targetLabels", "aggregateByLabels"]],
+  "Context and following": [
     ...["context", "after-context", "before-context", "follow", "tail", "delay-for"],
   ],
   Output: [
@@ -78,9 +78,9 @@ export const GROUPS: Readonly<Record<string, readonly string[]>> = {
     ],
     ...["stats", "quiet", "analyze-labels"],
   ],
-  "Look at the query": ["format", "explain", "analyze"],
+  "Query analysis": ["format", "explain", "analyze"],
   "In scripts": ["fail-on-match", "fail-on-empty", "allow-empty", "strict"],
-  "Wide ranges, in parts": [
+  "Parallel download": [
     ...["parallel-max-workers", "parallel-duration", "part-path-prefix"],
     ...["overwrite-completed-parts", "merge-parts", "keep-parts"],
   ],
@@ -91,5 +91,5 @@ export const GROUPS: Readonly<Record<string, readonly string[]>> = {
     ...["retries", "min-backoff", "max-backoff"],
   ],
   "TLS to the server": ["ca-cert", "cert", "key", "tls-skip-verify"],
-  "Taken for logcli's sake": ["log.level", "cpuprofile", "memprofile"],
+  "Accepted for logcli compatibility": ["log.level", "cpuprofile", "memprofile"],
 };

@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { describeCommands } from "../commands.ts";
+import { lokits } from "../testing/process.ts";
 import { groupsOf, printUsage } from "./usage.ts";
 
 const commands = await describeCommands();
@@ -39,6 +40,24 @@ test("an example that is too wide goes on behind a backslash, between options", 
     text,
     /^ {2}lokits query '\{app="shop"\} \|= "card number"' \\\n {4}--from yesterday --limit 0 -o raw$/m,
   );
+});
+
+test("the list of commands fits 80 columns", async () => {
+  const { stdout } = await lokits(["--help"]);
+  assert.match(stdout, /^ {2}serve /m);
+  assert.deepEqual(
+    stdout.split("\n").filter((line) => line.length > 80),
+    [],
+  );
+});
+
+test("help omits shared flags that a command cannot use", () => {
+  const offering = (flag: string) =>
+    commands
+      .filter(({ options }) => options.some(({ name }) => name === flag))
+      .map(({ name }) => name);
+  assert.deepEqual(offering("stdin"), ["query", "instant-query"]);
+  assert.ok(!offering("store").includes("delete"));
 });
 
 const RECORDED = join(import.meta.dirname, "../../fixtures/help");

@@ -38,14 +38,18 @@ const args: ArgsDef = {
   store: {
     type: "string",
     description: "Bucket to write to, without a server",
-    valueHint: "file:///path",
+    valueHint: "BUCKET",
   },
   "config.file": {
     type: "string",
     description: "Promtail's configuration; or Loki's, for the schema of --store",
     valueHint: "FILE",
   },
-  "store-config": { type: "string", description: "Loki's, beside promtail's", valueHint: "FILE" },
+  "store-config": {
+    type: "string",
+    description: "Loki's configuration for --store, when --config.file is Promtail's",
+    valueHint: "FILE",
+  },
   "from-json": {
     type: "boolean",
     description:
@@ -59,7 +63,7 @@ const args: ArgsDef = {
   "timestamp-format": {
     type: "string",
     description:
-      "How that time is written: RFC3339, RFC3339Nano, RFC1123, Unix, UnixMs, UnixUs, UnixNs, …, or a layout such as '2006-01-02 15:04:05.000' (without a zone: UTC, or an explicit --timezone)",
+      "Timestamp format: RFC3339, RFC3339Nano, RFC1123, Unix, UnixMs, UnixUs, UnixNs, …, or a layout such as '2006-01-02 15:04:05.000' (without a zone: UTC, or an explicit --timezone)",
     valueHint: "FORMAT",
   },
   "time-format": TIME_FORMAT_ARG,
@@ -71,7 +75,7 @@ const args: ArgsDef = {
 export const command = defineCommand({
   meta: {
     name: "ingest",
-    description: `Send lines to a server, or write them into a bucket at their own times
+    description: `Send log files to a server or write them to a bucket
 
 A line has the time that it begins with, or that of its time field; one without a time comes right after the line
 before. Lines may be in any order: they are sorted in bounded memory, with a

@@ -46,7 +46,7 @@ export function openFiles(
   const { labels = {}, timeFormat, multiline, onWarning = warn } = options;
   const names = [patterns].flat();
   // Without a name the command line reads standard input, which is the program's own.
-  if (names.length === 0) throw new Error("openFiles() wants at least one file, folder or glob");
+  if (names.length === 0) throw new Error("openFiles() needs at least one file, folder or glob");
   const reading = {
     labels: Object.entries(labels).map(([name, value]) => labelOf(`${name}=${value}`)),
     zone: Intl.DateTimeFormat().resolvedOptions().timeZone,

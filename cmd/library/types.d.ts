@@ -77,7 +77,7 @@ export interface BucketOptions extends CommonOptions {
 export interface FileOptions extends CommonOptions {
   /** Labels beside `filename`. */
   readonly labels?: Readonly<Record<string, string>>;
-  /** How lines write their time where it is not found: `2006-01-02 15:04:05`, `%d.%m.%y %H:%M`, `UnixMs`. */
+  /** Timestamp format, if it is not detected: `2006-01-02 15:04:05`, `%d.%m.%y %H:%M`, `UnixMs`. */
   readonly timeFormat?: string;
   /** A stack trace is one line with the line that it belongs to. */
   readonly multiline?: boolean;

@@ -29,33 +29,38 @@ export const QUERY_ARGS: ArgsDef = {
   limit: {
     type: "string",
     valueHint: "N",
-    description: "Most lines to print, 0 for all; of files and standard input all",
+    description:
+      "Maximum lines to print, 0 for all; files and standard input are unlimited unless set",
     default: "30",
   },
   batch: {
     type: "string",
     valueHint: "N",
-    description: "Lines asked for at once",
+    description: "Lines per request",
     default: "1000",
   },
-  forward: { type: "boolean", description: "Oldest lines first, as files are read anyway" },
+  forward: { type: "boolean", description: "Oldest lines first (the default for files)" },
   backward: {
     type: "boolean",
-    description: "Newest lines first, as servers and buckets give them",
+    description: "Newest lines first (the default for servers and buckets)",
   },
   step: {
     type: "string",
-    description: "Distance of points of a metric query",
+    description: "Time between the points of a metric query",
     valueHint: "DURATION",
   },
   interval: {
     type: "string",
-    description: "Only lines of a stream that are so far apart",
+    description: "Minimum time between the returned lines of a stream",
     valueHint: "DURATION",
   },
-  now: { type: "string", description: "Ask a metric query once, at this time", valueHint: "TIME" },
+  now: {
+    type: "string",
+    description: "Evaluate a metric query at this time only",
+    valueHint: "TIME",
+  },
   ...LINE_ARGS,
-  table: { type: "boolean", description: "Numbers as a table, as on a terminal" },
+  table: { type: "boolean", description: "Print metric results as a table, as on a terminal" },
   ...SEARCH_ARGS,
   label: {
     type: "string",
@@ -89,9 +94,9 @@ export const QUERY_ARGS: ArgsDef = {
     description: "With --tail: seconds that lines are held back, 0 to 5",
     default: "0",
   },
-  format: { type: "boolean", description: "Print the query laid out for people, ask nothing" },
-  explain: { type: "boolean", description: "Print how the query would be answered" },
-  analyze: { type: "boolean", description: "Answer it, and print how that went" },
+  format: { type: "boolean", description: "Print the formatted query without running it" },
+  explain: { type: "boolean", description: "Print the query plan" },
+  analyze: { type: "boolean", description: "Run the query and print its plan with measurements" },
   "fail-on-match": {
     type: "boolean",
     description: "Exit code 1 when a line or sample was found, 3 when something failed",
@@ -107,7 +112,7 @@ export const QUERY_ARGS: ArgsDef = {
   "fail-on-empty": {
     type: "boolean",
     description:
-      "Exit code 1 when none was found, 3 when something failed. With --fail-on-match: 3 when there are no lines to check",
+      "Exit code 1 when nothing was found, 3 when something failed. With --fail-on-match: 3 when there are no lines to check",
   },
 };
 

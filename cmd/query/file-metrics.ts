@@ -45,8 +45,8 @@ export async function numbersOf(
 function untimedText({ lines, untimed }: { lines: number; untimed: number }): string {
   const cure = "--time-format says how times are written";
   return untimed === lines
-    ? `none of ${lines} lines has a time that is known, the file's last change counts: ${cure}`
-    : `${untimed} of ${lines} lines have no time that is known, that of the line before counts: ${cure}`;
+    ? `none of ${lines} lines has a recognised timestamp, so the file's modification time is used: ${cure}`
+    : `${untimed} of ${lines} lines have no recognised timestamp and use the previous line's: ${cure}`;
 }
 
 export async function explain(

@@ -40,7 +40,7 @@ export async function followFiles(
   for (const path of paths) {
     const [file, ...others] = await logFilesAt(path);
     if (file?.openAt === undefined || others.length > 0)
-      throw new UsageError(`${path} cannot be followed: it is packed`);
+      throw new UsageError(`${path} cannot be followed: it is compressed`);
     const each = followedFile(path, options.signal);
     followed.set(path, each);
     logs.push({ file: each.past, path });

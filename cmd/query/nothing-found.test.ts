@@ -48,22 +48,22 @@ const why = (text: string, bounds: Partial<UserQuery> = {}) =>
   explainNothingFound({ ...USER_QUERY, ...bounds, text }, { ask, isText: true, isServer: false });
 
 test("the stage that took the last line is named, with what its label is", async () => {
-  assert.equal(await why('|= "zzz"'), '|= "zzz" took the last 3 lines');
+  assert.equal(await why('|= "zzz"'), '|= "zzz" matched none of the remaining 3 lines');
   assert.equal(
     await why('| logfmt | level="error" | a="1"'),
-    '| level="error" took the last 3 lines; their level is "info", "warn"',
+    '| level="error" matched none of the remaining 3 lines; their level is "info", "warn"',
   );
   assert.equal(
     await why('| logfmt | a="2" | level="info"'),
-    '| level="info" took the last line; its level is "warn"',
+    '| level="info" did not match the only remaining line; its level is "warn"',
   );
   assert.equal(
     await why('| logfmt | lvl="info"'),
-    '| lvl="info" took the last 3 lines; none has a label lvl',
+    '| lvl="info" matched none of the remaining 3 lines; none has a label lvl',
   );
   assert.equal(
     await why('count_over_time({filename=~".+"} | logfmt | a > 5 [5m])'),
-    '| a>5 took the last 3 lines; their a is "3", "2", "1"',
+    '| a>5 matched none of the remaining 3 lines; their a is "3", "2", "1"',
   );
 });
 
@@ -72,7 +72,7 @@ test("no stream, and lines of other times", async () => {
   const reason = await why('{filename=~".+"}', { start: 1n, end: 2n });
   assert.match(
     reason!,
-    /^\{filename=~"\.\+"\} has lines, but not of this time: the newest is of 2/,
+    /^\{filename=~"\.\+"\} has lines, but not in this time range: the newest is from 2/,
   );
 });
 

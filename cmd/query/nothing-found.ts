@@ -106,7 +106,7 @@ async function reasonFor(log: LogExpr, search: Search): Promise<string | undefin
       : `no stream matches ${streams}${when}`;
   }
   const time = formatTime(other.time, "2006-01-02T15:04:05Z07:00", localZone());
-  return `${streams} has lines, but not of this time: the newest is of ${time} (--since, --from, --to)`;
+  return `${streams} has lines, but not in this time range: the newest is from ${time} (--since, --from, --to)`;
 }
 
 /** The last lines of the streams, whatever the query's stages say of them. */
@@ -139,7 +139,7 @@ function lossText(log: LogExpr, lines: readonly OutputEntry[]): string | undefin
   if (loss === undefined) return undefined;
   const { stage, before, label } = loss;
   const of = lines.length === SAMPLE ? ` of the newest ${SAMPLE}` : "";
-  const text = `${stage} took the last ${before === 1 ? "line" : `${before} lines`}${of}`;
+  const text = `${stage} ${before === 1 ? "did not match the only remaining line" : `matched none of the remaining ${before} lines`}${of}`;
   if (label === undefined) return text;
   const values = label.values.map((value) => JSON.stringify(value)).join(", ");
   return values === ""

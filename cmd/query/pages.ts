@@ -4,7 +4,6 @@ import { Shown } from "../../core/model/shown.ts";
 import type { Client } from "../client/client.ts";
 import { parseQueryResult } from "../client/query-result.ts";
 import type { OutputEntry } from "../common/output.ts";
-import { logToStderr } from "../common/stderr-log.ts";
 import type { WireStats } from "./statistics.ts";
 import type { Diagnostics, UserQuery } from "./user-query.ts";
 
@@ -155,6 +154,6 @@ export async function get(
   quiet: boolean,
   init: RequestInit = {},
 ): Promise<unknown> {
-  if (!quiet) logToStderr(client.url(path, params));
+  if (!quiet) client.logRequest(path, params);
   return await client.get(path, params, init);
 }

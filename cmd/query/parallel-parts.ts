@@ -22,7 +22,7 @@ import { isMetric } from "./user-query.ts";
 export const PARTS_ARGS: ArgsDef = {
   "parallel-duration": {
     type: "string",
-    description: "Length of a part that is downloaded by itself",
+    description: "Time range of each downloaded part",
     default: "1h",
     valueHint: "DURATION",
   },
@@ -34,10 +34,10 @@ export const PARTS_ARGS: ArgsDef = {
   },
   "part-path-prefix": {
     type: "string",
-    description: "Keep the parts as files that begin so",
+    description: "Save the parts as files with this prefix",
     valueHint: "PATH",
   },
-  "overwrite-completed-parts": { type: "boolean", description: "Download parts that are there" },
+  "overwrite-completed-parts": { type: "boolean", description: "Download existing parts again" },
   "merge-parts": {
     type: "boolean",
     description: "Print the parts in order and remove their files",
@@ -62,7 +62,7 @@ export function partsOf(flags: Flags, userQuery: UserQuery): PartsPlan | undefin
   if (workers <= 1) {
     if (flags.text("part-path-prefix") !== undefined && !flags.on("quiet"))
       logToStderr(
-        "no parts are written: --part-path-prefix wants a --parallel-max-workers of 2 or more",
+        "no parts are written: --part-path-prefix needs a --parallel-max-workers of 2 or more",
       );
     return undefined;
   }

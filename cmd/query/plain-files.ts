@@ -143,8 +143,7 @@ export async function openLogs(
   const unread = failures.filter(({ path }) => !found.has(path)).length;
   if (texts.length === 0 && unread > 0) throw new Error(troubles.join("\n"));
   for (const trouble of troubles) onTrouble(trouble);
-  if (binaries > 0)
-    onTrouble(`${binaries} files that are no text were passed over; who names one has it searched`);
+  if (binaries > 0) onTrouble(`${binaries} binary files were skipped; name one to search it`);
   return { texts: texts.sort(inTurn), unread, skipped: failures.length - unread };
 }
 

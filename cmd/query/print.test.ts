@@ -239,3 +239,16 @@ test("an argument too many is refused, not left out; a selector after a label co
     },
   );
 });
+
+test(
+  "a terminal gets the server's error without the URL and the count of attempts",
+  { skip: without("script") },
+  () =>
+    fakeLoki(
+      () => new Response("bad query", { status: 400 }),
+      async (addr) => {
+        const shown = await onTerminal(["query", '{app="a"}', ...addr], { NO_COLOR: "1" });
+        assert.equal(shown.trim(), "lokits query: Error response from server: bad query (400)");
+      },
+    ),
+);

@@ -29,7 +29,7 @@ export const WINDOW_ARGS: ArgsDef = {
 export const TIME_FORMAT_ARG: ArgsDef[string] = {
   type: "string",
   description:
-    "How lines write their time where it is not found: 2006-01-02 15:04:05, %d.%m.%y %H:%M, UnixMs, …",
+    "Timestamp format, if it is not detected: 2006-01-02 15:04:05, %d.%m.%y %H:%M, UnixMs, …",
   valueHint: "FORMAT",
 };
 
@@ -41,18 +41,18 @@ export const TIME_FIELD_ARG: ArgsDef[string] = {
 
 export const MULTILINE_ARG: ArgsDef[string] = {
   type: "boolean",
-  description: "A stack trace is one with the line that it belongs to",
+  description: "Join stack traces to the preceding line",
 };
 
 /** Searching the lines of files; letters mean what they mean to grep. */
 export const SEARCH_ARGS: ArgsDef = {
-  "ignore-case": { type: "boolean", alias: "i", description: "The words in any case" },
+  "ignore-case": { type: "boolean", alias: "i", description: "Ignore case" },
   "word-regexp": {
     type: "boolean",
     alias: "w",
-    description: "The words by themselves, not in others",
+    description: "Match whole words only",
   },
-  "invert-match": { type: "boolean", alias: "v", description: "Lines without the words" },
+  "invert-match": { type: "boolean", alias: "v", description: "Select lines that do not match" },
   "fixed-strings": {
     type: "boolean",
     alias: "F",
@@ -63,8 +63,16 @@ export const SEARCH_ARGS: ArgsDef = {
     alias: "E",
     description: "Treat the query as a regular expression (RE2)",
   },
-  count: { type: "boolean", alias: "c", description: "How many lines each file has" },
-  "files-with-matches": { type: "boolean", alias: "l", description: "Only which files have some" },
+  count: {
+    type: "boolean",
+    alias: "c",
+    description: "Print the number of matching lines per file",
+  },
+  "files-with-matches": {
+    type: "boolean",
+    alias: "l",
+    description: "Print only the names of files with matches",
+  },
   "line-number": { type: "boolean", alias: "n", description: "Print the number of each line" },
   "time-format": TIME_FORMAT_ARG,
   "timestamp-field": TIME_FIELD_ARG,
@@ -75,8 +83,9 @@ export const SEARCH_ARGS: ArgsDef = {
 export const STORE_ARGS: ArgsDef = {
   store: {
     type: "string",
-    description: "Bucket to read without a server",
-    valueHint: "file:///path",
+    description:
+      "Read a bucket without a server: a path, file:///path, s3://bucket?region=…, s3://bucket?endpoint=URL, gs://bucket or azure://container",
+    valueHint: "BUCKET",
   },
   "config.file": {
     type: "string",
@@ -101,7 +110,7 @@ export const OUTPUT_ARG: ArgsDef[string] = {
   alias: "o",
   options: ["default", "raw", "jsonl"],
   default: "default",
-  description: "Form of the answer",
+  description: "Output format",
 };
 
 export const LINE_ARGS: ArgsDef = {
@@ -109,13 +118,13 @@ export const LINE_ARGS: ArgsDef = {
     ...OUTPUT_ARG,
     options: ["default", "raw", "jsonl", "lines", "github", "pretty"],
     description:
-      "Form of the answer; lines is as grep prints them, github marks them in GitHub Actions, pretty lays out JSON and logfmt",
+      "Output format; lines is as grep prints them, github marks them in GitHub Actions, pretty lays out JSON and logfmt",
   },
   "output-timestamp-format": {
     type: "enum",
     options: Object.keys(TIMESTAMP_FORMATS),
     default: "rfc3339",
-    description: "Form of the times that are printed",
+    description: "Format of printed timestamps",
   },
   "no-labels": { type: "boolean", description: "Leave labels out" },
   "exclude-label": {
@@ -140,11 +149,11 @@ export const LINE_ARGS: ArgsDef = {
   },
   pager: {
     type: "boolean",
-    description: "On a terminal more than a screen goes through $PAGER; --no-pager for none",
+    description: "Page long output with $PAGER on a terminal; --no-pager disables it",
   },
   "colored-output": {
     type: "boolean",
-    description: "On a terminal a colour for each set of labels",
+    description: "Colour each label set on a terminal",
   },
   ...GLOBAL_ARGS,
 };

@@ -25,7 +25,7 @@ import { isMetric } from "./user-query.ts";
 export const command = defineCommand({
   meta: {
     name: "query",
-    description: `Ask a server, a bucket or files
+    description: `Query a server, a bucket or files
 
 Examples:
   lokits query 'connection refused' /var/log/shop/*.log
@@ -44,7 +44,7 @@ Examples:
 export const instantCommand = defineCommand({
   meta: {
     name: "instant-query",
-    description: `Ask a metric query once, now or at --now
+    description: `Evaluate a metric query at a single point in time
 
 Examples:
   lokits instant-query 'sum by (app) (rate({cluster="a"}[5m]))'`,

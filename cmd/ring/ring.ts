@@ -32,15 +32,15 @@ const args: ArgsDef = {
     description: "The cluster's secret; default: $LOKITS_CLUSTER_AUTH_SECRET",
     valueHint: "FILE",
   },
-  json: { type: "boolean", description: "Print it as JSON, tokens and all" },
+  json: { type: "boolean", description: "Print JSON, including tokens" },
 };
 
 export const command = defineCommand({
   meta: {
     name: "ring",
-    description: `Show who shares the work of a cluster, of lokits or of Loki
+    description: `List the members of a lokits or Loki cluster
 
-It asks one member of memberlist for all that it knows, and joins nothing.
+It reads the gossip state from one member without joining the cluster.
 
 Examples:
   lokits ring --join loki-memberlist

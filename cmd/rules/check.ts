@@ -23,7 +23,7 @@ const lintArgs: ArgsDef = { ...checkArgs, interval: INTERVAL_ARG };
 export const checkCommand: CommandDef = defineCommand({
   meta: {
     name: "rules check",
-    description: `Say what a ruler would refuse, with file, line and column
+    description: `Report what a ruler would reject, with file, line and column
 
 Examples:
   lokits rules check rules/

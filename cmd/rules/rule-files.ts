@@ -29,7 +29,7 @@ export const INTERVAL_ARG = {
   type: "string",
   valueHint: "DURATION",
   default: "1m",
-  description: "Of groups that name none",
+  description: "Evaluation interval of groups that set none",
 } as const;
 
 /** A ruler passes over it, and a sync would delete its groups. */

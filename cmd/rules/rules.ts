@@ -25,11 +25,11 @@ Examples:
   lokits rules sync rules/
 
 Tools:
-  rules check     Say what a ruler would refuse
+  rules check     Report what a ruler would reject
   rules lint      Also find likely mistakes
   rules test      Run unit tests: lines in, alerts out
   rules diff      Compare files with a server's rules
-  rules sync      Give a server the rules of files
+  rules sync      Upload rule files to a server
   rules backfill  Evaluate recording rules over the past`,
   },
   args: {},

@@ -53,7 +53,7 @@ Examples:
 export const syncCommand: CommandDef = defineCommand({
   meta: {
     name: "rules sync",
-    description: `Make a server's namespaces what the files are: shop.yaml is the namespace shop
+    description: `Synchronise a server's rules with files: shop.yaml is the namespace shop
 
 Examples:
   lokits rules sync rules/ --org-id shop

@@ -30,12 +30,12 @@ const args: ArgsDef = {
   limit: {
     type: "string",
     valueHint: "N",
-    description: "Lines of the past to begin with",
+    description: "Number of earlier lines to print first",
     default: "30",
   },
   since: {
     type: "string",
-    description: "How far back these may lie",
+    description: "Maximum age of those lines",
     default: "1h",
     valueHint: "DURATION",
   },

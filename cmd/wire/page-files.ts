@@ -9,7 +9,7 @@ export function pageOf(config: Config, journal: Journal): PageSource {
   const load = () => {
     files ??= loadFiles().catch((error) => {
       // Logs are taken and queries answered without it.
-      journal.log("error", "the page could not be made", { err: error });
+      journal.log("error", "the web UI could not be built", { err: error });
       return {};
     });
     return files;

@@ -64,7 +64,7 @@ export class QueueSegments {
       {
         record: ({ bytes }) => void records.push(decodeRecord(bytes)),
         damage: (damage) =>
-          this.#journal.log("warn", "a part of the queue is damaged and passed over", {
+          this.#journal.log("warn", "a part of the queue is damaged and was skipped", {
             name,
             ...damage,
           }),

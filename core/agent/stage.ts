@@ -59,7 +59,7 @@ export function guarded(
       return step(entry);
     } catch (error) {
       if (!isTold)
-        journal.log("warn", "a stage fails on a line, which goes on without it", {
+        journal.log("warn", "a stage failed on a line and was skipped", {
           stage,
           error: String(error),
         });

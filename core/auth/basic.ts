@@ -65,7 +65,7 @@ export class Passwords {
     const hash = (user ?? (await this.#standIn(name)))?.passwordHash;
     if (hash === undefined) return undefined;
     if (this.#atWork.waiting >= WAITING_MAX) {
-      throw new Unavailable(`sign-in is busy: ${WAITING_MAX} passwords wait to be checked`);
+      throw new Unavailable(`authentication is busy: ${WAITING_MAX} passwords wait to be checked`);
     }
     const right = await this.#atWork.through(() => this.#check.verify(password, hash));
     if (!right || user === undefined) return undefined;

@@ -92,7 +92,7 @@ export async function lastTerm(parts: LeaseParts, number: number): Promise<Term 
     const key = keyOf(number);
     // The store says since when it stands; by that every process comes to the same answer.
     const endMs = (await writtenMs(store, key)) + unreadMs;
-    const holder = `somebody whose lease cannot be read (${key}: ${error.message})`;
+    const holder = `an unknown holder whose lease cannot be read (${key}: ${error.message})`;
     if (clock.nowMs() < endMs) return { number, holder, atMs: 0, endMs };
     journal.log("warn", "took over a lease that cannot be read and did not change", {
       key,

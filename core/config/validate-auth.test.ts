@@ -44,8 +44,8 @@ for (const text of [
 }
 
 const refused: [string, RegExp][] = [
-  ["auth: {realm: x}", /lets nobody in/],
-  ["auth: {users: []}", /lets nobody in/],
+  ["auth: {realm: x}", /accepts no credentials/],
+  ["auth: {users: []}", /accepts no credentials/],
   [
     "auth: {users: [{name: a, password_hash: hunter2, read: [t]}]}",
     /users\[0\].password_hash is no bcrypt/,
@@ -84,7 +84,7 @@ const refused: [string, RegExp][] = [
   ["server: {tls_min_version: VersionTLS11}", /is "VersionTLS11", want VersionTLS12 or/],
   ["server: {tls_cipher_suites: TLS_RSA_WITH_RC4_128_SHA}", /has "TLS_RSA_WITH_RC4_128_SHA"/],
   ["server: {admin_routes: closed}", /admin_routes is "closed", want loopback, signed-in, open/],
-  ["server: {admin_routes: signed-in}", /nobody who could sign in/],
+  ["server: {admin_routes: signed-in}", /defines no credentials/],
   ["server: {trusted_proxies: [proxy]}", /trusted_proxies has "proxy"/],
   ["server: {http_tls_config: {cert_file: c}}", /has no key_file/],
   ["server: {http_tls_config: {cert: c, cert_file: c, key: k}}", /has cert and cert_file/],

@@ -39,7 +39,7 @@ export function authProblems(config: Config): string[] {
   const isUsed = !config.isDefaultBelow("auth");
   if (isUsed && !signsIn(config)) {
     problems.push(
-      "auth lets nobody in: it needs users, tokens, jwt with an issuer or a key, certificates or client_certificate",
+      "auth accepts no credentials: it needs users, tokens, jwt with an issuer or a key, certificates or client_certificate",
     );
   }
   return problems;
@@ -163,7 +163,8 @@ function jwtProblems(config: Config): string[] {
   }
   const given = KEY_SOURCES.filter((key) => text(key) !== "");
   if (given.length > 1) problems.push(`jwt has ${given.join(" and ")}, want one of them`);
-  if (text("issuer") === "") problems.push("jwt.issuer is empty: anybody's tokens would do");
+  if (text("issuer") === "")
+    problems.push("jwt.issuer is empty: tokens of any issuer would be accepted");
   if (config.list("auth.jwt.audience").length === 0) {
     problems.push("jwt.audience is empty: tokens made for other programs would do");
   }
@@ -198,7 +199,7 @@ function listenerProblems(config: Config): string[] {
     problems.push(`server.admin_routes is ${quote(mode)}, want ${MODES.join(", ")}`);
   }
   if (mode === "signed-in" && !signsIn(config)) {
-    problems.push("server.admin_routes is signed-in, but auth has nobody who could sign in");
+    problems.push("server.admin_routes is signed-in, but auth defines no credentials");
   }
   for (const text of config.list("server.trusted_proxies")) {
     if (parseNetwork(text) !== undefined) continue;
@@ -235,7 +236,7 @@ function tlsProblems(config: Config): string[] {
   const type = text("client_auth_type");
   if (!CLIENT_AUTH_TYPES.includes(type)) {
     problems.push(
-      `${CLIENT_AUTH} is ${quote(type)}, want NoClientCert, VerifyClientCertIfGiven or RequireAndVerifyClientCert: a certificate that nobody verifies is of no use here`,
+      `${CLIENT_AUTH} is ${quote(type)}, want NoClientCert, VerifyClientCertIfGiven or RequireAndVerifyClientCert: unverified certificates are not supported`,
     );
   }
   if (VERIFYING.includes(type) && (!cert || !authority)) {

@@ -189,7 +189,7 @@ export class GossipMember {
         break;
       }
       case "refused":
-        journal.log("warn", "memberlist message not believed", { why: effect.why });
+        journal.log("warn", "memberlist message rejected", { why: effect.why });
         break;
     }
   }

@@ -63,7 +63,7 @@ export function adminRoutes({ admin, metrics, clock }: Services, settings: HttpS
   return [
     route(["GET"], "/ready", ready, {
       ...PAGE,
-      summary: "Whether requests may come.",
+      summary: "Readiness check.",
       answers: { 200: textAnswer("Yes.", "ready"), 503: textAnswer("No, and why.") },
     }),
     gzipped(
@@ -72,7 +72,7 @@ export function adminRoutes({ admin, metrics, clock }: Services, settings: HttpS
         ...PAGE,
         summary: "Metrics for Prometheus.",
         answers: {
-          200: textAnswer("Text format 0.0.4; OpenMetrics 1.0.0 for who asks for it first."),
+          200: textAnswer("Text format 0.0.4; OpenMetrics 1.0.0 if the client prefers it."),
         },
       }),
       ["text/plain", "application/openmetrics-text"],
@@ -85,7 +85,7 @@ export function adminRoutes({ admin, metrics, clock }: Services, settings: HttpS
     }),
     route(["GET"], "/services", services, {
       ...PAGE,
-      summary: "Parts of the process and how they are.",
+      summary: "The state of each component.",
       answers: { 200: textAnswer("A line each.", "querier => Running") },
     }),
     route(

@@ -17,7 +17,7 @@ import {
   textAnswer,
 } from "./route-docs.ts";
 
-const LINE = parameter("line", "The text of the line, where a moment has several.");
+const LINE = parameter("line", "The text of the line, if several have this timestamp.");
 const LINE_HASH = parameter(
   "line_hash",
   "Instead of `line`: the 32-bit FNV-1 of its UTF-8, in hexadecimal. With it a link can name a line.",

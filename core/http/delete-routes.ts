@@ -18,7 +18,7 @@ const PARAMETERS: readonly ParameterDoc[] = [
   parameter("query", "What is deleted: a selector and line filters. For POST and PUT."),
   parameter("start", "Unix seconds or RFC 3339. For POST and PUT."),
   parameter("end", "Likewise.", { otherwise: "now" }),
-  parameter("max_interval", "Longest piece that the request is cut into."),
+  parameter("max_interval", "Longest time range of each part of the request."),
   parameter("request_id", "The request to cancel. For DELETE."),
   parameter("force", "`true`: cancel what has begun.", { type: "boolean", otherwise: "false" }),
 ];

@@ -7,10 +7,14 @@ import { JSON_TYPE, jsonResponse } from "./responses.ts";
 import { type Call, type Route, route } from "./route.ts";
 import { parameter, RANGE, READING, REFUSED, TIME, textAnswer } from "./route-docs.ts";
 
-const ANALYZE = parameter("analyze", "`true`: run the query and tell what it touched.", {
-  type: "boolean",
-  otherwise: "false",
-});
+const ANALYZE = parameter(
+  "analyze",
+  "`true`: run the query and report measurements of that execution.",
+  {
+    type: "boolean",
+    otherwise: "false",
+  },
+);
 const FORMAT = parameter("format", "`json`, or text for people.", { otherwise: "text" });
 
 export function explainRoutes(context: AskContext): Route[] {

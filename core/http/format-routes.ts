@@ -27,7 +27,7 @@ export function formatRoutes(door: BodyDoor): Route[] {
       group: "Reading",
       access: "page",
       tenants: "none",
-      summary: "A query laid out for people.",
+      summary: "Formats a query.",
       parameters: [QUERY],
       answers: {
         200: jsonAnswer("The query.", '{"status":"success","data":"{app=\\"x\\"}"}'),

@@ -71,7 +71,7 @@ export function indexRoutes(context: AskContext): Route[] {
     route(both, "/loki/api/v1/index/stats", stats, {
       newline: false,
       ...CONTENTS,
-      summary: "How much there is of a selection, from the index.",
+      summary: "Index statistics for a selector.",
       parameters: [SELECTOR, ...BOUNDS, STRICT],
       answers: { 200: jsonAnswer("Sums.", '{"streams":1,"chunks":2,"bytes":3000,"entries":4}') },
     }),

@@ -11,7 +11,10 @@ const SHUTDOWN: readonly ParameterDoc[] = [
     type: "boolean",
     otherwise: "true",
   }),
-  parameter("delete_ring_tokens", "Give the tokens back.", { type: "boolean", otherwise: "false" }),
+  parameter("delete_ring_tokens", "Release the ring tokens.", {
+    type: "boolean",
+    otherwise: "false",
+  }),
   parameter("terminate", "End the process.", { type: "boolean", otherwise: "true" }),
 ];
 
@@ -59,7 +62,7 @@ export function ingesterRoutes(ingester: IngesterAdmin, door: BodyDoor): Route[]
       summary: "Writes everything in memory to the store, and answers when it is there.",
       answers: {
         204: { text: "Done." },
-        202: textAnswer("It takes longer than ten seconds: how far it is. It goes on."),
+        202: textAnswer("Still running after ten seconds; the body shows progress."),
       },
     }),
     route(["GET", "POST"], "/ingester/shutdown", shutdown, {
@@ -71,7 +74,7 @@ export function ingesterRoutes(ingester: IngesterAdmin, door: BodyDoor): Route[]
     }),
     route(["POST"], "/ingester/flush_shutdown", flushShutdown, {
       ...OPERATING,
-      summary: "Stops the ingester after a flush; the process goes on.",
+      summary: "Flushes and stops the ingester; the process keeps running.",
       answers: { 204: { text: "Stopped." }, 503: textAnswer("It is stopping already.") },
       deprecated: "use /ingester/shutdown",
     }),

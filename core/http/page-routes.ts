@@ -65,7 +65,7 @@ export function pageRoutes(page: PageSource): Route[] {
         anyMethod: true,
         ...OPEN,
         ours: true,
-        summary: "The page to read logs with, for browsers.",
+        summary: "The web UI.",
         answers: {
           200: { text: "The page.", type: "text/html" },
           404: textAnswer("The request does not accept `text/html`."),
@@ -77,8 +77,8 @@ export function pageRoutes(page: PageSource): Route[] {
       route(["GET"], "/page/:name", file, {
         ...OPEN,
         ours: true,
-        summary: "A file of the page.",
-        parameters: [parameter("name", "As the page names it.", { required: true })],
+        summary: "A static file of the web UI.",
+        parameters: [parameter("name", "The file name.", { required: true })],
         answers: {
           200: { text: "The file.", type: "text/javascript" },
           404: textAnswer("There is no such file."),

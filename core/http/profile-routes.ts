@@ -126,7 +126,7 @@ export function profileRoutes(profiler: Profiler, services: Services): Route[] {
   return [
     route(["GET"], "/debug/pprof/", index, {
       ...OPERATING,
-      summary: "Profiles of this process that there are.",
+      summary: "Lists the available profiles.",
       answers: { 200: { text: "A page.", type: "text/html" } },
     }),
     route(["GET"], "/debug/pprof/:name", named, {
@@ -136,8 +136,8 @@ export function profileRoutes(profiler: Profiler, services: Services): Route[] {
       answers: {
         200: { text: "The profile, gzip of protobuf.", type: "application/octet-stream" },
         400: textAnswer("It would take too long."),
-        404: textAnswer("Nobody knows this profile."),
-        500: textAnswer("Somebody else is taking one."),
+        404: textAnswer("Unknown profile."),
+        500: textAnswer("Another profile is in progress."),
         501: textAnswer("Only Go has this profile."),
       },
     }),
@@ -151,7 +151,7 @@ export function profileRoutes(profiler: Profiler, services: Services): Route[] {
         ),
       {
         ...OPERATING,
-        summary: "A profile of what waits, which this runtime has none of.",
+        summary: "Wall-clock profile; not supported.",
         answers: { 501: textAnswer("What there is instead.") },
       },
     ),

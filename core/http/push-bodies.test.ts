@@ -467,7 +467,7 @@ test("more pushes than may wait at once are refused with 503, and taken again la
   const third = await push({ body });
   assert.deepEqual(
     [third.status, third.text],
-    [503, "too many pushes under way: 2, limit 2 (distributor.max_inflight_pushes)\n"],
+    [503, "too many pushes in flight: 2, limit 2 (distributor.max_inflight_pushes)\n"],
   );
   go();
   for (const { status } of await Promise.all(first)) assert.equal(status, 204);
@@ -487,7 +487,7 @@ test("the bytes of pushes under way are bounded: packed, unpacked, and of unknow
   const first = [push({ body }), push({ body })];
   await new Promise((resolve) => setTimeout(resolve, 0));
   const refused = new RegExp(
-    `^pushes under way hold too much: ${2 * body.length} bytes and \\d+ more, limit ${max} \\(distributor.max_inflight_push_bytes\\)`,
+    `^pushes in flight use too much memory: ${2 * body.length} bytes and \\d+ more, limit ${max} \\(distributor.max_inflight_push_bytes\\)`,
   );
   const piece = new ReadableStream<Uint8Array>({
     start: (controller) => {
@@ -504,7 +504,7 @@ test("the bytes of pushes under way are bounded: packed, unpacked, and of unknow
   }
   // Packed it would fit, but not unpacked.
   const bomb = await push({ body: packed, encoding: "gzip" });
-  assert.deepEqual([bomb.status, /hold too much/.test(bomb.text)], [503, true]);
+  assert.deepEqual([bomb.status, /use too much memory/.test(bomb.text)], [503, true]);
   go();
   for (const { status } of await Promise.all(first)) assert.equal(status, 204);
   for (let round = 0; round < 5; round++) assert.equal((await push({ body })).status, 204);

@@ -27,7 +27,7 @@ export class PushGate {
     if (this.#pushes >= pushesMax) {
       throw this.#refusal(
         "max_inflight_pushes",
-        `too many pushes under way: ${this.#pushes}, limit ${pushesMax}`,
+        `too many pushes in flight: ${this.#pushes}, limit ${pushesMax}`,
       );
     }
     this.#pushes++;
@@ -52,7 +52,7 @@ export class PushGate {
     if (this.#bytes + bytes > bytesMax) {
       throw this.#refusal(
         "max_inflight_push_bytes",
-        `pushes under way hold too much: ${this.#bytes} bytes and ${bytes} more, limit ${bytesMax}`,
+        `pushes in flight use too much memory: ${this.#bytes} bytes and ${bytes} more, limit ${bytesMax}`,
       );
     }
     this.#bytes += bytes;

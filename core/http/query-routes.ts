@@ -32,7 +32,10 @@ import {
 import { RunningQueries, runningRoutes } from "./running-queries.ts";
 import { isStrict, refuseWarnings, warningHeaders } from "./warnings.ts";
 
-const CURSOR = parameter("cursor", "`true` asks for one; one goes on where it was given.");
+const CURSOR = parameter(
+  "cursor",
+  "`true` requests a cursor; pass the returned cursor to get the next page.",
+);
 const STREAM = parameter("stream", "`true`: lines as JSON lines, as they are found.", {
   type: "boolean",
   otherwise: "false",
@@ -126,7 +129,7 @@ export function queryRoutes(context: AskContext, log: QueryLog = SILENT_LOG): Ro
     route(both, "/loki/api/v1/query_range", range, {
       newline: false,
       ...READING,
-      summary: "A query over a time: lines, or numbers at each step.",
+      summary: "Range query: lines, or metric values at each step.",
       parameters: [...RANGE, STRICT, CURSOR, STREAM, ...AROUND],
       answers: {
         200: jsonAnswer(
@@ -139,7 +142,7 @@ export function queryRoutes(context: AskContext, log: QueryLog = SILENT_LOG): Ro
     route(both, "/loki/api/v1/query", instant, {
       newline: false,
       ...READING,
-      summary: "A query at a moment.",
+      summary: "Instant query.",
       parameters: [QUERY, TIME, LIMIT, DIRECTION, STRICT],
       answers: {
         200: jsonAnswer(
@@ -152,7 +155,7 @@ export function queryRoutes(context: AskContext, log: QueryLog = SILENT_LOG): Ro
     route(both, "/api/prom/query", legacy, {
       newline: false,
       ...LEGACY,
-      summary: "Lines of a time.",
+      summary: "Log query over a time range.",
       parameters: [...RANGE, REGEXP, STRICT],
       answers: {
         200: jsonAnswer("Streams with label texts.", '{"streams":[],"stats":{}}'),

@@ -68,21 +68,20 @@ export function retentionRoutes({
     route(["GET"], "/loki/api/v1/retention", retention, {
       ...DELETING,
       ours: true,
-      summary:
-        "How long lines are kept, what would go, and bytes in the store. It changes nothing.",
+      summary: "Retention settings, a preview of deletions, and the size of the store. Read-only.",
       parameters: [
         parameter(
           "preview",
           "A duration, `0s` or `24h`: tell what a pass would remove so much later.",
         ),
-        parameter("sizes", "`true`: list the store to weigh it.", {
+        parameter("sizes", "`true`: list the store to measure its size.", {
           type: "boolean",
           otherwise: "false",
         }),
       ],
       answers: {
         200: jsonAnswer(
-          "A period of 0 is for ever. `waiting` are changes that need `retention_confirm`. `preview` adds `would_go` and `if_confirmed`: chunks, lines and bytes, also by stream and day. Where there are tenants, `store_bytes` and `free_bytes` are for who administers all.",
+          "A period of 0 is for ever. `waiting` are changes that need `retention_confirm`. `preview` adds `would_go` and `if_confirmed`: chunks, lines and bytes, also by stream and day. Where there are tenants, `store_bytes` and `free_bytes` need admin permission for all tenants.",
           '{"enabled":true,"period_seconds":2592000,"streams":[],"retention_size":0,"waiting":[],"sizes":{"tenant_bytes":5100,"store_bytes":9000,"free_bytes":8000000}}',
         ),
         400: textAnswer("`preview` is no duration."),

@@ -46,7 +46,7 @@ const SINCE = parameter("since", "How long before `end` it begins, `1h`.", {
   otherwise: "1h",
 });
 export const BOUNDS: readonly ParameterDoc[] = [START, END, SINCE];
-export const TIME = parameter("time", `The moment: ${MOMENT}.`, { otherwise: "now" });
+export const TIME = parameter("time", `Timestamp: ${MOMENT}.`, { otherwise: "now" });
 export const LIMIT = parameter("limit", "Most lines in the answer.", {
   type: "integer",
   otherwise: "100",
@@ -59,7 +59,7 @@ export const STEP = parameter("step", "Between two points: seconds or a duration
   otherwise: "1/250 of the time asked for",
 });
 export const INTERVAL = parameter("interval", "Least time between two lines.", { otherwise: "0" });
-export const STRICT = parameter("strict", "`true`: an answer that lacks something is an error.", {
+export const STRICT = parameter("strict", "`true`: an incomplete result is an error.", {
   type: "boolean",
   otherwise: "false",
 });
@@ -82,6 +82,6 @@ export function textAnswer(text: string, example?: string): AnswerDoc {
 
 /** What a query may be refused with. */
 export const REFUSED: RouteDoc["answers"] = {
-  400: textAnswer("A parameter, the query or a limit refuses it, and why."),
-  504: textAnswer("`query_timeout` is over."),
+  400: textAnswer("Invalid parameter or query, or a limit was exceeded."),
+  504: textAnswer("`query_timeout` was exceeded."),
 };

@@ -13,7 +13,7 @@ const GROUPS = {
 const CHANGED = {
   ...GROUPS,
   202: { text: "The change is stored.", type: "application/json" },
-  500: { text: "The folder of rules is not to be written.", type: "text/plain" },
+  500: { text: "The rule directory is read-only.", type: "text/plain" },
 };
 
 const STATE = {
@@ -26,7 +26,7 @@ const STATE = {
 export const RULE_DOCS = {
   rules: {
     ...READING,
-    summary: "The rules at work, with their health and their alerts.",
+    summary: "Active rules, with their health and alerts.",
     parameters: [
       { name: "type", type: "string", text: "Only this kind of rule.", among: ["alert", "record"] },
       { name: "file[]", type: "list", text: "Only these namespaces." },

@@ -61,7 +61,7 @@ export class RunningQueries {
   }
 }
 
-const ID = parameter("id", "As the list has it.", { required: true });
+const ID = parameter("id", "The query's ID from the list.", { required: true });
 
 export function runningRoutes(
   queries: RunningQueries,
@@ -96,7 +96,7 @@ export function runningRoutes(
   return [
     route(["GET"], "/lokits/api/v1/queries", list, {
       ...about,
-      summary: "Queries that are being answered, the oldest first.",
+      summary: "Running queries, oldest first.",
       answers: {
         200: jsonAnswer(
           "Those of the tenants.",
@@ -106,9 +106,12 @@ export function runningRoutes(
     }),
     route(["DELETE"], "/lokits/api/v1/queries/:id", cancel, {
       ...about,
-      summary: "Ends a query; who asked it gets status 499.",
+      summary: "Cancels a query; its client gets status 499.",
       parameters: [ID],
-      answers: { 204: { text: "It has been told." }, 404: textAnswer("There is no such query.") },
+      answers: {
+        204: { text: "Cancellation was requested." },
+        404: textAnswer("There is no such query."),
+      },
     }),
   ];
 }

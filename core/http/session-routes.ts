@@ -80,7 +80,7 @@ export function sessionRoutes(
       ...PAGE,
       group: "Reading",
       ours: true,
-      summary: "Who asks, for which tenants, and what this server has switched on.",
+      summary: "The caller's identity and tenants, and the server's enabled features.",
       answers: {
         200: jsonAnswer(
           "`tenants.wanted` is whether requests must name one, `several` whether a query may name more, `*` stands for all of them; `parts` have the setting that switches each on.",

@@ -11,7 +11,7 @@ import { type Call, type Route, route } from "./route.ts";
 import { BOUNDS, CONTENTS, jsonAnswer, parameter, QUERY } from "./route-docs.ts";
 import { warningHeaders } from "./warnings.ts";
 
-const TARGET_BYTES = parameter("targetBytesPerShard", "What a shard may weigh, `600MB`.", {
+const TARGET_BYTES = parameter("targetBytesPerShard", "Target size of a shard, such as `600MB`.", {
   otherwise: "600MB",
 });
 
@@ -41,7 +41,7 @@ export function shardsRoutes(context: AskContext): Route[] {
     route(["GET", "POST"], "/loki/api/v1/index/shards", shards, {
       newline: false,
       ...CONTENTS,
-      summary: "Ranges of fingerprints that weigh at most so much.",
+      summary: "Fingerprint ranges of a target size.",
       parameters: [QUERY, ...BOUNDS, TARGET_BYTES],
       answers: {
         200: jsonAnswer(

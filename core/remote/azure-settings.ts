@@ -126,7 +126,7 @@ function identityOf(
   if (options.use_service_principal) {
     const { tenant_id: tenantId, client_id: clientId, client_secret: clientSecret } = options;
     if (!tenantId || !clientId || !clientSecret)
-      throw new BadRequest("use_service_principal wants tenant_id, client_id and client_secret");
+      throw new BadRequest("use_service_principal needs tenant_id, client_id and client_secret");
     return { kind: "principal", authority, tenantId, clientId, clientSecret };
   }
   if (options.use_managed_identity || options.user_assigned_id) {
@@ -134,6 +134,6 @@ function identityOf(
   }
   if (options.use_default_credentials) return { kind: "default", authority };
   throw new BadRequest(
-    "the object store azure has nobody to ask as: set account_key, connection_string, use_managed_identity, use_federated_token or use_service_principal",
+    "the object store azure has no credentials: set account_key, connection_string, use_managed_identity, use_federated_token or use_service_principal",
   );
 }

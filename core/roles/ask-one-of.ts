@@ -42,7 +42,7 @@ export async function askOneOf<P, T>(
     ]);
   };
   try {
-    if (peers.length === 0) throw new Unavailable("nobody is there to be asked");
+    if (peers.length === 0) throw new Unavailable("no peer is available");
     void (async () => {
       while (next < peers.length && !over.signal.aborted) await askNext();
     })();

@@ -1,4 +1,4 @@
-/** `/metrics` as OpenMetrics 1.0.0, for who asks for it first. */
+/** `/metrics` as OpenMetrics 1.0.0, if the client prefers it. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { appOf } from "../../fixtures/http/asking.ts";

@@ -166,7 +166,7 @@ async function openFile(path: string, journal: Journal): Promise<SqliteDeleteReq
     }
     if (!(error instanceof Corrupt)) throw error;
     const aside = `${path}.damaged-${clock.nowMs()}`;
-    journal.log("error", "delete requests are read from the bucket anew", {
+    journal.log("error", "reloading delete requests from the bucket", {
       err: error.message,
       aside,
     });

@@ -12,7 +12,7 @@ export async function configReader(
 ): Promise<((path: string) => Promise<string>) | undefined> {
   if (!flags.on("remote-schema")) return undefined;
   if (place.config === undefined)
-    throw new UsageError("--remote-schema wants --config.file; --store alone finds its schema");
+    throw new UsageError("--remote-schema needs --config.file; --store alone finds its schema");
   const schema = await remoteSchema(flags, place);
   return async (path) => replaceSchemaConfig(await readFile(path, "utf8"), schema);
 }

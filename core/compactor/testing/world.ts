@@ -1,4 +1,4 @@
-/** A bucket in memory with lines in it, a clock that tests move, and what a test wants to know of both. */
+/** A bucket in memory with lines in it, a clock that tests move, and what a test needs to know of both. */
 
 import { crc32c } from "../../bytes/crc32c.ts";
 import { ByteWriter } from "../../bytes/writer.ts";

@@ -57,7 +57,7 @@ export const ROOT: readonly Row[] = [
     "2",
     "compatibility",
     {
-      ours: "whose defaults keys have that nobody sets: Loki 2.9.1's (`2`) or 3.x's (`3`), with which lines get a service name and a level and patterns are found, as Logs Drilldown wants them. In a cluster with Loki, name its release, such as `3.5`: ingesters then hash samples as that release does",
+      ours: "which Loki's defaults apply: 2.9.1's (`2`) or 3.x's (`3`), which add the service names, levels and patterns that Logs Drilldown needs. In a cluster with Loki, name its release, such as `3.5`: ingesters then hash samples as that release does",
     },
   ],
   ["http_prefix", "string", "", "http.prefix"],

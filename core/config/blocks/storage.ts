@@ -71,7 +71,7 @@ export const STORAGE: readonly Row[] = [
     "32MB",
     "store.chunk-cache-bytes",
     {
-      ours: "chunks that stay in memory, packed, for the next query; the default gives way to a 16th of the memory, and is 8MB on a local disk",
+      ours: "size of the cache of compressed chunks. Unless set, at most 1/16 of the memory limit, and 8MB on a local disk",
     },
   ],
   [

@@ -47,7 +47,7 @@ export class Outlets {
       if (alertTargets.length === 0)
         journal.log(
           "warn",
-          "an alert fires and nobody is told: set ruler.alertmanager_url or ruler.webhook_url",
+          "an alert is firing but no receiver is configured: set ruler.alertmanager_url or ruler.webhook_url",
           { user: tenant },
         );
     }

@@ -97,7 +97,7 @@ function readTest(yaml: YamlFields, node: YamlNode, intervalMs: number): RuleTes
   const checks = lists.flatMap((list) =>
     yaml.list(given[list], "checks").map((each) => readCheck(yaml, each, LISTS[list])),
   );
-  if (checks.length === 0) yaml.note(node, `a test wants one of ${lists.join(", ")}`);
+  if (checks.length === 0) yaml.note(node, `a test needs one of ${lists.join(", ")}`);
   return {
     name: yaml.text(given.name) || `the test at line ${node.line}`,
     intervalMs,

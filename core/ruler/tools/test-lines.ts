@@ -21,7 +21,7 @@ export function readLines(
   const lines: GivenLine[] = [];
   for (const stream of yaml.list(streams, "streams")) {
     const given = yaml.fields(stream, "stream", ["labels", "lines"]);
-    if (given.labels === undefined) yaml.note(stream, `a stream wants labels: '{app="shop"}'`);
+    if (given.labels === undefined) yaml.note(stream, `a stream needs labels: '{app="shop"}'`);
     const labels = yaml.parsed(given.labels, parseLabels) ?? [];
     for (const node of yaml.list(given.lines, "lines")) {
       const fields = yaml.fields(node, "line", ["line", "at", "counts", "metadata"]);

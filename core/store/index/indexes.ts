@@ -205,7 +205,7 @@ function lagText({ ms, why }: Lag): string {
 }
 
 const UNSIZED =
-  "what lies under an index of boltdb-shipper is not counted, for that has no sizes; compact migrate --index tsdb adds them";
+  "boltdb-shipper periods are not counted, because that index has no sizes; compact migrate --index tsdb adds them";
 
 function wholeDays({ fromMs, throughMs }: IndexWindow): IndexWindow {
   return {

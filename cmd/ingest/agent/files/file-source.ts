@@ -205,7 +205,7 @@ export class FileSource implements Source {
 
   #begin(name: string, targets: readonly FileTarget[]): void {
     try {
-      if (isPackedName(name)) throw new NotText("it is packed", true);
+      if (isPackedName(name)) throw new NotText("it is compressed", true);
       const file = this.#tails.begin(name, targets)?.file;
       if (this.#matches.files.size > this.#openMax) file?.close();
       else file?.open();

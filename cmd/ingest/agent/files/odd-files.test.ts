@@ -46,8 +46,8 @@ test("what is no text is passed over and told once", () =>
     await agent.stop();
     assert.deepEqual(server.of(), ["l1"]);
     assert.deepEqual(agent.log.map((line) => /"error":"(.*)"/.exec(line)?.[1]).sort(), [
+      "it is compressed, and decompression is not enabled",
       "it is no text",
-      "it is packed, and decompression is not enabled",
     ]);
   }));
 

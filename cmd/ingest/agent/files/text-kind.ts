@@ -26,7 +26,7 @@ export function isPackedName(path: string): boolean {
 /** The name of the encoding, "" for UTF-8. Throws NotText. */
 export function textEncodingOf(head: Uint8Array, wanted: string): string {
   const packing = packingOf(head);
-  if (packing !== undefined) throw new NotText(`it is packed (${packing})`, true);
+  if (packing !== undefined) throw new NotText(`it is compressed (${packing})`, true);
   const { encoding } = encodingOf(head);
   if (encoding !== "utf-8") return encoding;
   if (wanted !== "") return /^utf-?8$/i.test(wanted) ? "" : wanted.toLowerCase();
