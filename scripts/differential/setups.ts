@@ -308,7 +308,9 @@ async function indexedBucket(testbed: Testbed): Promise<string> {
 /** As a server leaves it after three flushes, without delete requests. */
 async function flushedBucket(testbed: Testbed): Promise<{ bucket: string; configFile: string }> {
   const bucket = testbed.folder();
-  const { url, stop, configFile } = await testbed.serve(bucket);
+  // A delete request is processed only once the replaced chunks are swept.
+  const settings = { compactor: { retention_delete_delay: "0s" } };
+  const { url, stop, configFile } = await testbed.serve(bucket, settings);
   for (const third of [0, 1, 2]) {
     await push(url, timeSlice(testbed.data.streams, third / 3, (third + 1) / 3));
     await flush(url);
