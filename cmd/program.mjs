@@ -20,29 +20,27 @@ const NEEDS_ALL = /^(--store|--config\.file|--help|-h$)/;
 export const BUN_FLAGS = ["--no-env-file", `--config=${join(root, "bunfig.toml")}`];
 
 /**
- * How a server's engine collects garbage; it takes this from the environment alone, before the program runs. By itself it lets a
+ * How a server's engine compiles and collects garbage; it takes this from the environment alone, before the program runs. By itself it lets a
  * heap grow to four times what is in use, and a collection that the program asks for stops it (adapters/bun/garbage.ts).
  */
 export const SERVER_ENGINE = {
   // A collection at 1.4 times what is in use: on machines of 16 GB and more, and on smaller ones.
   BUN_JSC_heapGrowthMaxIncrease: "0.4",
   BUN_JSC_smallHeapGrowthFactor: "1.4",
-  // Of old objects too, when less than a fifth of the heap is left for young ones. Later, each would stop the program for longer.
-  BUN_JSC_minEdenToOldGenerationRatio: "0.2",
   // The engine's own timers count buffers that were released long ago, and would have all collected every two seconds.
   BUN_JSC_percentCPUPerMBForFullTimer: "0.00001",
   BUN_JSC_percentCPUPerMBForEdenTimer: "0.00002",
   // None below 32 MiB: threads hold little and go through much.
   BUN_JSC_largeHeapSize: "33554432",
-  // The part of the time in which the program goes on meanwhile.
-  BUN_JSC_minimumMutatorUtilization: "0.5",
-  BUN_JSC_maximumMutatorUtilization: "0.9",
   // Milliseconds between the collections that Bun adds. Each second, they double the pauses of a busy server.
   BUN_GC_TIMER_INTERVAL: "10000",
   // Seconds without growth after which Bun collects all. Its own 10 are one look, at a busy heap that has just been collected too.
   BUN_IDLE_GC_SECONDS: "30,110,480",
-  // Milliseconds after which the system has free pages back.
-  MIMALLOC_PURGE_DELAY: "25",
+  // Less speculative compiling: the compiler threads take about 40 % less CPU time during ingest.
+  BUN_JSC_useLoopUnrolling: "0",
+  BUN_JSC_thresholdForFTLOptimizeAfterWarmUp: "500000",
+  BUN_JSC_globalInliningPlanBudgetForDFG: "400",
+  BUN_JSC_globalInliningPlanBudgetForFTL: "1500",
 };
 
 /** The program's file: the bundle, unless a source has changed since it was made. A package has no sources. */
