@@ -36,7 +36,9 @@ export async function request(
     // Node says "fetch failed", and why in the cause.
     const told = error instanceof TypeError && error.cause instanceof Error ? error.cause : error;
     const { code, message } = told as { code?: unknown; message?: string };
-    throw new RemoteFailure(typeof code === "string" ? code : "NoAnswer", NO_ANSWER, message);
+    // Not every runtime names the host that it could not reach.
+    const text = message?.includes(url.hostname) ? message : `${url.host}: ${message}`;
+    throw new RemoteFailure(typeof code === "string" ? code : "NoAnswer", NO_ANSWER, text);
   }
 }
 

@@ -1,4 +1,4 @@
-/** One timer for the deadlines of all requests in flight: a timer for each costs about as much as sending it. */
+/** Deadlines of requests in flight. Each has its own timer: an edge worker cannot share one between requests. */
 import type { Clock } from "../ports/clock.ts";
 
 export interface Deadline {
@@ -9,49 +9,30 @@ export interface Deadline {
 
 export class Deadlines {
   readonly clock: Clock;
-  readonly #pending = new Set<Deadline>();
-  #timer: AbortController | undefined;
-  #wakeMs = Infinity;
+  readonly #timers = new Map<Deadline, AbortController>();
 
   constructor(clock: Clock) {
     this.clock = clock;
   }
 
   add(deadline: Deadline): void {
-    this.#pending.add(deadline);
-    const dueMs = deadline.dueMs();
-    if (dueMs < this.#wakeMs) this.#schedule(dueMs);
+    const timer = new AbortController();
+    this.#timers.set(deadline, timer);
+    void this.#wait(deadline, timer.signal);
   }
 
   remove(deadline: Deadline): void {
-    // An idle timer would keep the process alive.
-    if (this.#pending.delete(deadline) && this.#pending.size === 0) this.#schedule(Infinity);
-  }
-
-  #schedule(wakeMs: number): void {
     // Without a reason the runtime would build an exception.
-    this.#timer?.abort(null);
-    this.#wakeMs = wakeMs;
-    if (wakeMs === Infinity) return;
-    this.#timer = new AbortController();
-    const { signal } = this.#timer;
-    void this.clock.sleep(wakeMs - this.clock.ticksMs(), signal).then(() => {
-      if (!signal.aborted) this.#wake();
-    });
+    this.#timers.get(deadline)?.abort(null);
+    this.#timers.delete(deadline);
   }
 
-  #wake(): void {
-    const nowMs = this.clock.ticksMs();
-    let nextMs = Infinity;
-    for (const deadline of this.#pending) {
-      const dueMs = deadline.dueMs();
-      if (dueMs > nowMs) {
-        nextMs = Math.min(nextMs, dueMs);
-      } else {
-        this.#pending.delete(deadline);
-        deadline.expire();
-      }
-    }
-    this.#schedule(nextMs);
+  async #wait(deadline: Deadline, removed: AbortSignal): Promise<void> {
+    do {
+      await this.clock.sleep(deadline.dueMs() - this.clock.ticksMs(), removed);
+      if (removed.aborted) return;
+    } while (deadline.dueMs() > this.clock.ticksMs());
+    this.#timers.delete(deadline);
+    deadline.expire();
   }
 }

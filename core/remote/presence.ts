@@ -4,6 +4,7 @@
  * call in a second finds out whether it is back, and the others hear what that one found.
  */
 
+import { deferred } from "../concurrency/deferred.ts";
 import { Away } from "../model/errors.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Deadlines } from "./deadlines.ts";
@@ -61,7 +62,7 @@ export class Presence {
     const isProbe = this.#away !== undefined;
     const startMs = this.#clock.ticksMs();
     const stop = new AbortController();
-    const { promise, resolve, reject } = Promise.withResolvers<T>();
+    const { promise, resolve, reject } = deferred<T>();
     let deadline = {
       dueMs: () => Math.max(startMs, this.#heardMs) + (isProbe ? GLANCE_MS : AWAY_MS),
       expire: () => {

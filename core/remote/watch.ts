@@ -1,4 +1,5 @@
 /** Ends a request whose server has gone silent, or that lasts longer than it may. */
+import { deferred } from "../concurrency/deferred.ts";
 import type { Deadlines } from "./deadlines.ts";
 import { NO_ANSWER, RemoteFailure } from "./failure.ts";
 
@@ -29,7 +30,7 @@ export async function watch<T>(
   const startMs = clock.ticksMs();
   let heardMs = startMs;
   const controller = new AbortController();
-  const { promise, resolve, reject } = Promise.withResolvers<T>();
+  const { promise, resolve, reject } = deferred<T>();
   const fail = (reason: unknown) => {
     reject(reason);
     controller.abort(reason);

@@ -58,7 +58,9 @@ export function clusterPatterns({
             request,
             asTenant(tenant, { signal }),
           );
-          return (await Array.fromAsync(messages)).flatMap((message) => readSums(message, step));
+          const batches = [];
+          for await (const message of messages) batches.push(readSums(message, step));
+          return batches.flat();
         }),
       ]);
       return mergePatterns(sums.flat(), step);

@@ -31,7 +31,9 @@ export async function isUploadedCopy(folder: ObjectStore, key: string): Promise<
 }
 
 export async function expireCopies(folder: ObjectStore, clock: Clock): Promise<void> {
-  for (const listed of await Array.fromAsync(folder.list(RECEIPTS))) {
+  const receipts = [];
+  for await (const listed of folder.list(RECEIPTS)) receipts.push(listed);
+  for (const listed of receipts) {
     const key = listed.key.slice(RECEIPTS.length);
     const receipt = await readReceipt(folder, key);
     if (receipt && receipt.uploadedMs + SEEN_MS > clock.nowMs()) continue;
