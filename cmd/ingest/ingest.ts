@@ -190,6 +190,8 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
   } finally {
     free();
   }
+  // A read that waits on an idle pipe would keep the process alive.
+  if (signal.aborted) process.stdin.destroy();
   progress.done();
   if (!fromJson && !flags.given("timestamp-field"))
     guessedTimeRemarks(texts, zoneOf(flags).name, { isZoneGiven: flags.given("timezone") }).forEach(
