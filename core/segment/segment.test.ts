@@ -210,7 +210,7 @@ test("garbage under a valid checksum fails with nothing but Corrupt", async () =
       failures++;
     }
   }
-  assert.ok(failures > 20);
+  assert.ok(failures > rounds(20));
 });
 
 test("Golomb codes round-trip at every width and order", () => {

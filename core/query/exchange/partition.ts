@@ -37,7 +37,7 @@ export async function groupByStream(
   const table = new StreamTable();
   const add = (input: SourceSpan) => {
     const span = orderSpan(input, window);
-    if (span !== undefined) table.get(input.stream).spans.push(clipSpan(span, bounds)[0]!);
+    if (span !== undefined) table.get(input.stream).spans.push(...clipSpan(span, bounds));
   };
   for (let at = 0; at < spans.length; at += SPANS_PER_STEP) {
     spans.slice(at, at + SPANS_PER_STEP).forEach(add);
