@@ -15,7 +15,12 @@ import type { Layer, Value } from "./value.ts";
 const PREFIX = "LOKITS_";
 
 /** Variables with another reader: of this program's other commands, and of its tests. */
-const OTHERS: ReadonlySet<string> = new Set(["LOKITS_DEBUG", "LOKITS_BINARY", "LOKITS_LAUNCHER"]);
+const OTHERS: ReadonlySet<string> = new Set([
+  "LOKITS_DEBUG",
+  "LOKITS_BINARY",
+  "LOKITS_LAUNCHER",
+  "LOKITS_THREAD_START_BYTES",
+]);
 
 /** What Kubernetes puts into every container when a service is called lokits, or lokits-something. */
 const KUBERNETES = /_(SERVICE_(HOST|PORT(_\w+)?)|PORT(_\d+_(TCP|UDP)(_(PROTO|PORT|ADDR))?)?)$/;

@@ -114,6 +114,8 @@ export class Testbed {
     const child = spawn(command!, [...args, "serve", "-config.file=config.yaml"], {
       cwd,
       stdio: ["ignore", "ignore", "pipe"],
+      // The datasets are too small to start worker threads by themselves.
+      env: { ...process.env, LOKITS_THREAD_START_BYTES: "0" },
     });
     this.#children.push(child);
     let log = "";

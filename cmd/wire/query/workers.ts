@@ -13,6 +13,12 @@ import { memoryLimit } from "../memory.ts";
 /** Fewer bytes of lines than this are read sooner than a thread is told of them. */
 const HERE_BYTES = 1 << 20;
 
+/**
+ * A new thread compiles the engine again, which takes about as long as scanning this much. So threads
+ * start with the first larger query, or when two queries scan at once.
+ */
+const THREAD_START_BYTES = 32 << 20;
+
 /** A thread takes some tens of megabytes for itself: with less memory than this there are none. */
 const THREADS_BYTES_MIN = 500 << 20;
 
@@ -40,11 +46,22 @@ export function queryWorkers(tools: TaskTools): TaskWorkers {
       })
     : undefined;
   if (threads === undefined || threads.width === 1) return { width: 1, run: here };
+  const startBytes = Number(process.env["LOKITS_THREAD_START_BYTES"] ?? THREAD_START_BYTES);
+  const bytesByQuery = new WeakMap<AbortSignal, number>();
+  const runningHere: AbortSignal[] = [];
+  let areStarted = false;
   return {
     width: threads.width,
-    run: (task, signal) => {
+    run: (task, signal = never) => {
       if (task.lineBytes < HERE_BYTES) return here(task, signal);
-      return threads.run(task, signal);
+      const bytes = (bytesByQuery.get(signal) ?? 0) + task.lineBytes;
+      bytesByQuery.set(signal, bytes);
+      // The scan of a file has made this choice already.
+      areStarted ||=
+        task.kind === "text" || bytes > startBytes || runningHere.some((other) => other !== signal);
+      if (areStarted) return threads.run(task, signal);
+      runningHere.push(signal);
+      return here(task, signal).finally(() => runningHere.pop());
     },
   };
 }
