@@ -18,7 +18,7 @@ function given(diskFullThreshold: number): Promise<Machine> {
   return new Machine({}, 1, { wal, chunkTargetSize: 1 << 20 }, CAPACITY).boot();
 }
 
-/** Lets time pass, and gives the runtime its turns: some compress on threads of their own. */
+/** Advances simulated time in steps, and yields to the event loop after each. */
 async function pass({ clock }: Machine, ms: number): Promise<void> {
   for (let part = 0; part < PARTS; part++) {
     await clock.advance(ms / PARTS);
