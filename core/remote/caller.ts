@@ -6,7 +6,6 @@
 import { Semaphore } from "../concurrency/semaphore.ts";
 import { Corrupt, Unavailable } from "../model/errors.ts";
 import type { Clock, Random } from "../ports/clock.ts";
-import { Deadlines } from "./deadlines.ts";
 import { cureOf, DAMAGED, NO_ANSWER, NO_CREDENTIALS, RemoteFailure } from "./failure.ts";
 import { Pace } from "./pace.ts";
 import { Presence } from "./presence.ts";
@@ -55,7 +54,6 @@ export class Caller {
   readonly #observe: ObserveRequest;
   readonly #semaphore: Semaphore;
   readonly #presence: Presence;
-  readonly #deadlines: Deadlines;
   readonly pace: Pace;
 
   constructor({ clock, random, policy, observe }: CallerOptions) {
@@ -64,8 +62,7 @@ export class Caller {
     this.#policy = policy;
     this.#observe = observe ?? (() => {});
     this.#semaphore = new Semaphore(policy.requestsMax);
-    this.#deadlines = new Deadlines(clock);
-    this.#presence = new Presence(this.#deadlines);
+    this.#presence = new Presence(clock);
     this.pace = new Pace(clock);
   }
 
@@ -146,7 +143,7 @@ export class Caller {
         };
         return request({ number, signal, progress: heard });
       };
-      const result = await watch(this.#deadlines, patience, attempt, signal);
+      const result = await watch(this.#clock, patience, attempt, signal);
       this.#presence.heard();
       observe(200);
       return result;

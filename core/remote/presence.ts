@@ -7,7 +7,7 @@
 import { deferred } from "../concurrency/deferred.ts";
 import { Away } from "../model/errors.ts";
 import type { Clock } from "../ports/clock.ts";
-import type { Deadlines } from "./deadlines.ts";
+import { setDeadline } from "./deadline.ts";
 
 /** Without a sign for so long a service is away. S3 answers within a tenth of a second. */
 const AWAY_MS = 5000;
@@ -20,7 +20,6 @@ const GLANCE_MS = 500;
 
 export class Presence {
   readonly #clock: Clock;
-  readonly #deadlines: Deadlines;
   #heardMs = Number.NEGATIVE_INFINITY;
   /** Tries that failed since the last sign of life. */
   #failures = 0;
@@ -29,9 +28,8 @@ export class Presence {
   #probedMs = Number.NEGATIVE_INFINITY;
   #probing: Promise<unknown> = Promise.resolve();
 
-  constructor(deadlines: Deadlines) {
-    this.#clock = deadlines.clock;
-    this.#deadlines = deadlines;
+  constructor(clock: Clock) {
+    this.#clock = clock;
   }
 
   /** A sign of life: bytes, or an answer that is no failure of the service's. */
@@ -63,20 +61,21 @@ export class Presence {
     const startMs = this.#clock.ticksMs();
     const stop = new AbortController();
     const { promise, resolve, reject } = deferred<T>();
-    let deadline = {
+    let cancelDeadline = setDeadline(this.#clock, {
       dueMs: () => Math.max(startMs, this.#heardMs) + (isProbe ? GLANCE_MS : AWAY_MS),
       expire: () => {
         reject(this.#gone("Timeout"));
         // A probe that nobody waits for any more may still bring good news.
         const stopMs = this.#clock.ticksMs() + (isProbe ? AWAY_MS : 0);
-        deadline = { dueMs: () => stopMs, expire: () => stop.abort(this.#away) };
-        this.#deadlines.add(deadline);
+        cancelDeadline = setDeadline(this.#clock, {
+          dueMs: () => stopMs,
+          expire: () => stop.abort(this.#away),
+        });
       },
-    };
-    this.#deadlines.add(deadline);
+    });
     void call(signal ? AbortSignal.any([signal, stop.signal]) : stop.signal)
       .then(resolve, reject)
-      .then(() => this.#deadlines.remove(deadline));
+      .then(() => cancelDeadline());
     if (isProbe) {
       this.#probedMs = nowMs;
       this.#probing = promise.catch(() => undefined);

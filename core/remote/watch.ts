@@ -1,6 +1,7 @@
 /** Ends a request whose server has gone silent, or that lasts longer than it may. */
 import { deferred } from "../concurrency/deferred.ts";
-import type { Deadlines } from "./deadlines.ts";
+import type { Clock } from "../ports/clock.ts";
+import { setDeadline } from "./deadline.ts";
 import { NO_ANSWER, RemoteFailure } from "./failure.ts";
 
 export interface Patience {
@@ -20,13 +21,12 @@ export interface Watched {
  * the request does not heed its signal.
  */
 export async function watch<T>(
-  deadlines: Deadlines,
+  clock: Clock,
   { silenceMs, totalMs }: Patience,
   request: (watched: Watched) => Promise<T>,
   signal?: AbortSignal,
 ): Promise<T> {
   signal?.throwIfAborted();
-  const { clock } = deadlines;
   const startMs = clock.ticksMs();
   let heardMs = startMs;
   const controller = new AbortController();
@@ -47,12 +47,12 @@ export async function watch<T>(
     },
   };
   signal?.addEventListener("abort", stop);
-  deadlines.add(deadline);
+  const cancelDeadline = setDeadline(clock, deadline);
   try {
     request({ signal: controller.signal, progress }).then(resolve, reject);
     return await promise;
   } finally {
-    deadlines.remove(deadline);
+    cancelDeadline();
     signal?.removeEventListener("abort", stop);
   }
 }
