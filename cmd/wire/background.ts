@@ -1,24 +1,16 @@
 /** Threads for work that no query waits for. They start on first use. */
-import { basename } from "node:path";
-import { mainFile, Threads } from "../../adapters/bun/threads.ts";
+import { Threads } from "../../adapters/bun/threads.ts";
 import type { Encoding } from "../../core/ports/codecs.ts";
 import type { BuiltSegment } from "../../core/segment/builder.ts";
 import { type SegmentBuild, startInlineBuild } from "../../core/store/segments/build.ts";
 import type { BackgroundTask } from "../background-thread.ts";
-import { programState } from "../common/program-state.ts";
-import { memoryLimit } from "./memory.ts";
 import { runtime } from "./runtime.ts";
+import { canStartThreads } from "./thread-support.ts";
 
-/** A thread needs some tens of megabytes for itself. */
-const MIN_MEMORY_BYTES = 500 << 20;
 /** A smaller segment is built before a thread has started. */
 const INLINE_BUILD_KB = 256;
 
-/** A thread runs the program's own file, which tests and users of the library do not have. */
-const HAS_THREADS =
-  programState.isProgram &&
-  /^lokits(\.[jt]s|\.exe)?$/.test(basename(mainFile())) &&
-  memoryLimit() >= MIN_MEMORY_BYTES;
+const HAS_THREADS = canStartThreads();
 
 // Builds outrank query threads: queries over uncovered chunks would otherwise starve them.
 const builder = new Threads<BackgroundTask, unknown>({ role: "background", width: 1, niceness: 8 });
