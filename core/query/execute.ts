@@ -2,7 +2,6 @@
 import { compareText } from "../bytes/text.ts";
 import { Pacer } from "../concurrency/pacer.ts";
 import type { Expr } from "../logql/syntax/ast.ts";
-import { Bug } from "../model/errors.ts";
 import type { Labels } from "../model/labels.ts";
 import type { Limits } from "../model/limits.ts";
 import type { QueryResult, ResultEntry } from "../model/result.ts";
@@ -10,12 +9,10 @@ import { LogQuery } from "./operators/log-query.ts";
 import { lineMemory } from "./operators/ordered-rows.ts";
 import { LeafRun } from "./operators/range/leaf.ts";
 import { limitedLeaves } from "./operators/range/series-limit.ts";
-import { constantSeries, evaluateNode, type LeafSeries } from "./operators/vector/evaluate-node.ts";
-import { matrixOf, type ResultParts, vectorOf } from "./operators/vector/result.ts";
+import { fromLeaves } from "./operators/vector/result.ts";
 import type { QueryParams } from "./plan/params.ts";
 import { planMetricScan } from "./plan/physical.ts";
 import { type LogPlan, type MetricPlan, makePlan, type Plan } from "./plan/plan.ts";
-import { stepTimeMs } from "./plan/steps.ts";
 import { spansPieces } from "./plan/time-splits.ts";
 import { Budget } from "./runtime/budget.ts";
 import type { QueryContext } from "./runtime/context.ts";
@@ -65,29 +62,12 @@ async function runMetrics(
   limits: Limits,
   context: QueryContext,
 ): Promise<QueryResult> {
-  const { root, steps, instant } = plan;
+  const { steps } = plan;
   const budget = new Budget(limits.maxQueryMemoryBytes, context.memory);
-  const parts = { budget, context, pacer: new Pacer(context.clock, context.signal) };
-  if (root.kind === "constant") {
-    if (instant) return { kind: "scalar", timeMs: stepTimeMs(steps, 0), value: root.value };
-    return await matrixOf(plan, constantSeries(root.value, steps.count), parts);
-  }
   const leaves = context.partialSeries ? plan.leaves : limitedLeaves(plan);
   const runs = leaves.map((leaf) => new LeafRun(leaf, steps, (bytes) => budget.hold(bytes)));
   for (const scan of plan.scans)
     await context.scanner.aggregate(planMetricScan({ scan, leaves, steps }), runs, context);
-  return await fromLeaves(plan, runs, parts);
-}
-
-/** Runs the vector operators over the finished range aggregations. */
-export async function fromLeaves(
-  plan: MetricPlan,
-  leaves: readonly LeafSeries[],
-  parts: ResultParts,
-): Promise<QueryResult> {
-  const { root, steps, instant } = plan;
-  if (root.kind === "constant") throw new Bug("a number has no leaves");
-  const { budget, pacer } = parts;
-  const series = evaluateNode(root, { leaves, stepCount: steps.count, instant, budget, pacer });
-  return await (instant ? vectorOf(plan, series, parts) : matrixOf(plan, series, parts));
+  const pacer = new Pacer(context.clock, context.signal);
+  return await fromLeaves(plan, runs, { budget, context, pacer });
 }

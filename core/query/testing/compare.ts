@@ -10,7 +10,7 @@ import type { QueryResult } from "../../model/result.ts";
 import { newScanStats } from "../../model/stats.ts";
 import { Random } from "../../sim/random.ts";
 import { evaluate } from "../execute.ts";
-import { MatchError } from "../operators/vector/match-error.ts";
+import { MatchError } from "../operators/vector/binary.ts";
 import type { QueryParams } from "../plan/params.ts";
 import { stepsOf } from "../plan/steps.ts";
 import { isClose } from "./close.ts";

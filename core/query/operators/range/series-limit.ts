@@ -7,8 +7,7 @@ import { LimitExceeded } from "../../../model/errors.ts";
 import type { Labels } from "../../../model/labels.ts";
 import type { MetricPlan } from "../../plan/plan.ts";
 import type { Leaf } from "../../plan/scans.ts";
-import { groupLabels } from "../vector/grouping.ts";
-import { isFolding } from "../vector/vector.ts";
+import { groupLabels, isFolding } from "../vector/aggregate.ts";
 
 export function tooManySeries(allowed: number): LimitExceeded {
   return new LimitExceeded(

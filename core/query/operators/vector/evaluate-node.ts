@@ -1,106 +1,83 @@
-/** Runs the tree of a metric plan: each node's series from those of the nodes below it. */
-
-import type { Pacer } from "../../../concurrency/pacer.ts";
+/** Evaluates the operator tree of a metric plan. */
 import { byName, printLabels } from "../../../labels/labels.ts";
-import type { AggregateNode, MatchNode, SetNode, VectorNode } from "../../plan/nodes.ts";
-import type { Budget } from "../../runtime/budget.ts";
+import type { Labels } from "../../../model/labels.ts";
+import type { AggregateNode, Node } from "../../plan/nodes.ts";
 import type { LeafRun } from "../range/leaf.ts";
-import { absentSeries } from "./absent.ts";
+import { aggregate } from "./aggregate.ts";
+import { applyScalar, joinVectors } from "./binary.ts";
 import { replaceLabels } from "./label-replace.ts";
-import { failingTogether } from "./legs.ts";
-import { matchSeries } from "./matching.ts";
-import { Points, type Series, type SeriesBatches } from "./series.ts";
-import { combineSets } from "./sets.ts";
-import { sortSeries } from "./sort.ts";
-import { topSeries } from "./topk.ts";
-import { aggregate } from "./vector.ts";
-import { withScalar } from "./with-scalar.ts";
+import { sortSeries, topSeries } from "./ranking.ts";
+import { mapSeries, Points, type SeriesBatches, type VectorContext } from "./series.ts";
 
-/** The series of a range aggregation: of samples that were collected here, or known from elsewhere. */
+/** The series of a range aggregation, computed here or by other queriers. */
 export type LeafSeries = Pick<LeafRun, "series">;
 
-export interface Evaluation {
+interface Evaluation extends VectorContext {
   readonly leaves: readonly LeafSeries[];
-  readonly stepCount: number;
   readonly instant: boolean;
-  readonly budget: Budget;
-  readonly pacer: Pacer;
 }
 
-export function evaluateNode(node: VectorNode, evaluation: Evaluation): SeriesBatches {
-  const { stepCount } = evaluation;
-  const inner = (below: VectorNode) => evaluateNode(below, evaluation);
-  const legs = ({ left, right }: MatchNode | SetNode) =>
-    failingTogether({ left: inner(left), right: inner(right) });
+export function evaluateNode(node: Node, context: Evaluation): SeriesBatches {
+  const evaluate = (input: Node) => evaluateNode(input, context);
   switch (node.kind) {
     case "leaf":
-      return evaluation.leaves[node.leaf]!.series(evaluation.pacer);
+      return context.leaves[node.leaf]!.series(context.pacer);
     case "absent":
-      return absentSeries(
-        node.labels,
-        evaluation.leaves[node.leaf]!.series(evaluation.pacer),
-        stepCount,
-      );
-    case "aggregate":
-      return aggregateNode(node, inner(node.inner), evaluation);
-    case "scalar":
-      return withScalar(node, inner(node.inner));
-    case "match":
-      return matchSeries(node, legs(node), evaluation);
-    case "set":
-      return combineSets(node, legs(node), evaluation);
-    case "label-replace":
-      return replaceLabels(node, inner(node.inner), evaluation);
+      return fillSteps(node.labels, 1, context, evaluate({ kind: "leaf", leaf: node.leaf }));
     case "vector":
-      return constantSeries(node.value, stepCount);
+    case "constant":
+      return fillSteps([], node.value, context);
+    case "aggregate":
+      return evaluateAggregate(node, context);
+    case "scalar":
+      return applyScalar(node, evaluate(node.inner));
+    case "match":
+    case "set":
+      return joinVectors(node, evaluate(node.left), evaluate(node.right), context);
+    case "label-replace":
+      return replaceLabels(node, evaluate(node.inner), context);
     case "variants":
-      return variantSeries(node.variants.map(inner));
+      return labelVariants(node.variants.map(evaluate));
   }
 }
 
-function aggregateNode(
-  { op, parameter = 0, grouping }: AggregateNode,
-  inner: SeriesBatches,
-  evaluation: Evaluation,
-): SeriesBatches {
-  switch (op) {
-    case "topk":
-    case "approx_topk":
-      return topSeries({ size: parameter, best: "largest", grouping }, inner, evaluation);
-    case "bottomk":
-      return topSeries({ size: parameter, best: "smallest", grouping }, inner, evaluation);
-    case "sort":
-    case "sort_desc":
-      // The series of a range answer are put in the order of their labels, so sorting has no effect.
-      if (!evaluation.instant) return inner;
-      return sortSeries(op === "sort" ? "ascending" : "descending", inner, evaluation);
-    default:
-      return aggregate(op, grouping, inner, evaluation);
-  }
+function evaluateAggregate(node: AggregateNode, context: Evaluation): SeriesBatches {
+  const { op, grouping, inner } = node;
+  let input = evaluateNode(inner, context);
+  if (op === "topk" || op === "approx_topk" || op === "bottomk")
+    return topSeries(node, input, context);
+  // The series of a range query are returned in label order, so sorting has no effect.
+  if (op === "sort" || op === "sort_desc")
+    return context.instant ? sortSeries(node, input, context) : input;
+  // Above a leaf, two series may have equal labels. They count once.
+  if (op.endsWith("count_distinct") && inner.kind !== "leaf")
+    input = aggregate("max", undefined, input, context);
+  return aggregate(op, grouping, input, context);
 }
 
-/** `vector(s)`: s at every step, without labels. */
-export async function* constantSeries(
+/** One series with the value at every step at which `except` has no sample. */
+async function* fillSteps(
+  labels: Labels,
   value: number,
-  stepCount: number,
-): AsyncGenerator<readonly Series[]> {
+  { stepCount }: VectorContext,
+  except?: SeriesBatches,
+): SeriesBatches {
+  const excluded = new Uint8Array(stepCount);
+  for await (const batch of except ?? [])
+    for (const { steps } of batch) for (const step of steps) excluded[step] = 1;
   const points = new Points();
-  for (let step = 0; step < stepCount; step++) points.add(step, value);
-  yield [points.take([])];
-}
-
-async function* variantSeries(
-  variants: readonly SeriesBatches[],
-): AsyncGenerator<readonly Series[]> {
-  for (const [index, variant] of variants.entries()) {
-    for await (const batch of variant) {
-      yield batch.map((series) => {
-        const others = series.labels.filter(([name]) => name !== VARIANT);
-        const labels = [...others, [VARIANT, `${index}`] as const].sort(byName);
-        return { ...series, labels, key: printLabels(labels) };
-      });
-    }
-  }
+  for (let step = 0; step < stepCount; step++) if (excluded[step] === 0) points.add(step, value);
+  if (points.count > 0) yield [points.take(labels)];
 }
 
 const VARIANT = "__variant__";
+
+async function* labelVariants(variants: readonly SeriesBatches[]): SeriesBatches {
+  for (const [index, variant] of variants.entries()) {
+    yield* mapSeries(variant, (series) => {
+      const others = series.labels.filter(([name]) => name !== VARIANT);
+      const labels = [...others, [VARIANT, `${index}`] as const].sort(byName);
+      return { ...series, labels, key: printLabels(labels) };
+    });
+  }
+}

@@ -1,9 +1,8 @@
-/** The answer of a metric query, put together of the series of the plan's root. */
+/** Builds the result of a metric query from its finished range aggregations. */
 import { compareText } from "../../../bytes/text.ts";
 import type { Pacer } from "../../../concurrency/pacer.ts";
 import { compareLabels } from "../../../labels/labels.ts";
-import type { Labels } from "../../../model/labels.ts";
-import type { MatrixResult, MatrixSeries, VectorResult } from "../../../model/result.ts";
+import type { MatrixSeries, QueryResult } from "../../../model/result.ts";
 import { addWarning } from "../../../model/stats.ts";
 import type { MetricPlan } from "../../plan/plan.ts";
 import { stepTimeMs } from "../../plan/steps.ts";
@@ -11,97 +10,83 @@ import type { Budget } from "../../runtime/budget.ts";
 import type { QueryContext } from "../../runtime/context.ts";
 import { tooManySeries } from "../range/series-limit.ts";
 import { sortInTurns } from "../sort-in-turns.ts";
-import { type Series, type SeriesBatches, seriesBytes } from "./series.ts";
+import type { LeafSeries } from "./evaluate-node.ts";
+import { evaluateNode } from "./evaluate-node.ts";
+import { type Series, seriesBytes } from "./series.ts";
 
-export interface ResultParts {
+interface ResultOptions {
   readonly budget: Budget;
   readonly context: Pick<QueryContext, "partialSeries" | "stats">;
   readonly pacer: Pacer;
 }
 
-/** Series by labels. Those of equal labels become one, in which times may repeat. */
-export async function matrixOf(
+export async function fromLeaves(
   plan: MetricPlan,
-  root: SeriesBatches,
-  { budget, context, pacer }: ResultParts,
-): Promise<MatrixResult> {
-  const byKey = new Map<string, Series[]>();
-  for await (const batch of root) {
+  leaves: readonly LeafSeries[],
+  { budget, context, pacer }: ResultOptions,
+): Promise<QueryResult> {
+  const { root, steps, instant, order } = plan;
+  const times = Array.from({ length: steps.count }, (_, step) => stepTimeMs(steps, step));
+  const timeMs = times[0]!;
+  if (instant && root.kind === "constant") return { kind: "scalar", timeMs, value: root.value };
+
+  // A matrix merges series with equal labels. A vector lists each.
+  const groups = new Map<string | Series, Series[]>();
+  const batches = evaluateNode(root, { leaves, stepCount: steps.count, instant, budget, pacer });
+  for await (const batch of batches) {
     for (const series of batch) {
       if (series.steps.length === 0) continue;
-      const same = byKey.get(series.key);
-      if (same === undefined && isOverSeries(byKey.size + 1, plan.seriesMax, context)) continue;
+      const key = instant ? series : series.key;
+      const group = groups.get(key);
+      if (group === undefined && isOverSeries(groups.size + 1, plan.seriesMax, context)) continue;
       budget.hold(seriesBytes(series));
-      if (same !== undefined) same.push(series);
-      else byKey.set(series.key, [series]);
+      if (group === undefined) groups.set(key, [series]);
+      else group.push(series);
     }
   }
-  const times = Array.from({ length: plan.steps.count }, (_, step) => stepTimeMs(plan.steps, step));
-  const all: { key: string; series: MatrixSeries }[] = [];
-  for (const [key, same] of byKey) {
-    all.push({ key, series: joined(same, times) });
-    const turn = pacer.step();
-    if (turn !== undefined) await turn;
+  const sorted = await sortInTurns([...groups.values()], ORDERS[order], pacer);
+  if (instant) {
+    const samples = sorted
+      .flat()
+      .map((it) => ({ labels: it.labels, timeMs, value: it.values[0]! }));
+    return { kind: "vector", samples };
   }
-  const sorted = await sortInTurns(
-    all,
-    plan.order === "text"
-      ? (a, b) => compareText(a.key, b.key)
-      : (a, b) => compareLabels(a.series.labels, b.series.labels),
-    pacer,
-  );
-  return { kind: "matrix", series: sorted.map(({ series }) => series) };
+  const series: MatrixSeries[] = [];
+  for (const group of sorted) {
+    series.push(mergePoints(group, times));
+    const pause = pacer.step();
+    if (pause !== undefined) await pause;
+  }
+  return { kind: "matrix", series };
 }
 
-function joined(same: readonly Series[], times: readonly number[]): MatrixSeries {
-  const [{ labels, steps, values }] = same as readonly [Series, ...Series[]];
-  if (same.length === 1) {
-    const series = { labels, times: [] as number[], values: [] as number[] };
-    for (let index = 0; index < steps.length; index++) {
-      series.times.push(times[steps[index]!]!);
-      series.values.push(values[index]!);
-    }
-    return series;
-  }
-  const points = same
-    .flatMap((series) =>
-      Array.from(series.steps, (step, index) => ({ step, value: series.values[index]! })),
-    )
-    .sort((a, b) => a.step - b.step);
-  return {
-    labels,
-    times: points.map(({ step }) => times[step]!),
-    values: points.map(({ value }) => value),
-  };
-}
+const ORDERS: Record<MetricPlan["order"], (a: Series[], b: Series[]) => number> = {
+  labels: (a, b) => compareLabels(a[0]!.labels, b[0]!.labels),
+  text: (a, b) => compareText(a[0]!.key, b[0]!.key),
+  evaluation: () => 0,
+};
 
-/** The samples of the only step. Equal labels may come twice. */
-export async function vectorOf(
-  plan: MetricPlan,
-  root: SeriesBatches,
-  { budget, context, pacer }: ResultParts,
-): Promise<VectorResult> {
-  const timeMs = stepTimeMs(plan.steps, 0);
-  const samples: { labels: Labels; timeMs: number; value: number }[] = [];
-  for await (const batch of root) {
-    for (const series of batch) {
-      for (const value of series.values) {
-        if (isOverSeries(samples.length + 1, plan.seriesMax, context)) continue;
-        samples.push({ labels: series.labels, timeMs, value });
-      }
-      budget.hold(seriesBytes(series));
+/** Timestamps may repeat in the result. */
+function mergePoints(group: readonly Series[], stepTimes: readonly number[]): MatrixSeries {
+  const { labels } = group[0]!;
+  const times: number[] = [];
+  const values: number[] = [];
+  for (const series of group) {
+    for (let index = 0; index < series.steps.length; index++) {
+      times.push(stepTimes[series.steps[index]!]!);
+      values.push(series.values[index]!);
     }
   }
-  if (plan.order === "evaluation") return { kind: "vector", samples };
-  const sorted = await sortInTurns(samples, (a, b) => compareLabels(a.labels, b.labels), pacer);
-  return { kind: "vector", samples: sorted };
+  if (group.length === 1) return { labels, times, values };
+  const order = [...times.keys()].sort((a, b) => times[a]! - times[b]!);
+  return { labels, times: order.map((at) => times[at]!), values: order.map((at) => values[at]!) };
 }
 
-/** Throws LimitExceeded, or tells of it where the first series are wanted all the same. */
+/** Throws LimitExceeded, or only warns if the client accepts partial results. */
 export function isOverSeries(
   count: number,
   allowed: number,
-  { partialSeries = false, stats }: Pick<ResultParts["context"], "partialSeries" | "stats">,
+  { partialSeries = false, stats }: ResultOptions["context"],
 ): boolean {
   if (allowed <= 0 || count <= allowed) return false;
   if (partialSeries) {

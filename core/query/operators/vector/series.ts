@@ -1,4 +1,4 @@
-/** Series on their way through a metric query: values at some of its steps. */
+/** The series that vector operators consume and produce. */
 
 import { grown } from "../../../bytes/copy.ts";
 import type { Pacer } from "../../../concurrency/pacer.ts";
@@ -8,20 +8,26 @@ import type { Budget } from "../../runtime/budget.ts";
 
 export interface Series {
   readonly labels: Labels;
-  /** Equal for equal labels. */
+  /** The printed labels. After `label_replace`, two series may have the same. */
   readonly key: string;
-  /** Indexes of steps, ascending; a step may come twice when `label_replace` made two series one. */
+  /** Indexes of steps, strictly ascending. */
   readonly steps: Uint32Array;
   readonly values: Float64Array;
 }
 
-/** Several at a time, so that the rest of the process gets its turn between them. */
+/** Operators stream their input where they can, and yield the event loop between batches. */
 export type SeriesBatches = AsyncIterable<readonly Series[]>;
 
-/** A batch ends at so many series, or points. Who takes it does that much work without a turn. */
-const [BATCH_SERIES, BATCH_POINTS] = [256, 1 << 14];
+export interface VectorContext {
+  readonly stepCount: number;
+  readonly budget: Budget;
+  readonly pacer: Pacer;
+}
 
-/** The series of each item, made when its batch is wanted, with a turn before that. */
+const BATCH_SERIES = 256;
+const BATCH_POINTS = 1 << 14;
+
+/** Builds each item's series only when its batch is requested. */
 export async function* inBatches<T>(
   items: Iterable<T>,
   seriesOf: (item: T) => Series | Promise<Series>,
@@ -42,24 +48,25 @@ export async function* inBatches<T>(
   if (batch.length > 0) yield batch;
 }
 
-/** Series that are there already. */
-export function batchesOf(all: Iterable<Series>, pacer: Pacer): AsyncGenerator<readonly Series[]> {
-  return inBatches(all, (series) => series, pacer);
+/** Replaces each series with any number of others. Those without points are dropped. */
+export async function* mapSeries(
+  input: SeriesBatches,
+  map: (series: Series) => Series | Series[],
+): SeriesBatches {
+  for await (const batch of input) yield batch.flatMap(map).filter(({ steps }) => steps.length > 0);
 }
 
-/** All series of the batches, which count as held from now on. */
-export async function allSeries(batches: SeriesBatches, budget: Budget): Promise<Series[]> {
+/** Materializes the input and charges it to the budget. */
+export async function collectSeries(input: SeriesBatches, budget: Budget): Promise<Series[]> {
   const all: Series[] = [];
-  for await (const batch of batches) {
-    for (const series of batch) {
-      budget.hold(seriesBytes(series));
-      all.push(series);
-    }
+  for await (const batch of input) {
+    budget.hold(batch.reduce((sum, series) => sum + seriesBytes(series), 0));
+    all.push(...batch);
   }
   return all;
 }
 
-/** Points of a series as they are found. */
+/** A reusable builder of series. */
 export class Points {
   #steps = new Uint32Array(16);
   #values = new Float64Array(16);
@@ -70,26 +77,20 @@ export class Points {
   }
 
   add(step: number, value: number): void {
-    if (this.#count === this.#steps.length) this.#grow();
+    if (this.#count === this.#steps.length) {
+      this.#steps = grown(this.#steps);
+      this.#values = grown(this.#values);
+    }
     this.#steps[this.#count] = step;
     this.#values[this.#count++] = value;
   }
 
-  /** What was added, as a series. Starts anew. */
+  /** Returns the points as a series and resets the builder. */
   take(labels: Labels, key: string = printLabels(labels)): Series {
-    const series = {
-      labels,
-      key,
-      steps: this.#steps.slice(0, this.#count),
-      values: this.#values.slice(0, this.#count),
-    };
+    const steps = this.#steps.slice(0, this.#count);
+    const values = this.#values.slice(0, this.#count);
     this.#count = 0;
-    return series;
-  }
-
-  #grow(): void {
-    this.#steps = grown(this.#steps);
-    this.#values = grown(this.#values);
+    return { labels, key, steps, values };
   }
 }
 
