@@ -37,26 +37,9 @@ export function requestOf(
   });
 }
 
-export async function messageOfRequest(request: Request): Promise<HttpRequestDraft> {
-  const { pathname, search } = new URL(request.url);
-  const body = new Uint8Array(await request.arrayBuffer());
-  return { method: request.method, url: pathname + search, headers: headersOf(request), body };
-}
-
 export async function messageOfResponse(response: Response): Promise<HttpResponseMessage> {
   const body = new Uint8Array(await response.arrayBuffer());
   return { code: response.status, headers: headersOf(response), body };
-}
-
-export function responseOf({ code, headers, body }: HttpResponseMessage): Response {
-  const sent = new Headers();
-  for (const header of headers) for (const value of header!.values) sent.append(header!.key, value);
-  // These answers have no body, and a Response takes none for them.
-  const hasBody = code !== 204 && code !== 304;
-  return new Response(hasBody ? (body as Uint8Array<ArrayBuffer>) : null, {
-    status: code,
-    headers: sent,
-  });
 }
 
 /** As Go writes their names: `X-Scope-Orgid`. */

@@ -10,11 +10,11 @@ import type { LimitsOf } from "../../../core/model/limits.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
 import type { Journal } from "../../../core/ports/journal.ts";
 import type { RpcHandlers } from "../../../core/ports/rpc.ts";
-import type { QueueLimits } from "../../../core/roles/query-queue/fair-queue.ts";
-import { QuerierWorker } from "../../../core/roles/query-queue/querier-worker.ts";
-import { QueuedQueriers } from "../../../core/roles/query-queue/queued-queriers.ts";
-import { ScheduledQueriers } from "../../../core/roles/query-queue/scheduled-queriers.ts";
+import { LocalQueue } from "../../../core/roles/query-queue/local-queue.ts";
+import { runWorker } from "../../../core/roles/query-queue/querier-worker.ts";
+import type { QueueLimits } from "../../../core/roles/query-queue/request-queue.ts";
 import { Scheduler } from "../../../core/roles/query-queue/scheduler.ts";
+import { SchedulerClient } from "../../../core/roles/query-queue/scheduler-client.ts";
 import { PeerPool } from "../../../core/rpc/peer-pool.ts";
 import type { Part } from "../../../core/service/part.ts";
 import { frontendQueue, querierQueue } from "../../../core/settings/queue-config.ts";
@@ -75,7 +75,7 @@ export async function openFrontendQueue(
     };
   }
   if (queue.kind === "frontend") {
-    const queriers = new QueuedQueriers(
+    const queriers = new LocalQueue(
       queueLimits(config, "frontend.max_outstanding_per_tenant", limits),
     );
     const missing = "number of queriers connected to query-frontend is 0";
@@ -87,7 +87,7 @@ export async function openFrontendQueue(
     config.text("frontend.address") ||
     firstAddress(config.list("frontend.instance_interface_names"));
   const port = config.number("frontend.port") || config.number("server.grpc_listen_port");
-  const queriers = new ScheduledQueriers({
+  const queriers = new SchedulerClient({
     ...{ clock, random, journal, ownAddress: joinHost(host, port) },
     addresses: schedulersOf(queue.addresses, cluster, journal),
     lookupMs:
@@ -173,18 +173,21 @@ async function startWorker(
   const ending = new AbortController();
   const client = "frontend_worker.grpc_client_config";
   const { clock, random } = runtime;
-  const worker = new QuerierWorker({
-    ...{ queue: queue.kind, clock, random, journal, fetch },
-    addresses:
-      queue.kind === "scheduler"
-        ? schedulersOf(addresses, cluster, journal)
-        : addressLookup(addresses, journal),
-    lookupMs: config.ms("frontend_worker.dns_lookup_duration"),
-    concurrency: config.number("querier.max_concurrent"),
-    id: config.text("frontend_worker.id") || hostname(),
-    queues: await poolOf(config, client, ending.signal),
-    frontends: await poolOf(config, client, ending.signal, FRONTEND_CHECK_MS),
-    sendBytesMax: config.number(`${client}.max_send_msg_size`),
-  });
-  return { done: worker.run(signal).finally(() => ending.abort()) };
+  const done = runWorker(
+    {
+      ...{ queue: queue.kind, clock, random, journal, fetch },
+      addresses:
+        queue.kind === "scheduler"
+          ? schedulersOf(addresses, cluster, journal)
+          : addressLookup(addresses, journal),
+      lookupMs: config.ms("frontend_worker.dns_lookup_duration"),
+      concurrency: config.number("querier.max_concurrent"),
+      id: config.text("frontend_worker.id") || hostname(),
+      queues: await poolOf(config, client, ending.signal),
+      frontends: await poolOf(config, client, ending.signal, FRONTEND_CHECK_MS),
+      sendBytesMax: config.number(`${client}.max_send_msg_size`),
+    },
+    signal,
+  );
+  return { done: done.finally(() => ending.abort()) };
 }

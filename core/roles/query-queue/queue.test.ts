@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { fromUtf8 } from "../../bytes/text.ts";
-import { type Fetch, type HttpResponseMessage, responseOf } from "../../frontend/http-messages.ts";
+import type { Fetch, HttpResponseMessage } from "../../frontend/http-messages.ts";
 import { QuerierApi } from "../../frontend/querier-api.ts";
 import type { Queriers } from "../../frontend/queriers.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
@@ -12,10 +12,10 @@ import { PeerPool } from "../../rpc/peer-pool.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
 import { SimRpc } from "../../sim/rpc.ts";
-import { QuerierWorker } from "./querier-worker.ts";
-import { QueuedQueriers } from "./queued-queriers.ts";
-import { ScheduledQueriers } from "./scheduled-queriers.ts";
+import { LocalQueue } from "./local-queue.ts";
+import { runWorker } from "./querier-worker.ts";
 import { Scheduler } from "./scheduler.ts";
+import { SchedulerClient } from "./scheduler-client.ts";
 
 const signal = new AbortController().signal;
 
@@ -30,12 +30,12 @@ function given(kind: "scheduler" | "frontend", { waitingMax = 100, concurrency =
   const ending = new AbortController();
   let queriers: Queriers;
   if (kind === "frontend") {
-    const queued = new QueuedQueriers(limits);
+    const queued = new LocalQueue(limits);
     net.listen("frontend", queued.handlers());
     queriers = queued;
   } else {
     net.listen("scheduler", scheduler.handlers());
-    const scheduled = new ScheduledQueriers({
+    const scheduled = new SchedulerClient({
       ...{ ...common, addresses: async () => ["scheduler"], concurrency: 5 },
       ...{ ownAddress: "frontend", schedulers: pool("frontend") },
     });
@@ -49,11 +49,13 @@ function given(kind: "scheduler" | "frontend", { waitingMax = 100, concurrency =
     const dying = new AbortController();
     const queues = pool(id);
     void queues.run(dying.signal);
-    const worker = new QuerierWorker({
-      ...{ ...common, queue: kind, addresses: async () => [kind], id, fetch, concurrency },
-      ...{ queues, frontends: pool(id), sendBytesMax: 1000 },
-    });
-    const done = worker.run(leaving.signal);
+    const done = runWorker(
+      {
+        ...{ ...common, queue: kind, addresses: async () => [kind], id, fetch, concurrency },
+        ...{ queues, frontends: pool(id), sendBytesMax: 1000 },
+      },
+      leaving.signal,
+    );
     return { stop: () => leaving.abort(), die: () => dying.abort(), done };
   };
   const ask = (url: string, tenant = "fake", when = signal) =>
@@ -84,7 +86,6 @@ for (const kind of ["scheduler", "frontend"] as const) {
       "200 team /b",
       "200 team /c",
     ]);
-    assert.equal(await responseOf((await answers[0])!).text(), "team /a?b=1");
   });
 
   test(`${kind}: who gives up stops the querier, and it goes on with others`, async () => {

@@ -1,71 +1,70 @@
-/**
- * The scheduler: frontends put queries in, queriers take them out, and answers go straight back to the frontend that
- * asked.
- */
+/** The query scheduler: frontends enqueue requests, and queriers respond directly to the frontend. */
 import { utf8 } from "../../bytes/text.ts";
 import { printGoDuration } from "../../golang/duration.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Journal } from "../../ports/journal.ts";
 import type { Meter } from "../../ports/meter.ts";
-import { RPC_CODES, RpcFailure, type RpcHandlers, type ServedCall } from "../../ports/rpc.ts";
-import { answering, ask, conversing } from "../../rpc/call.ts";
+import { RPC_CODES, RpcFailure, type RpcHandlers } from "../../ports/rpc.ts";
+import { ask, conversing } from "../../rpc/call.ts";
 import type { DraftOf, MessageOf } from "../../rpc/message.ts";
 import { FRONTEND, SCHEDULER } from "../../rpc/methods.ts";
 import type { PeerPool } from "../../rpc/peer-pool.ts";
 import {
   FRONTEND_SAYS,
   type FRONTEND_TO_SCHEDULER,
-  type QUERIER_TO_SCHEDULER,
   SCHEDULER_SAYS,
-  type SCHEDULER_TO_FRONTEND,
   type SCHEDULER_TO_QUERIER,
 } from "../../rpc/queue.ts";
 import { asTenant } from "../caller.ts";
-import { FairQueue, type QueueLimits } from "./fair-queue.ts";
+import { type QueueLimits, RequestQueue } from "./request-queue.ts";
 
-export interface SchedulerParts {
+export interface SchedulerOptions {
   readonly limits: QueueLimits;
   readonly clock: Clock;
   readonly journal: Journal;
-  /** For telling frontends of queriers that are gone. */
+  /** For reporting lost queriers. */
   readonly frontends: PeerPool;
   readonly meter?: Meter;
 }
 
-/** How long a frontend may take to hear of a querier that is gone. */
-const TELL_MS = 5000;
+type FromFrontend = MessageOf<typeof FRONTEND_TO_SCHEDULER>;
+type ToQuerier = DraftOf<typeof SCHEDULER_TO_QUERIER>;
+
+interface Frontend {
+  readonly address: string;
+  streams: number;
+  /** Cancels its queued and running requests, by query id. */
+  readonly requests: Map<bigint, AbortController>;
+}
+
+const REPORT_TIMEOUT_MS = 5000;
+const QUEUE_TIME = "X-Query-Queue-Time";
 
 export class Scheduler {
-  readonly #parts: SchedulerParts;
-  readonly #queue: FairQueue<Queued>;
-  /** By frontend and number: all that wait or are worked on. */
-  readonly #requests = new Map<string, Queued>();
-  /** Streams that a frontend has open. */
-  readonly #frontends = new Map<string, number>();
-  readonly #ending = new AbortController();
+  readonly #options: SchedulerOptions;
+  readonly #queue: RequestQueue<ToQuerier, object>;
+  readonly #frontends = new Map<string, Frontend>();
+  readonly #stopping = new AbortController();
 
-  constructor(parts: SchedulerParts) {
-    this.#parts = parts;
-    this.#queue = new FairQueue(parts.limits);
+  constructor(options: SchedulerOptions) {
+    this.#options = options;
+    this.#queue = new RequestQueue(options.limits);
   }
 
   handlers(): RpcHandlers {
+    const queue = this.#queue;
+    const stopping = this.#stopping.signal;
     return {
-      ...conversing(SCHEDULER.frontendLoop, (messages) => this.#hearFrontend(messages)),
-      ...conversing(SCHEDULER.querierLoop, (messages, call) => this.#serveQuerier(messages, call)),
-      ...answering(SCHEDULER.querierLeaves, async ({ id }) => {
-        this.#queue.dismiss(id);
-        return {};
+      ...conversing(SCHEDULER.frontendLoop, (messages) => this.#serveFrontend(messages)),
+      ...conversing(SCHEDULER.querierLoop, async function* (messages, { signal }) {
+        const first = await messages.next();
+        if (first.done) return;
+        yield* queue.serve(first.value.querierID, messages, AbortSignal.any([signal, stopping]));
       }),
+      ...queue.shutdownHandler(SCHEDULER.querierLeaves),
     };
   }
 
-  /** Queries that wait for a querier. */
-  get waiting(): number {
-    return this.#queue.size;
-  }
-
-  /** What dashboards show, and what queriers are scaled by. */
   gauge(meter: Meter): void {
     meter.gauge("cortex_query_scheduler_running", 1);
     meter.gauge("cortex_query_scheduler_connected_frontend_clients", this.#frontends.size);
@@ -73,181 +72,85 @@ export class Scheduler {
     meter.gauge("cortex_query_scheduler_queue_length", this.#queue.size);
   }
 
-  /** From now on frontends hear that it leaves, each when it asks next; queriers have what they work on. */
+  /** Frontends learn of the shutdown with their next request. Running requests finish. */
   stop(): void {
-    this.#ending.abort(new RpcFailure(RPC_CODES.unknown, "queue is stopped"));
+    this.#stopping.abort(new RpcFailure(RPC_CODES.unknown, "queue is stopped"));
   }
 
-  async *#hearFrontend(
-    messages: AsyncIterable<FromFrontend>,
-  ): AsyncGenerator<DraftOf<typeof SCHEDULER_TO_FRONTEND>> {
-    let frontend: string | undefined;
-    try {
-      for await (const message of messages) {
-        if (frontend === undefined) {
-          if (message.type !== FRONTEND_SAYS.init) {
-            yield { status: SCHEDULER_SAYS.error, error: "the first message of a stream is INIT" };
-            return;
-          }
-          frontend = message.frontendAddress;
-          this.#frontends.set(frontend, (this.#frontends.get(frontend) ?? 0) + 1);
-          yield { status: SCHEDULER_SAYS.ok };
-        } else if (message.type === FRONTEND_SAYS.cancel) {
-          this.#cancel(frontend, message.queryID);
-          yield { status: SCHEDULER_SAYS.ok };
-        } else if (this.#ending.signal.aborted) {
-          yield { status: SCHEDULER_SAYS.shuttingDown };
-          return;
-        } else yield { status: this.#enqueue(frontend, message) };
-      }
-    } finally {
-      if (frontend !== undefined) this.#lose(frontend);
-    }
-  }
-
-  #enqueue(frontend: string, message: FromFrontend): number {
-    const queuedMs = this.#parts.clock.ticksMs();
-    const queued = { message, frontend, queuedMs, cancelled: new AbortController() };
-    const { userID, queuePath, queryID } = message;
-    // Known first: a querier may wait for it already.
-    this.#requests.set(keyOf(frontend, queryID), queued);
-    if (this.#queue.add(userID, queued, queuePath)) return SCHEDULER_SAYS.ok;
-    this.#requests.delete(keyOf(frontend, queryID));
-    return SCHEDULER_SAYS.tooManyRequests;
-  }
-
-  #cancel(frontend: string, queryID: bigint): void {
-    const queued = this.#requests.get(keyOf(frontend, queryID));
-    if (queued === undefined) return;
-    this.#queue.remove(queued.message.userID, queued);
-    this.#requests.delete(keyOf(frontend, queryID));
-    queued.cancelled.abort(new RpcFailure(RPC_CODES.cancelled, "context canceled"));
-  }
-
-  /** Without its last stream a frontend is gone, and nobody waits for what it asked. */
-  #lose(frontend: string): void {
-    const left = this.#frontends.get(frontend)! - 1;
-    this.#frontends.set(frontend, left);
-    if (left > 0) return;
-    this.#frontends.delete(frontend);
-    for (const queued of [...this.#requests.values()]) {
-      if (queued.frontend === frontend) this.#cancel(frontend, queued.message.queryID);
-    }
-  }
-
-  async *#serveQuerier(
-    messages: AsyncGenerator<MessageOf<typeof QUERIER_TO_SCHEDULER>>,
-    { signal }: ServedCall,
-  ): AsyncGenerator<DraftOf<typeof SCHEDULER_TO_QUERIER>> {
+  async *#serveFrontend(messages: AsyncGenerator<FromFrontend>) {
     const first = await messages.next();
     if (first.done) return;
-    const querier = first.value.querierID;
-    const leave = this.#queue.join(querier);
-    // While nothing is sent the querier says nothing either: what comes then is the end of the stream.
-    const over = AbortSignal.any([signal, this.#ending.signal]);
-    let unsent: Queued | undefined;
+    if (first.value.type !== FRONTEND_SAYS.init) {
+      yield { status: SCHEDULER_SAYS.error, error: "the first message of a stream is INIT" };
+      return;
+    }
+    const address = first.value.frontendAddress;
+    const frontend: Frontend = this.#frontends.get(address) ?? {
+      address,
+      streams: 0,
+      requests: new Map(),
+    };
+    this.#frontends.set(address, frontend);
+    frontend.streams++;
     try {
-      for (;;) {
-        const queued = await this.#queue.take(querier, over);
-        if (queued === undefined) return;
-        unsent = queued;
-        yield this.#messageOf(queued);
-        unsent = undefined;
-        if (!(await this.#worked(queued, messages, signal))) return;
+      yield { status: SCHEDULER_SAYS.ok };
+      for await (const message of messages) {
+        const status = this.#handle(frontend, message);
+        yield { status };
+        if (status === SCHEDULER_SAYS.shuttingDown) return;
       }
     } finally {
-      if (unsent !== undefined) void this.#tellFrontend(unsent);
-      leave();
+      // Without its last stream the frontend is gone, and no one waits for its responses.
+      if (--frontend.streams === 0) {
+        this.#frontends.delete(address);
+        for (const request of frontend.requests.values()) request.abort();
+      }
     }
   }
 
-  #messageOf(queued: Queued): DraftOf<typeof SCHEDULER_TO_QUERIER> {
-    const waitedMs = this.#parts.clock.ticksMs() - queued.queuedMs;
-    this.#parts.meter?.observe("cortex_query_scheduler_queue_duration_seconds", waitedMs / 1000);
-    return forQuerier(queued, waitedMs);
-  }
-
-  /** Waits until the querier is ready for the next. False when it is gone. Throws when the query was cancelled. */
-  async #worked(
-    queued: Queued,
-    messages: AsyncGenerator<unknown>,
-    signal: AbortSignal,
-  ): Promise<boolean> {
-    const { cancelled, frontend, message } = queued;
-    const { signal: end } = cancelled;
-    const done = new AbortController();
-    const ended = new Promise<never>((_, reject) => {
-      const heard = { once: true, signal: done.signal };
-      if (end.aborted) reject(end.reason);
-      // Ending the stream is how a querier is told to stop.
-      end.addEventListener("abort", () => reject(end.reason), heard);
+  #handle(frontend: Frontend, message: FromFrontend): number {
+    if (message.type === FRONTEND_SAYS.cancel) {
+      frontend.requests.get(message.queryID)?.abort();
+      return SCHEDULER_SAYS.ok;
+    }
+    if (this.#stopping.signal.aborted) return SCHEDULER_SAYS.shuttingDown;
+    if (this.#queue.isFull(message.userID)) return SCHEDULER_SAYS.tooManyRequests;
+    this.#run(frontend, message).catch((err) => {
+      const fields = { frontend: frontend.address, err };
+      this.#options.journal.log("warn", "frontend not told of a lost querier", fields);
     });
-    const ready = messages.next().then(
-      ({ done: isOver }) => !isOver && !signal.aborted,
-      () => false,
-    );
-    try {
-      const isReady = await Promise.race([ready, ended]);
-      if (!isReady) void this.#tellFrontend(queued);
-      return isReady;
-    } finally {
-      done.abort();
-      this.#requests.delete(keyOf(frontend, message.queryID));
-    }
+    return SCHEDULER_SAYS.ok;
   }
 
-  /** The querier is gone in the middle of it: the frontend need not wait, and may try again. */
-  async #tellFrontend({ message, frontend }: Queued): Promise<void> {
-    const { frontends, journal } = this.#parts;
-    const { queryID, userID } = message;
-    this.#requests.delete(keyOf(frontend, queryID));
+  async #run({ address, requests }: Frontend, message: FromFrontend): Promise<void> {
+    const { clock, meter, frontends } = this.#options;
+    const { queryID, userID, queuePath } = message;
+    const queuedMs = clock.ticksMs();
+    const dispatch = () => {
+      const waitedMs = clock.ticksMs() - queuedMs;
+      meter?.observe("cortex_query_scheduler_queue_duration_seconds", waitedMs / 1000);
+      return { ...withQueueTime(message, waitedMs), frontendAddress: address };
+    };
+    const cancel = new AbortController();
+    requests.set(queryID, cancel);
+    const reply = await this.#queue.send([userID, ...queuePath], dispatch, cancel.signal);
+    requests.delete(queryID);
+    if (reply !== undefined || cancel.signal.aborted) return;
+    // The querier is lost: the frontend need not wait, and may retry.
     const body = utf8("rpc error: code = Canceled desc = context canceled");
     const result = { queryID, httpResponse: { code: 500, body } };
-    const options = asTenant(userID, { timeoutMs: TELL_MS });
-    await ask(frontends.at(frontend), FRONTEND.result, result, options).catch((err) =>
-      journal.log("warn", "frontend not told of a lost querier", { frontend, err }),
-    );
+    const options = asTenant(userID, { timeoutMs: REPORT_TIMEOUT_MS });
+    await ask(frontends.at(address), FRONTEND.result, result, options);
   }
 }
 
-function keyOf(frontend: string, queryID: bigint): string {
-  return `${queryID} ${frontend}`;
-}
-
-// A query while it waits in a scheduler, and as a querier is sent it.
-
-type FromFrontend = MessageOf<typeof FRONTEND_TO_SCHEDULER>;
-
-interface Queued {
-  readonly message: FromFrontend;
-  readonly frontend: string;
-  readonly queuedMs: number;
-  /** Aborted when the frontend does not want it any more. */
-  readonly cancelled: AbortController;
-}
-
-const QUEUE_TIME = "X-Query-Queue-Time";
-
-/** What the frontend sent, with how long it has waited. */
-function forQuerier(
-  { message, frontend }: Queued,
-  waitedMs: number,
-): DraftOf<typeof SCHEDULER_TO_QUERIER> {
+function withQueueTime(message: FromFrontend, waitedMs: number): ToQuerier {
   const time = printGoDuration(BigInt(Math.round(Math.max(0, waitedMs) * 1e6)));
-  const { queryID, userID, statsEnabled, httpRequest, queryRequest } = message;
+  const header = { key: QUEUE_TIME, values: [time] };
+  const { httpRequest: http, queryRequest: typed } = message;
   return {
-    ...{ queryID, userID, statsEnabled, frontendAddress: frontend },
-    ...(httpRequest !== undefined && {
-      httpRequest: {
-        ...httpRequest,
-        headers: [...httpRequest.headers, { key: QUEUE_TIME, values: [time] }],
-      },
-    }),
-    ...(queryRequest !== undefined && {
-      queryRequest: {
-        ...queryRequest,
-        metadata: { ...queryRequest.metadata, [QUEUE_TIME]: time },
-      },
-    }),
+    ...message,
+    httpRequest: http && { ...http, headers: [...http.headers, header] },
+    queryRequest: typed && { ...typed, metadata: { ...typed.metadata, [QUEUE_TIME]: time } },
   };
 }
