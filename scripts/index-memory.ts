@@ -8,7 +8,6 @@ import { IndexWriter } from "../core/index/writer.ts";
 import { fingerprint } from "../core/labels/fingerprint.ts";
 import { labelsOf } from "../core/labels/labels.ts";
 import { SINGLE_TENANT } from "../core/model/tenant.ts";
-import type { Found } from "../core/store/index/found.ts";
 import { OpenIndex } from "../core/store/index/open-index.ts";
 
 const [series = 50_000] = process.argv.slice(2).map(Number);
@@ -17,7 +16,7 @@ const STEPS: Readonly<Record<string, (file: OpenIndex) => void>> = {
   opened: () => {},
   "values asked": (file) => void file.reader.labelValues("pod"),
   "series asked": find,
-  decoded: find,
+  "asked again": find,
 };
 
 // Once before anything is measured: code that is compiled on the way is no file's.
@@ -34,12 +33,11 @@ for (const [name, step] of Object.entries(STEPS)) {
 }
 
 function find(one: OpenIndex): void {
-  const found: Found[] = [];
-  one.find(EVERYTHING, found);
+  one.find(EVERYTHING, []);
 }
 
 function open(content: Uint8Array): OpenIndex {
-  const options = { common: false, bytesMax: Number.POSITIVE_INFINITY, grown: () => {} };
+  const options = { common: false, bytesMax: Number.POSITIVE_INFINITY };
   return new OpenIndex(IndexReader.open(content), options);
 }
 

@@ -40,21 +40,18 @@ async function checkTable(
   const {
     folders: [folder = ""],
     keys,
-  } = await bucket.files.folders(table);
-  const own = folder === "" ? [] : await bucket.files.ownOf(table, folder);
-  const all = [
-    ...keys.map((key) => ({ key, common: true })),
-    ...own.map((key) => ({ key, common: false })),
-  ];
-  const files = all.filter(({ key }) => isBoltKey(key) === isBolt(period));
+  } = await bucket.files.folder(table);
+  const own = folder === "" ? [] : (await bucket.files.folder(`${table}/${folder}`)).keys;
+  const all = [...keys, ...own];
+  const files = all.filter((key) => isBoltKey(key) === isBolt(period));
   if (files.length === 0 && all.length > 0)
-    return failure(`${all[0]!.key} is no ${period.store} index`, SCHEMA);
-  for (const place of files) {
+    return failure(`${all[0]} is no ${period.store} index`, SCHEMA);
+  for (const key of files) {
     signal.throwIfAborted();
-    const file = await bucket.files.open(place);
+    const file = await bucket.files.open(key);
     for (const { labels, fingerprint, chunks } of file?.reader.wholeSeries() ?? []) {
       const ref = chunks.findLast(({ fromMs }) => periodAt(bucket.schema ?? [], fromMs) === period);
-      const tenant = literalTenant(place.common ? labelValue(labels, TENANT_LABEL) : folder);
+      const tenant = literalTenant(file?.common ? labelValue(labels, TENANT_LABEL) : folder);
       if (ref !== undefined)
         return await checkChunk(bucket, period, { tenant, fingerprint, ref }, signal);
     }

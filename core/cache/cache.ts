@@ -100,6 +100,11 @@ export class CacheRegion<T> {
     return this.#entries.peek(key)?.value as T | undefined;
   }
 
+  /** Includes the keys that are being loaded. */
+  keys(): string[] {
+    return [...new Set([...this.#entries.keys(), ...this.#loads.keys()])];
+  }
+
   /** Also updates the size of a value that has grown. */
   set(key: string, value: T, bytes: number): void {
     this.delete(key);

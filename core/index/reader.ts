@@ -8,7 +8,6 @@ import type { ChunkRef } from "../model/chunk-ref.ts";
 import { Corrupt } from "../model/errors.ts";
 import type { Labels } from "../model/labels.ts";
 import { ALWAYS } from "./chunk-list.ts";
-import { IndexColumns } from "./columns.ts";
 import { type FingerprintTable, readFingerprints } from "./fingerprints.ts";
 import { HEADER_BYTES, type IndexVersion, MAGIC } from "./layout.ts";
 import { Postings } from "./postings.ts";
@@ -16,6 +15,7 @@ import { lowerBound, RefSet, type Refs } from "./refs.ts";
 import { readSection } from "./section.ts";
 import { select } from "./select.ts";
 import { SeriesCursor } from "./series.ts";
+import { SeriesCache } from "./series-cache.ts";
 import { type FingerprintRange, rangeOf, type Shard } from "./shard.ts";
 import { SymbolTable } from "./symbols.ts";
 import { readToc, type Toc } from "./toc.ts";
@@ -133,9 +133,10 @@ export class IndexReader {
     });
   }
 
-  /** Every series decoded; labels called `hidden` are left out. Damage in any of them is Corrupt. */
-  columns(hidden?: string): IndexColumns {
-    return new IndexColumns(this.#cursor(), this.#postings.all(), this.#symbols, hidden);
+  /** A cache that grows until it takes `bytesMax` with this file. Labels called `hidden` are left out. */
+  seriesCache(bytesMax: number, hidden?: string): SeriesCache {
+    const isFull = (bytes: number) => this.heldBytes + bytes >= bytesMax;
+    return new SeriesCache(this.#cursor(), this.#symbols, { isFull, hidden });
   }
 
   /** Reads every series and every postings list, so that damage anywhere is Corrupt now and not later. */

@@ -30,9 +30,9 @@ export function numbersByPlace(lists: Lists): Uint32Array[] {
 }
 
 /** Each stream once, in the order in which they are first seen. */
-export function distinctStreams(lists: Lists): StreamId[] {
+export function distinctStreams(lists: Lists, numbering = numbersByLabels): StreamId[] {
   const streams: StreamId[] = [];
-  numbersByLabels(lists).forEach((numbers, at) => {
+  numbering(lists).forEach((numbers, at) => {
     const list = lists[at]!;
     for (let index = 0; index < list.length; index++) {
       if (numbers[index] === streams.length) streams.push(list[index]!);

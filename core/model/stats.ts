@@ -49,7 +49,9 @@ export interface ScanStats {
 const WARNINGS_MAX = 1000;
 
 /** Remembers what was left out, each text once and no more of them than anybody reads. */
-export function addWarning({ warnings }: Pick<ScanStats, "warnings">, text: string): void {
+export function addWarning(stats: Pick<ScanStats, "warnings"> | undefined, text: string): void {
+  if (stats === undefined) return;
+  const { warnings } = stats;
   if (warnings.length > WARNINGS_MAX || warnings.includes(text)) return;
   warnings.push(warnings.length < WARNINGS_MAX ? text : "more objects could not be read");
 }

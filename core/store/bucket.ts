@@ -4,11 +4,17 @@
  */
 
 import { MemoryCache } from "../cache/cache.ts";
-import { boltIngesterName, ingesterFileName, tableNamed } from "../index/table.ts";
+import { ALWAYS, overlaps } from "../index/chunk-list.ts";
+import {
+  boltIngesterName,
+  ingesterFileName,
+  tableNamed,
+  tableNumber,
+  tablesFor,
+} from "../index/table.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
 import type { LimitsOf } from "../model/limits.ts";
-import { isBolt, periodsWithin, type Schema, type SchemaPeriod } from "../model/schema.ts";
-import type { Tenant } from "../model/tenant.ts";
+import { DAY_MS, isBolt, periodsWithin, type Schema, type SchemaPeriod } from "../model/schema.ts";
 import { NS_PER_SECOND } from "../model/time.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Codecs } from "../ports/codecs.ts";
@@ -19,16 +25,15 @@ import type { ObjectStore } from "../ports/object-store.ts";
 import type { KeyForm } from "./chunks/chunk-namings.ts";
 import { ChunkStore } from "./chunks/chunks.ts";
 import { IndexFiles, type IndexKeeping } from "./index/index-files.ts";
-import { IndexHead } from "./index/index-head.ts";
+import { buildHeadFile, IndexHead } from "./index/index-head.ts";
 import { Indexes } from "./index/indexes.ts";
 import { packIndex } from "./index/packed-index.ts";
-import { MeteredSource } from "./metered-source.ts";
+import { counted, meteredSource, meteredStore } from "./metered.ts";
 import { ImpatientStore } from "./objects/impatient.ts";
-import { MeteredStore } from "./objects/metered.ts";
 import type { StartBuild } from "./segments/build.ts";
 import { type CatalogSettings, SegmentCatalog } from "./segments/catalog.ts";
 import { SegmentWriter } from "./segments/writer.ts";
-import type { ChunkSink, StoredChunk } from "./sink.ts";
+import type { ChunkSink, IndexEntry, StoredChunk } from "./sink.ts";
 import { StoreSource } from "./source.ts";
 
 export interface SegmentSettings extends CatalogSettings {
@@ -69,100 +74,61 @@ export interface BucketOptions {
 
 export class Bucket implements ChunkSink {
   readonly source: LogSource;
-  /** Chunks of a stream that the index may not name. */
-  readonly spans: StoreSource["spans"];
+  readonly span: StoreSource["span"];
+  readonly schema: Schema | undefined;
+  readonly objects: ObjectStore;
+  readonly indexObjects: ObjectStore;
+  readonly indexPrefix: string;
   readonly files: IndexFiles;
   readonly chunks: ChunkStore;
   readonly segments: SegmentCatalog;
   readonly segmentWriter: SegmentWriter | undefined;
   readonly #options: BucketOptions;
-  readonly #head: IndexHead | undefined;
-  readonly #owns: (period: SchemaPeriod) => boolean;
+  readonly #head = new IndexHead();
+  readonly #owns = (period: SchemaPeriod) => this.#options.periods?.has(period) ?? true;
   #lastUpload = 0;
 
   constructor(options: BucketOptions) {
-    const { objects, codecs, clock, limits, schema, form, periods, indexPrefix: prefix } = options;
-    const known = schema === undefined ? {} : { schema };
-    const owns = (period: SchemaPeriod) => periods === undefined || periods.has(period);
+    const { objects, codecs, clock, journal, limits, schema, form, cacheBytes } = options;
+    const { meter = UNMETERED, memory = new MemoryCache() } = options;
     this.#options = options;
-    this.#owns = owns;
-    this.#head = schema === undefined ? undefined : new IndexHead(schema, owns);
-    const { journal, meter = UNMETERED, memory = new MemoryCache() } = options;
+    this.schema = schema;
+    this.objects = objects;
+    this.indexObjects = options.indexObjects ?? objects;
+    this.indexPrefix = options.indexPrefix;
+
+    const forQueries = (store: ObjectStore) =>
+      options.impatient ? new ImpatientStore(store) : store;
+    const common = { objects: forQueries(objects), codecs, clock, journal, meter, memory };
     const name = "loki_boltdb_shipper_request_duration_seconds";
-    const asked = (store: ObjectStore) => (options.impatient ? new ImpatientStore(store) : store);
-    const metered = new MeteredStore(asked(this.indexObjects), { meter, clock, name });
     this.files = new IndexFiles({
-      objects: metered,
-      codecs,
-      clock,
-      prefix,
-      journal,
-      meter,
-      memory,
+      ...common,
       ...options.keeping,
+      objects: meteredStore(forQueries(this.indexObjects), { meter, clock, name }),
+      prefix: this.indexPrefix,
     });
-    this.chunks = new ChunkStore({
-      objects: asked(objects),
-      form,
-      meter,
-      memory,
-      cacheBytes: options.cacheBytes,
-      ...known,
-    });
+    this.chunks = new ChunkStore({ ...common, form, schema, cacheBytes });
+    const isLocal = form === "filesystem";
+    this.segments = new SegmentCatalog({ ...common, ...options.segments, isLocal });
+
+    const { files, chunks, segments } = this;
     const { enabled = true, startBuild, inBackground = false } = options.segments ?? {};
-    this.segments = new SegmentCatalog({
-      ...options.segments,
-      objects: asked(objects),
-      isLocal: form === "filesystem",
-      memory,
-      codecs,
-      clock,
-      journal,
-      meter,
-    });
     if (enabled && startBuild !== undefined) {
       this.segmentWriter = new SegmentWriter({
+        ...common,
         objects,
-        chunks: this.chunks,
+        chunks,
         startBuild,
         inBackground,
-        codecs,
-        clock,
-        journal,
-        meter,
-        onWritten: (partition) => this.segments.invalidate(partition),
+        onWritten: (partition) => segments.invalidate(partition),
       });
     }
-    const head = this.#head === undefined ? {} : { head: this.#head };
-    const indexes = new Indexes({ files: this.files, owns, meter, ...known, ...head });
-    const { chunks } = this;
-    const source = new StoreSource({
-      chunks,
-      indexes,
-      segments: this.segments,
-      codecs,
-      clock,
-      limits,
-      meter,
-    });
-    this.source = new MeteredSource(source, { meter, clock });
-    this.spans = source.spans.bind(source);
-  }
 
-  get schema(): Schema | undefined {
-    return this.#options.schema;
-  }
-
-  get objects(): ObjectStore {
-    return this.#options.objects;
-  }
-
-  get indexObjects(): ObjectStore {
-    return this.#options.indexObjects ?? this.#options.objects;
-  }
-
-  get indexPrefix(): string {
-    return this.#options.indexPrefix;
+    const isWanted = this.ownsTable.bind(this);
+    const indexes = new Indexes({ files, head: this.#head, isWanted, meter });
+    const source = new StoreSource({ chunks, indexes, segments, codecs, clock, limits, meter });
+    this.source = meteredSource(source, common);
+    this.span = source.span.bind(source);
   }
 
   /** Whether a chunk of this time is to lie here, named by a table of this bucket. */
@@ -170,38 +136,23 @@ export class Bucket implements ChunkSink {
     return this.schema === undefined || periodsWithin(this.schema, time).some(this.#owns);
   }
 
-  /** Whether a table of this name is this bucket's. */
-  ownsTable(name: string): boolean {
-    const period = tableNamed(this.schema ?? [], name)?.period;
-    return period !== undefined && this.#owns(period);
+  /** Whether a table is this bucket's and overlaps the window. Without a schema all tables are its. */
+  ownsTable(name: string, window = ALWAYS): boolean {
+    if (this.schema !== undefined) {
+      const table = tableNamed(this.schema, name);
+      return table !== undefined && this.#owns(table.period) && overlaps(table, window);
+    }
+    const number = tableNumber(name);
+    if (number === undefined) return false;
+    // Older indexes also had tables of a week.
+    return [DAY_MS, 7 * DAY_MS].some((tableMs) =>
+      overlaps({ fromMs: number * tableMs, throughMs: (number + 1) * tableMs - 1 }, window),
+    );
   }
 
   /** The same bucket, to be written with this schema. */
   withSchema(schema: Schema): Bucket {
     return new Bucket({ ...this.#options, schema });
-  }
-
-  /** Tenants that the bucket's index knows, sorted. */
-  async tenants(): Promise<string[]> {
-    const tenants = new Set<string>();
-    for (const table of await this.files.tables()) {
-      for (const tenant of await this.files.tenants(table)) tenants.add(tenant);
-    }
-    return [...tenants].sort();
-  }
-
-  /** From the first to the last moment of a tenant, by the bounds of its oldest and newest index files. */
-  async bounds(tenant: Tenant): Promise<{ fromMs: number; throughMs: number }> {
-    const bounds = { fromMs: Number.POSITIVE_INFINITY, throughMs: Number.NEGATIVE_INFINITY };
-    for (const table of await this.files.tables()) {
-      for (const place of await this.files.list(table, tenant)) {
-        const file = await this.files.openSound(place);
-        if (file === undefined) continue;
-        bounds.fromMs = Math.min(bounds.fromMs, file.reader.fromMs);
-        bounds.throughMs = Math.max(bounds.throughMs, file.reader.throughMs);
-      }
-    }
-    return bounds.fromMs <= bounds.throughMs ? bounds : { fromMs: 0, throughMs: 0 };
   }
 
   async put(chunk: StoredChunk): Promise<void> {
@@ -211,44 +162,28 @@ export class Bucket implements ChunkSink {
   }
 
   /** Names a chunk that was put in the next index file, and to queries from now on. */
-  remember(chunk: Omit<StoredChunk, "object">): void {
-    if (this.#head === undefined) return;
-    const { meter = UNMETERED } = this.#options;
-    meter.observe("loki_chunk_store_index_entries_per_chunk", this.#head.add(chunk));
+  remember(chunk: IndexEntry): void {
+    if (this.schema === undefined) return;
+    const tables = tablesFor(this.schema, chunk.ref.fromMs, chunk.ref.throughMs);
+    const own = tables.filter(({ period }) => this.#owns(period));
+    for (const table of own) this.#head.add(table, chunk);
+    this.#options.meter?.observe("loki_chunk_store_index_entries_per_chunk", own.length);
   }
 
   async uploadIndex(): Promise<void> {
-    if (this.#head === undefined) return;
-    const { files, done, failed } = this.#leaving(this.#head);
-    if (files.length > 0)
-      this.#options.journal.log("info", "uploading tables", { count: files.length });
-    try {
-      const { uploader, codecs, schema } = this.#options;
+    const { uploader, codecs, schema, journal, meter = UNMETERED } = this.#options;
+    if (schema === undefined) return;
+    await this.#head.flush(async (tables) => {
+      const build = () => tables.map((head) => ({ table: head.table, bytes: buildHeadFile(head) }));
+      const files = await counted(meter, "loki_tsdb_build_index_attempts_total", build);
+      journal.log("info", "uploading tables", { count: files.length });
       for (const { table, bytes } of files) {
-        const nameOf = isBolt(table.period) ? boltIngesterName : ingesterFileName;
-        const packed = await packIndex(bytes, { table, schema: schema! }, codecs);
-        await this.files.upload(table.name, nameOf(this.#nextName(), uploader), bytes, packed);
+        const fileName = isBolt(table.period) ? boltIngesterName : ingesterFileName;
+        const packed = await packIndex(bytes, { table, schema }, codecs);
+        await this.files.upload(table.name, fileName(this.#nextName(), uploader), bytes, packed);
       }
-    } catch (error) {
-      failed();
-      throw error;
-    }
-    done();
+    });
     await this.segmentWriter?.flush();
-  }
-
-  /** What the head has, as index files. */
-  #leaving(head: IndexHead): ReturnType<IndexHead["leave"]> {
-    const { meter = UNMETERED } = this.#options;
-    const attempts = "loki_tsdb_build_index_attempts_total";
-    try {
-      const leaving = head.leave();
-      if (leaving.files.length > 0) meter.count(attempts, 1, { status: "success" });
-      return leaving;
-    } catch (error) {
-      meter.count(attempts, 1, { status: "failure" });
-      throw error;
-    }
   }
 
   /** Whole seconds, never the same twice: a name that came again would replace the file before. */

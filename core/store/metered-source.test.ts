@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { LogSource, Select } from "../ports/log-source.ts";
 import { type Meter, UNMETERED } from "../ports/meter.ts";
 import { SimClock } from "../sim/clock.ts";
-import { MeteredSource } from "./metered-source.ts";
+import { meteredSource } from "./metered.ts";
 
 const SELECT = {} as Select;
 
@@ -28,7 +28,7 @@ function given(failure?: Error) {
     observe: (name, value, labels = {}) =>
       void seen.push([name, value, ...Object.values(labels)].join(" ")),
   };
-  const metered = new MeteredSource(source, { meter, clock });
+  const metered = meteredSource(source, { meter, clock });
   const after = async (ask: Promise<unknown>) => {
     const ended = ask.catch(() => {});
     await clock.advance(250);

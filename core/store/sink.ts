@@ -13,9 +13,13 @@ export interface ChunkPlace {
   readonly ref: ChunkRef;
 }
 
-export interface StoredChunk extends ChunkPlace {
+/** What an index records of a chunk. */
+export interface IndexEntry extends ChunkPlace {
   readonly tenant: Tenant;
   readonly labels: Labels;
+}
+
+export interface StoredChunk extends IndexEntry {
   /** The whole object in Loki's chunk format. */
   readonly object: Uint8Array;
 }

@@ -125,10 +125,9 @@ async function flush(): Promise<void> {
 async function compact(): Promise<void> {
   const { files } = bucket;
   for (const table of await files.tables()) {
-    const places = await files.list(table, SINGLE_TENANT);
-    for (const { key } of places) {
+    for (const key of await files.list(table, SINGLE_TENANT)) {
       const writer = new IndexWriter({ version: 3 });
-      const { reader } = (await files.open({ key, common: true }))!;
+      const { reader } = (await files.open(key))!;
       for (const { labels, fingerprint, chunks } of reader.wholeSeries()) {
         writer.add(withoutTenant(labels), fingerprint, chunks);
       }

@@ -9,7 +9,7 @@ import {
   type RpcHandlers,
   type ServedCall,
 } from "../../../core/ports/rpc.ts";
-import { MeteredStore } from "../../../core/store/objects/metered.ts";
+import { meteredStore } from "../../../core/store/metered.ts";
 import { runtime } from "../runtime.ts";
 
 type Labels = Readonly<Record<string, string>>;
@@ -124,7 +124,7 @@ export function meteredBucket(objects: ObjectStore, meter: Meter): ObjectStore {
     meter.count("loki_objstore_bucket_operation_failures_total", status === "500" ? 1 : 0, labels);
   };
   const name = "loki_objstore_bucket_operation_duration_seconds";
-  return new MeteredStore(objects, {
+  return meteredStore(objects, {
     meter: { ...UNMETERED, observe },
     clock: runtime.clock,
     name,

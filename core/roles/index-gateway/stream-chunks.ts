@@ -3,13 +3,13 @@
  * second call for the labels, and lets a querier plan its scan by real sizes.
  */
 import { viewOf } from "../../bytes/copy.ts";
+import type { IndexedSeries } from "../../index/series-cache.ts";
 import { printLabels } from "../../labels/labels.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { StreamSpans } from "../../ports/log-source.ts";
 import type { STREAM_CHUNKS } from "../../rpc/logproto.ts";
 import type { MessageOf } from "../../rpc/message.ts";
-import type { IndexedSeries } from "../../store/index/found.ts";
 import type { KnownStreams } from "../ingester-client/known-streams.ts";
 
 type StreamChunks = MessageOf<typeof STREAM_CHUNKS>;

@@ -23,7 +23,7 @@ export class ChunkNamings {
   /** Results of `all` by native schema. */
   readonly #orders = new Map<SchemaVersion, readonly Naming[]>();
 
-  constructor({ schema, form }: { readonly schema?: Schema; readonly form: KeyForm }) {
+  constructor({ schema, form }: { readonly schema?: Schema | undefined; readonly form: KeyForm }) {
     this.#schema = schema;
     this.#form = form;
   }

@@ -2,20 +2,22 @@
 
 import { shared } from "../../bytes/copy.ts";
 import { type CacheRegion, MemoryCache } from "../../cache/cache.ts";
+import { readTable } from "../../chunk/decode.ts";
 import { type ChunkObject, openObject } from "../../chunk/object.ts";
-import { Corrupt } from "../../model/errors.ts";
+import { Away, Corrupt } from "../../model/errors.ts";
 import type { Schema, SchemaVersion } from "../../model/schema.ts";
 import type { ScanStats } from "../../model/stats.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { GetOptions, ObjectStore } from "../../ports/object-store.ts";
 import { hasLegacySkipFiles, legacySkipKey } from "../segments/legacy-skip-files.ts";
 import type { ChunkPlace, StoredChunk } from "../sink.ts";
+import { unreadable } from "../unreadable.ts";
 import { ChunkNamings, type KeyForm, objectName } from "./chunk-namings.ts";
 
 export interface ChunkStoreOptions {
   readonly objects: ObjectStore;
   /** Undefined when the schema is not known: then both forms of the key are tried. */
-  readonly schema?: Schema;
+  readonly schema?: Schema | undefined;
   readonly form: KeyForm;
   readonly meter?: Meter;
   readonly memory?: MemoryCache;
@@ -31,11 +33,12 @@ const PROBES = 16;
 const SHARED_MIN_KB = 512;
 /** The key, labels and object headers of a cached chunk. */
 const ENTRY_OVERHEAD_BYTES = 1024;
+const SIZE_CACHE_BYTES = 1 << 20;
+const SIZE_ENTRY_BYTES = 128;
 
 export class ChunkStore {
   readonly #options: ChunkStoreOptions;
-  /** The cache of the process, for values derived from these chunks. */
-  readonly memory: MemoryCache;
+  readonly #sizes: CacheRegion<number>;
   readonly #cache: CacheRegion<ChunkObject>;
   readonly #namings: ChunkNamings;
   /** How many chunks were deleted with a look at every name, and whether one had another than its own. */
@@ -49,8 +52,9 @@ export class ChunkStore {
   constructor(options: ChunkStoreOptions) {
     this.#options = options;
     this.#namings = new ChunkNamings(options);
-    this.memory = options.memory ?? new MemoryCache();
-    this.#cache = this.memory.region("chunks", { maxBytes: options.cacheBytes ?? 0 });
+    const { memory = new MemoryCache() } = options;
+    this.#sizes = memory.region("chunk_sizes", { maxBytes: SIZE_CACHE_BYTES });
+    this.#cache = memory.region("chunks", { maxBytes: options.cacheBytes ?? 0 });
   }
 
   /** The same chunks through another way to the same store, such as one that refuses writes. */
@@ -92,6 +96,24 @@ export class ChunkStore {
       return value && { value, bytes: value.chunk.length + ENTRY_OVERHEAD_BYTES };
     };
     return await this.#cache.load(key, loader, signal);
+  }
+
+  /** The unrounded size. For an unreadable chunk that of the index: reading its lines reports it. */
+  async exactKb(place: ChunkPlace, signal?: AbortSignal): Promise<number> {
+    const key = cacheKeyOf(place);
+    let kb = this.#sizes.get(key);
+    if (kb !== undefined) return kb;
+    try {
+      const object = await this.get(place, signal);
+      const blocks = object && readTable(object.chunk).blocks;
+      kb = blocks?.reduce((sum, block) => sum + block.uncompressedSize / 1024, 0);
+    } catch (error) {
+      // Not cached, because an outage ends.
+      if (unreadable(error) instanceof Away) return place.ref.kb;
+    }
+    kb ??= place.ref.kb;
+    this.#sizes.set(key, kb, SIZE_ENTRY_BYTES);
+    return kb;
   }
 
   /** The object, or a part of it; undefined when there is no such object. */

@@ -3,11 +3,10 @@
  * configuration. Tables name the prefix, index files their kind and version, one chunk the form of the keys.
  */
 import { tableDays, tableNumber, tenantMatcher } from "../../index/table.ts";
-import { compileMatcher } from "../../labels/matcher.ts";
-import type { Schema, SchemaPeriod, SchemaVersion } from "../../model/schema.ts";
-import { DAY_MS } from "../../model/schema.ts";
+import { DAY_MS, type Schema, type SchemaPeriod } from "../../model/schema.ts";
 import { storedTenant } from "../../model/tenant.ts";
 import type { Bucket } from "../bucket.ts";
+import type { OpenIndex } from "./open-index.ts";
 
 /** The schema of a bucket that nobody has written to yet: Loki 3.x's. */
 export const NEW_SCHEMA: Schema = [
@@ -75,41 +74,27 @@ async function periodOfTable(
   for (const name of await bucket.files.tenants(table)) {
     const tenant = storedTenant(name);
     if (tenant === undefined) continue;
-    for (const place of await bucket.files.list(table, tenant)) {
-      const file = await bucket.files.openSound(place);
-      if (file === undefined) continue;
-      const bolt = await bucket.files.boltSchemaOf(place.key);
+    for await (const [key, file] of bucket.files.readable(await bucket.files.list(table, tenant))) {
+      const bolt = await bucket.files.boltSchemaOf(key);
       if (bolt !== undefined) {
-        const tableMs = tableDays(place.key, day) * DAY_MS;
+        const tableMs = tableDays(key, day) * DAY_MS;
         return { ...NEW_SCHEMA[0]!, store: "boltdb-shipper", schema: bolt, indexPrefix, tableMs };
       }
-      const whose = { tenant, isCommon: place.common };
-      const schema =
-        file.reader.version === 3 ? "v13" : await olderSchema(bucket, file.reader, whose);
+      const schema = file.reader.version === 3 ? "v13" : await olderSchema(bucket, file, tenant);
       return { ...NEW_SCHEMA[0]!, schema, indexPrefix };
     }
   }
   return undefined;
 }
 
-type Reader = NonNullable<Awaited<ReturnType<Bucket["files"]["open"]>>>["reader"];
-
 /** Chunks that are looked for under all names: when so many are gone no more need to be. */
 const PROBES_MAX = 32;
 
 /** v11 and v12 have the same index; their chunks' keys differ. */
-async function olderSchema(
-  bucket: Bucket,
-  reader: Reader,
-  { tenant, isCommon }: { tenant: string; isCommon: boolean },
-): Promise<SchemaVersion> {
-  const own = isCommon ? tenantMatcher(tenant) : compileMatcher({ name: "", op: "=", value: "" });
+async function olderSchema(bucket: Bucket, file: OpenIndex, tenant: string) {
+  const matchers = file.common ? [tenantMatcher(tenant)] : [];
   let probes = 0;
-  for (const { fingerprint, chunks } of reader.series(
-    [own],
-    Number.NEGATIVE_INFINITY,
-    Number.POSITIVE_INFINITY,
-  )) {
+  for (const { fingerprint, chunks } of file.reader.wholeSeries(matchers)) {
     for (const ref of chunks) {
       const naming = await bucket.chunks.namingOf({ tenant, fingerprint, ref });
       // v13's keys are those of v12, and its index is of another version.

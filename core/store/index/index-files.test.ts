@@ -1,4 +1,4 @@
-/** What is kept open counts with its columns, and stays within the bound. */
+/** What is kept open counts with its decoded series, and stays within the bound. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableCodecs } from "../../compress/table.ts";
@@ -9,6 +9,7 @@ import { UNMETERED } from "../../ports/meter.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
 import { IndexFiles } from "./index-files.ts";
+import type { OpenIndex } from "./open-index.ts";
 
 const FILES = ["a", "b", "c"];
 const SERIES = 200;
@@ -33,28 +34,28 @@ async function given(readersBytes: number) {
     }
     await files.upload("index_1", `${SINGLE_TENANT}/${name}.tsdb`, writer.finish());
   }
-  const open = async (name: string) => {
-    const key = `index/index_1/${SINGLE_TENANT}/${name}.tsdb.gz`;
-    return (await files.open({ key, common: false }))!;
-  };
-  return { open, gauge };
+  const key = (name: string) => `index/index_1/${SINGLE_TENANT}/${name}.tsdb.gz`;
+  const open = async (name: string) => (await files.open(key(name)))!;
+  const decode = (name: string, file: OpenIndex) =>
+    files.use(key(name), file, () => file.find(EVERYTHING, []));
+  return { open, decode, gauge };
 }
 
-test("columns count, and the files used longest ago make room for them", async () => {
+test("decoded series count, and the files used longest ago make room for them", async () => {
   const sizes = await given(1 << 30);
   const one = await sizes.open("a");
   const plain = one.bytes;
-  for (let round = 0; round < 2; round++) one.find(EVERYTHING, []);
+  for (let round = 0; round < 2; round++) sizes.decode("a", one);
   assert.ok(one.bytes > plain);
   assert.equal(sizes.gauge.bytes, one.bytes);
 
   // Room for all three as they are, and for one of them decoded beside another.
   const bound = Math.max(4 * plain, one.bytes + plain);
-  const { open, gauge } = await given(bound);
+  const { open, decode, gauge } = await given(bound);
   for (let round = 0; round < 4; round++) {
     for (const name of FILES) {
       const file = await open(name);
-      for (let asked = 0; asked < 2; asked++) file.find(EVERYTHING, []);
+      for (let asked = 0; asked < 2; asked++) decode(name, file);
       assert.equal(file.bytes, one.bytes, `${name} is decoded`);
       assert.ok(gauge.bytes <= bound, `${gauge.bytes} of ${bound} bytes`);
       assert.ok(gauge.bytes >= file.bytes);
@@ -63,10 +64,10 @@ test("columns count, and the files used longest ago make room for them", async (
 });
 
 test("a file that was let go of while it is looked at does not count when it is decoded", async () => {
-  const { open, gauge } = await given(1);
+  const { open, decode, gauge } = await given(1);
   const old = await open("a");
   const young = await open("b");
   assert.equal(gauge.bytes, young.bytes);
-  for (let asked = 0; asked < 2; asked++) old.find(EVERYTHING, []);
+  for (let asked = 0; asked < 2; asked++) decode("a", old);
   assert.equal(gauge.bytes, young.bytes);
 });

@@ -4,17 +4,17 @@
  * so do tables that nobody asks for.
  */
 
-import { startedAhead } from "../../concurrency/started-ahead.ts";
+import { pooled } from "../../concurrency/pooled.ts";
 import { tableNumber } from "../../index/table.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Journal } from "../../ports/journal.ts";
 import type { Meter } from "../../ports/meter.ts";
+import { counted } from "../metered.ts";
 import type { IndexCache } from "./index-cache.ts";
-import type { IndexFiles } from "./index-files.ts";
+import { CONCURRENT_FETCHES, type IndexFiles } from "./index-files.ts";
 
 const CLEANUP_MS = 3_600_000;
-const DOWNLOADS_AT_ONCE = 8;
 
 export interface IndexSyncOptions {
   readonly files: IndexFiles;
@@ -58,47 +58,39 @@ export class IndexSync {
   /** One round. A failure is logged; the next round may have more luck. */
   async sync(): Promise<void> {
     const { files, cache, clock, journal, meter } = this.#options;
-    const started = clock.ticksMs();
-    const count = (status: string) =>
-      meter.count("loki_tsdb_shipper_tables_sync_operation_total", 1, { status });
-    try {
-      const [held, stored] = [await cache.tables(), new Set(await files.tables({ fresh: true }))];
-      for (const table of held) if (!stored.has(table)) await cache.retain(table, new Set());
+    const startMs = clock.ticksMs();
+    await counted(meter, "loki_tsdb_shipper_tables_sync_operation_total", async () => {
+      const cached = await cache.tables();
+      const stored = new Set(await files.tables({ fresh: true }));
+      for (const table of cached) if (!stored.has(table)) await cache.retain(table, new Set());
       for (const table of stored) {
-        if (this.#mustBeReady(table) || held.has(table)) await this.#syncTable(table);
+        if (this.#mustBeReady(table) || cached.has(table)) await this.#syncTable(table);
       }
-      const seconds = (clock.ticksMs() - started) / 1000;
+      const seconds = (clock.ticksMs() - startMs) / 1000;
       meter.gauge("loki_tsdb_shipper_tables_download_operation_duration_seconds", seconds);
-      count("success");
-    } catch (error) {
-      count("failure");
-      journal.log("error", "syncing index tables failed", { err: error });
-    }
+    }).catch((err) => journal.log("error", "syncing index tables failed", { err }));
   }
 
   /** The files of those tenants that asked for the table, or for whom it must be here before they do. */
   async #syncTable(table: string): Promise<void> {
     const { files, cache, journal } = this.#options;
-    const { folders, keys } = await files.folders(table, { fresh: true });
+    const { folders, keys } = await files.folder(table, { fresh: true });
     const here = await cache.tenants(table);
     const wanted = [...keys];
     for (const tenant of folders) {
       if (!here.has(tenant) && !this.#mustBeReady(table, tenant)) continue;
-      wanted.push(...(await files.ownOf(table, tenant, { fresh: true })));
+      wanted.push(...(await files.folder(`${table}/${tenant}`, { fresh: true })).keys);
     }
     journal.log("debug", "listed files", { "table-name": table, count: wanted.length });
-    for await (const _ of startedAhead(wanted, DOWNLOADS_AT_ONCE, (key) => this.#download(key)));
-    await cache.retain(table, files.placesOf(wanted));
-  }
-
-  async #download(key: string): Promise<void> {
-    const { files, journal } = this.#options;
-    try {
-      await files.download(key);
-    } catch (error) {
-      // A bad file is no reason to keep the others away.
-      journal.log("error", "downloading an index file failed", { file: key, err: error });
-    }
+    await pooled(wanted, CONCURRENT_FETCHES, async (file) => {
+      try {
+        if (!(await cache.has(files.cachePath(file)))) await files.download(file);
+      } catch (err) {
+        // One bad file must not stop the others.
+        journal.log("error", "downloading an index file failed", { file, err });
+      }
+    });
+    await cache.retain(table, new Set(wanted.map((key) => files.cachePath(key))));
   }
 
   /** For the tenant; for anybody when it is left out. */

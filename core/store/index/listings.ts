@@ -1,31 +1,39 @@
 /**
- * What folders of a bucket hold, by listings that are kept. One is good for a minute; for another minute it is
- * given while the next one is on its way. Where the store does not answer the last one stays, and whoever asks is
- * told how old it is.
+ * Cached listings of index folders. A listing is valid for a minute, and for another minute it is
+ * served while it is refreshed. While the store is unavailable the last one stands in.
+ *
+ * An eventually consistent store may omit a recent file, even one that it has listed before. Such a
+ * file stays listed until a request for it finds it gone.
  */
+
+import { type CacheRegion, MemoryCache, type Sized } from "../../cache/cache.ts";
 import { isIndexKey } from "../../index/table.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
-import { folderOf, type Listing } from "./listing.ts";
-import { YoungFiles } from "./young-files.ts";
 
-/** A listing is believed for so long; Loki's list cache does the same. What we upload ourselves shows at once. */
+/** The same as in Loki's list cache. Uploads of this process show at once. */
 export const LISTING_MS = 60_000;
-/** Folders known at once; the one that was listed longest ago makes room. */
-const FOLDERS_MAX = 20_000;
+/** How long after its upload a file may be missing from a listing. */
+const RECENT_MS = 600_000;
+const CACHE_BYTES = 32 << 20;
+const NAME_BYTES = 150;
 
-/** How somebody wants a listing. */
-export interface Look {
-  /** The store's own answer, now, or its failure. */
+/** Both are sorted. */
+export interface Listing {
+  readonly folders: readonly string[];
+  readonly keys: readonly string[];
+}
+
+export interface Freshness {
+  /** Bypasses the cache, also when the store fails. */
   readonly fresh?: boolean;
-  /** A listing is good for so long, where that is less than usual. */
-  readonly goodMs?: number | undefined;
-  /** Told when an old one stands in. */
+  /** Shortens the validity of a cached listing. */
+  readonly maxAgeMs?: number | undefined;
+  /** Called when an expired listing stands in. */
   readonly lagging?: (lag: Lag) => void;
 }
 
-/** How old a listing is that stands in for the one that the store does not give. */
 export interface Lag {
   readonly ms: number;
   readonly why: Unavailable;
@@ -34,134 +42,136 @@ export interface Lag {
 export interface ListingsOptions {
   readonly objects: ObjectStore;
   readonly clock: Clock;
-  readonly listingMs?: number | undefined;
+  readonly memory?: MemoryCache;
+  readonly listingMs?: number;
 }
 
-interface Known {
-  listing: Listing | undefined;
-  /** When it was asked for. */
-  atMs: number;
-  /** Something has shown that it is wrong: the next one is waited for. */
-  isWrong: boolean;
-  /** The next one, on its way. */
-  next: Promise<Listing> | undefined;
-  /** Why the last one did not come. */
-  failure: Unavailable | undefined;
+interface Entry {
+  listing: Listing;
+  readonly requestedMs: number;
+  /** Known to be outdated, so it only stands in when the store fails. */
+  readonly isInvalid?: boolean;
+  /** Why the last refresh failed. */
+  failure?: Unavailable;
 }
 
 export class Listings {
   readonly #options: ListingsOptions;
-  readonly #known = new Map<string, Known>();
-  readonly #young: YoungFiles;
+  readonly #cache: CacheRegion<Entry>;
+  /** Upload times of recent files, by key. */
+  readonly #recent = new Map<string, number>();
 
   constructor(options: ListingsOptions) {
+    const { memory = new MemoryCache() } = options;
     this.#options = options;
-    this.#young = new YoungFiles(options);
+    this.#cache = memory.region("index_listings", { maxBytes: CACHE_BYTES, keepsOversized: true });
   }
 
-  /** `folder` ends in "/". Throws Unavailable where nothing is known of it. */
-  async of(
-    folder: string,
-    { fresh = false, goodMs = LISTING_MS, lagging = () => {} }: Look = {},
-  ): Promise<Listing> {
-    const { clock } = this.#options;
-    const listingMs = Math.min(goodMs, this.#options.listingMs ?? LISTING_MS);
-    const known = this.#known.get(folder) ?? this.#first(folder);
-    const { listing, isWrong, atMs } = known;
-    const ageMs = clock.nowMs() - atMs;
-    if (fresh || listing === undefined) return await (known.next ?? this.#renew(folder, known));
-    // Fast path: nothing speaks against it.
-    if (!isWrong && ageMs < listingMs) return listing;
-    const next = known.next ?? this.#renew(folder, known);
-    if (!isWrong && ageMs < 2 * listingMs) {
-      if (known.failure !== undefined) lagging({ ms: ageMs, why: known.failure });
-      next.catch(() => undefined);
-      return listing;
+  /** `folder` ends in "/". Throws Unavailable if there is no listing to stand in. */
+  async of(folder: string, { fresh, maxAgeMs, lagging }: Freshness = {}): Promise<Listing> {
+    const { clock, listingMs = LISTING_MS } = this.#options;
+    const cached = this.#cache.get(folder);
+    if (fresh || cached === undefined) return await this.#refresh(folder);
+    const ttlMs = Math.min(maxAgeMs ?? LISTING_MS, listingMs);
+    const ageMs = clock.nowMs() - cached.requestedMs;
+    if (cached.isInvalid || ageMs >= 2 * ttlMs) {
+      return await this.#refresh(folder).catch((error: unknown) => {
+        if (!(error instanceof Unavailable)) throw error;
+        lagging?.({ ms: ageMs, why: error });
+        return cached.listing;
+      });
     }
-    try {
-      return await next;
-    } catch (error) {
-      if (!(error instanceof Unavailable)) throw error;
-      lagging({ ms: ageMs, why: error });
-      return listing;
+    if (ageMs >= ttlMs) {
+      if (cached.failure !== undefined) lagging?.({ ms: ageMs, why: cached.failure });
+      this.#refresh(folder).catch(() => {});
     }
+    return cached.listing;
   }
 
-  /** A file that was written here is listed from now on. */
+  /** Lists a file that this process has uploaded. */
   add(key: string): void {
-    this.#young.add(key, this.#options.clock.nowMs());
-    for (let path = key; path !== ""; path = folderOf(path)) {
-      const known = this.#known.get(folderOf(path));
-      if (known?.listing !== undefined) {
-        known.listing = this.#young.joined(folderOf(path), known.listing);
-      }
+    this.#recent.set(key, this.#options.clock.nowMs());
+    this.#expireRecent();
+    for (const folder of this.#cache.keys()) {
+      const cached = key.startsWith(folder) && this.#cache.peek(folder);
+      if (cached) cached.listing = withFiles(folder, cached.listing, [key]);
     }
   }
 
-  /** A file that was listed is not there any more, and others may be in its place, anywhere within a folder. */
+  /** A listed file is gone, and its replacement may be anywhere below the folder `within`. */
   gone(key: string, within: string): void {
-    this.#young.delete(key);
-    const known = this.#known.get(folderOf(key));
-    if (known?.listing !== undefined) {
-      const keys = known.listing.keys.filter((other) => other !== key);
-      known.listing = { ...known.listing, keys };
+    this.#recent.delete(key);
+    for (const folder of this.#cache.keys().filter((name) => name.startsWith(within))) {
+      const cached = this.#cache.peek(folder);
+      // A refresh in flight may be outdated too.
+      this.#cache.delete(folder);
+      if (cached === undefined) continue;
+      const listing = { ...cached.listing, keys: cached.listing.keys.filter((own) => own !== key) };
+      this.#cache.set(folder, { ...cached, listing, isInvalid: true }, listingBytes(listing));
     }
-    // What is known stays for when the store does not answer.
-    for (const [folder, other] of this.#known) {
-      if (folder.startsWith(within)) Object.assign(other, { isWrong: true, next: undefined });
+  }
+
+  clear(): void {
+    this.#cache.clear();
+  }
+
+  async #refresh(folder: string): Promise<Listing> {
+    try {
+      const { listing } = (await this.#cache.load(folder, () => this.#list(folder)))!;
+      return listing;
+    } catch (error) {
+      const cached = this.#cache.peek(folder);
+      if (cached !== undefined && error instanceof Unavailable) cached.failure = error;
+      throw error;
     }
   }
 
-  forget(): void {
-    this.#known.clear();
+  async #list(folder: string): Promise<Sized<Entry>> {
+    const requestedMs = this.#options.clock.nowMs();
+    const { folders, objects } = await this.#options.objects.folders(folder);
+    const keys = new Set<string>();
+    for (const { key, modifiedMs = 0 } of objects.filter(({ key }) => isIndexKey(key))) {
+      keys.add(key);
+      this.#recent.set(key, Math.max(modifiedMs, this.#recent.get(key) ?? 0));
+    }
+    this.#expireRecent();
+    const recent = () => [...this.#recent.keys()].filter((key) => key.startsWith(folder));
+    const omitted = recent().filter((key) => !keys.has(key) && !key.includes("/", folder.length));
+    await Promise.all(omitted.map((key) => this.#probe(key)));
+    const listing = withFiles(folder, { folders, keys: [...keys] }, recent());
+    return { value: { listing, requestedMs }, bytes: listingBytes(listing) };
   }
 
-  #first(folder: string): Known {
-    const known = {
-      listing: undefined,
-      atMs: 0,
-      isWrong: false,
-      next: undefined,
-      failure: undefined,
-    };
-    this.#known.set(folder, known);
-    if (this.#known.size > FOLDERS_MAX) this.#known.delete(this.#known.keys().next().value!);
-    return known;
+  async #probe(key: string): Promise<void> {
+    try {
+      const found = await this.#options.objects.get(key, { range: { offset: 0, size: 0 } });
+      if (found === undefined) this.#recent.delete(key);
+    } catch (error) {
+      // An outage is no proof that the file is gone.
+      if (!(error instanceof Unavailable)) throw error;
+    }
   }
 
-  #renew(folder: string, known: Known): Promise<Listing> {
-    const atMs = this.#options.clock.nowMs();
-    const next = this.#list(folder).then(
-      (listing) => {
-        // One that was called wrong on its way is for those who waited already.
-        if (known.next === next) {
-          Object.assign(known, {
-            listing,
-            atMs,
-            isWrong: false,
-            next: undefined,
-            failure: undefined,
-          });
-          if (this.#known.delete(folder)) this.#known.set(folder, known);
-        }
-        return listing;
-      },
-      (error: unknown) => {
-        if (known.next === next) known.next = undefined;
-        if (error instanceof Unavailable) known.failure = error;
-        throw error;
-      },
-    );
-    known.next = next;
-    return next;
+  #expireRecent(): void {
+    const oldestMs = this.#options.clock.nowMs() - RECENT_MS;
+    for (const [key, uploadedMs] of this.#recent) {
+      if (uploadedMs <= oldestMs) this.#recent.delete(key);
+    }
   }
+}
 
-  async #list(folder: string): Promise<Listing> {
-    const found = await this.#options.objects.folders(folder);
-    const files = found.objects.filter(({ key }) => isIndexKey(key));
-    const listing = { folders: found.folders, keys: files.map(({ key }) => key) };
-    await this.#young.check(folder, listing);
-    for (const { key, modifiedMs = 0 } of files) this.#young.add(key, modifiedMs);
-    return this.#young.joined(folder, listing);
+/** Adds files from any depth below the folder to its listing. */
+function withFiles(folder: string, listing: Listing, files: readonly string[]): Listing {
+  const folders = new Set(listing.folders);
+  const keys = new Set(listing.keys);
+  for (const key of files) {
+    const slash = key.indexOf("/", folder.length);
+    if (slash < 0) keys.add(key);
+    else folders.add(key.slice(folder.length, slash));
   }
+  return { folders: [...folders].sort(), keys: [...keys].sort() };
+}
+
+function listingBytes({ folders, keys }: Listing): number {
+  return NAME_BYTES * (1 + folders.length + keys.length);
 }

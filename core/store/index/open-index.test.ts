@@ -1,12 +1,11 @@
-/**
- * A file that is asked often is decoded; what it answers then must be what it answered before: series,
- * chunks, names and weights, from random files, whole and damaged, of one tenant and of all.
- */
+/** Cached series against the plain reader, on random files: intact and damaged, of one tenant and of all. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
+import { ChunkColumns } from "../../index/chunk-columns.ts";
 import { IndexReader } from "../../index/reader.ts";
-import { withTenant } from "../../index/table.ts";
+import { type IndexedSeries, orderChunks } from "../../index/series-cache.ts";
+import { withoutTenant, withTenant } from "../../index/table.ts";
 import { IndexWriter } from "../../index/writer.ts";
 import { fingerprint } from "../../labels/fingerprint.ts";
 import { labelsOf, printLabels } from "../../labels/labels.ts";
@@ -16,8 +15,6 @@ import { Corrupt } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { Matcher } from "../../model/matcher.ts";
 import { checkTenant } from "../../model/tenant.ts";
-import type { Found, IndexWindow } from "./found.ts";
-import { joined } from "./found-joined.ts";
 import { OpenIndex } from "./open-index.ts";
 
 const RUNS = { seed: 20231130, numRuns: 300 };
@@ -81,9 +78,15 @@ test("a decoded file answers as one that is read series by series", () => {
       const bytes = fileOf(all, { version, common });
       const file = decoded(bytes, common);
       assert.equal(isDecoded(file), file.reader.seriesCount() > 0, "it is decoded");
+      const full = new OpenIndex(IndexReader.open(bytes), { common, bytesMax: 0 });
       for (const one of asked) {
         const select = { tenant: TENANT, ...one };
-        assert.deepEqual(answer(file, select), answer(fresh(bytes, common), select));
+        assert.deepEqual(answer(file, select), answer(plain(file), select));
+        const names = new Set<string>();
+        file.addLabelNames(select, names);
+        const labels = answer(plain(file), select).series.flatMap(([own]) => own);
+        assert.deepEqual(names, new Set(labels.map(([own]) => own)));
+        assert.deepEqual(answer(full, select), answer(plain(file), select));
       }
     }),
     RUNS,
@@ -109,7 +112,7 @@ test("a damaged file says the same of its damage, and gives the same of the rest
         for (const one of asked) {
           const select = { tenant: TENANT, ...one };
           const got = answer(file, select);
-          assert.deepEqual(got, answer(fresh(bytes, common), select));
+          assert.deepEqual(got, answer(plain(file), select));
           if (got.damage !== undefined) told++;
         }
       },
@@ -119,7 +122,7 @@ test("a damaged file says the same of its damage, and gives the same of the rest
   assert.ok(told > 20, `${told} answers with damage`);
 });
 
-test("a file is decoded when so many series were read as it has, and not where there is no room", () => {
+test("a selected series is decoded once, and not cached where there is no room", () => {
   const all = ["x", "y", "z"].map((value, at) => ({
     tenant: TENANT,
     labels: labelsOf({ a: value }),
@@ -133,18 +136,35 @@ test("a file is decoded when so many series were read as it has, and not where t
     throughMs: 100,
     matchers: [compileMatcher({ name: "a", op: "=", value: "x" })],
   };
-  const sizes = (bytesMax: number) => {
-    let grown = 0;
-    const options = { common: false, bytesMax, grown: () => grown++ };
-    const file = new OpenIndex(IndexReader.open(bytes), options);
-    const decodedAfter = [1, 2, 3, 4, 5].filter(() => {
-      file.find(one, []);
-      return isDecoded(file);
-    });
-    return { decodedAfter, grown };
-  };
-  assert.deepEqual(sizes(ROOM), { decodedAfter: [4, 5], grown: 1 });
-  assert.deepEqual(sizes(2 * bytes.length), { decodedAfter: [], grown: 0 });
+  for (const bytesMax of [ROOM, bytes.length]) {
+    const file = new OpenIndex(IndexReader.open(bytes), { common: false, bytesMax });
+    const found: IndexedSeries[] = [];
+    file.find(one, found);
+    file.find(one, found);
+    assert.equal(found.length, 2);
+    assert.equal(found[0] === found[1], bytesMax === ROOM);
+    assert.equal(isDecoded(file), bytesMax === ROOM);
+  }
+});
+
+test("orderChunks() sorts and deduplicates as the index writer does", () => {
+  const small = fc.nat(2);
+  const ref = fc.record({
+    fromMs: small,
+    throughMs: small,
+    checksum: small,
+    kb: small,
+    entries: small,
+  });
+  fc.assert(
+    fc.property(fc.array(ref), (refs) => {
+      const columns = new ChunkColumns();
+      columns.addAll(refs);
+      columns.order();
+      assert.deepEqual(orderChunks(refs.map((one) => ({ ...one }))), columns.refs());
+    }),
+    RUNS,
+  );
 });
 
 function isDecoded(file: OpenIndex): boolean {
@@ -164,14 +184,20 @@ function fileOf(
   return writer.finish();
 }
 
-function fresh(bytes: Uint8Array, common: boolean): OpenIndex {
-  const grown = () => assert.fail("decoded at once");
-  return new OpenIndex(IndexReader.open(bytes), { common, bytesMax: ROOM, grown });
+function plain(file: OpenIndex): Pick<OpenIndex, "find"> {
+  return {
+    find(select, found) {
+      const all = file.reader.series(file.matchers(select), select.fromMs, select.throughMs);
+      for (const { labels, fingerprint, chunks } of all) {
+        found.push({ stream: { labels: withoutTenant(labels), fingerprint }, chunks });
+      }
+    },
+  };
 }
 
 /** Asked for everything of every tenant, until it is decoded or turns out not to be sound. */
 function decoded(bytes: Uint8Array, common: boolean): OpenIndex {
-  const options = { common, bytesMax: ROOM, grown: () => {} };
+  const options = { common, bytesMax: ROOM };
   const file = new OpenIndex(IndexReader.open(bytes), options);
   for (let round = 0; round < 2; round++) {
     for (const tenant of TENANTS) {
@@ -181,8 +207,8 @@ function decoded(bytes: Uint8Array, common: boolean): OpenIndex {
   return file;
 }
 
-function answer(file: OpenIndex, select: Parameters<OpenIndex["find"]>[0]) {
-  const all: Found[] = [];
+function answer(file: Pick<OpenIndex, "find">, select: Parameters<OpenIndex["find"]>[0]) {
+  const all: IndexedSeries[] = [];
   let damage: string | undefined;
   try {
     file.find(select, all);
@@ -190,18 +216,8 @@ function answer(file: OpenIndex, select: Parameters<OpenIndex["find"]>[0]) {
     if (!(error instanceof Corrupt)) throw error;
     damage = error.message;
   }
-  return { damage, ...told(all, select) };
-}
-
-function told(all: readonly Found[], bounds: IndexWindow) {
-  const found = joined(all, bounds);
-  const text = ({ labels, fingerprint }: { labels: Labels; fingerprint: bigint }) =>
-    `${printLabels(labels)} ${fingerprint}`;
   return {
-    isEmpty: found.isEmpty(),
-    streams: found.streams().map(text),
-    series: found.series().map(({ stream, chunks }) => [text(stream), chunks]),
-    volumes: found.volumes().map(({ stream, ...weight }) => [text(stream), weight]),
-    names: [...found.names()].sort(),
+    damage,
+    series: all.map(({ stream, chunks }) => [stream.labels, stream.fingerprint, chunks] as const),
   };
 }

@@ -4,9 +4,7 @@ import { parseFileName, TENANT_LABEL, withoutTenant } from "../../index/table.ts
 import { labelValue } from "../../labels/labels.ts";
 import { storedTenant } from "../../model/tenant.ts";
 import type { Buckets } from "../objects/buckets.ts";
-import type { StoredChunk } from "../sink.ts";
-
-type Named = Omit<StoredChunk, "object">;
+import type { IndexEntry } from "../sink.ts";
 
 /** An index file is of a day, and few lines come later than this. */
 const TABLES_MAX = 8;
@@ -15,7 +13,7 @@ const TABLES_MAX = 8;
 export async function* recentlyIndexed(
   buckets: Buckets,
   { instance, sinceMs }: { readonly instance: string; readonly sinceMs: number },
-): AsyncGenerator<readonly Named[]> {
+): AsyncGenerator<readonly IndexEntry[]> {
   const node = instance.replace(/[^\w.-]/g, "_");
   const isOwn = (key: string) => {
     const name = parseFileName(key.slice(key.lastIndexOf("/") + 1));
@@ -25,16 +23,15 @@ export async function* recentlyIndexed(
   for (const { files } of buckets.all) {
     const tables = await files.tables({ fresh: true });
     for (const table of tables.slice(0, TABLES_MAX)) {
-      const { keys } = await files.folders(table, { fresh: true });
-      for (const key of keys.filter(isOwn)) {
-        const file = await files.openSound({ key, common: true });
-        if (file !== undefined) yield [...namedBy(file.reader.wholeSeries())];
+      const { keys } = await files.folder(table, { fresh: true });
+      for await (const [, { reader }] of files.readable(keys.filter(isOwn))) {
+        yield [...namedBy(reader.wholeSeries())];
       }
     }
   }
 }
 
-function* namedBy(series: Iterable<SeriesRefs>): Generator<Named> {
+function* namedBy(series: Iterable<SeriesRefs>): Generator<IndexEntry> {
   for (const { labels, fingerprint, chunks } of series) {
     const tenant = storedTenant(labelValue(labels, TENANT_LABEL));
     if (tenant === undefined) continue;

@@ -11,7 +11,7 @@ import type { LogSource, Select, Span } from "../../ports/log-source.ts";
 import type { Bucket } from "../bucket.ts";
 import { type UnreadPeriod, UnreadSource } from "../index/unread-periods.ts";
 import { JoinedSource } from "../joined-source.ts";
-import type { ChunkSink, StoredChunk } from "../sink.ts";
+import type { ChunkSink, IndexEntry, StoredChunk } from "../sink.ts";
 
 export class Buckets implements ChunkSink {
   /** At least one; that of the oldest period first. */
@@ -25,13 +25,8 @@ export class Buckets implements ChunkSink {
     this.source = sources.length === 1 ? sources[0]! : new JoinedSource(sources);
   }
 
-  /** The one that is written to now. */
-  get newest(): Bucket {
-    return this.all.at(-1)!;
-  }
-
   get schema(): Schema | undefined {
-    return this.newest.schema;
+    return this.all[0]!.schema;
   }
 
   /** The first that has a chunk of this time. */
@@ -41,26 +36,32 @@ export class Buckets implements ChunkSink {
 
   /** Chunks of a stream that no index may name yet, each in its bucket. */
   spans(select: Select, stream: StreamId, refs: readonly ChunkRef[]): Span[] {
-    return refs.flatMap((ref) => this.bucketOf(ref)?.spans(select, stream, [ref]) ?? []);
+    return refs.flatMap((ref) => this.bucketOf(ref)?.span(select, stream, ref) ?? []);
   }
 
   /** Tenants that the index of any of them knows, sorted. */
   async tenants(): Promise<string[]> {
     const tenants = new Set<string>();
-    for (const bucket of this.all) for (const name of await bucket.tenants()) tenants.add(name);
+    for (const { files } of this.all) {
+      for (const table of await files.tables()) {
+        for (const tenant of await files.tenants(table)) tenants.add(tenant);
+      }
+    }
     return [...tenants].sort();
   }
 
   /** From the first to the last moment of a tenant; from 0 to 0 when there is nothing. */
   async bounds(tenant: Tenant): Promise<{ fromMs: number; throughMs: number }> {
-    const found = [];
-    for (const bucket of this.all) found.push(await bucket.bounds(tenant));
-    const some = found.filter(({ fromMs, throughMs }) => fromMs !== 0 || throughMs !== 0);
-    if (some.length === 0) return { fromMs: 0, throughMs: 0 };
-    return {
-      fromMs: Math.min(...some.map(({ fromMs }) => fromMs)),
-      throughMs: Math.max(...some.map(({ throughMs }) => throughMs)),
-    };
+    const bounds = { fromMs: Number.POSITIVE_INFINITY, throughMs: Number.NEGATIVE_INFINITY };
+    for (const { files } of this.all) {
+      for (const table of await files.tables()) {
+        for await (const [, { reader }] of files.readable(await files.list(table, tenant))) {
+          bounds.fromMs = Math.min(bounds.fromMs, reader.fromMs);
+          bounds.throughMs = Math.max(bounds.throughMs, reader.throughMs);
+        }
+      }
+    }
+    return bounds.fromMs <= bounds.throughMs ? bounds : { fromMs: 0, throughMs: 0 };
   }
 
   async put(chunk: StoredChunk): Promise<void> {
@@ -72,7 +73,7 @@ export class Buckets implements ChunkSink {
   }
 
   /** Names a chunk that is stored in the next index files. */
-  remember(chunk: Omit<StoredChunk, "object">): void {
+  remember(chunk: IndexEntry): void {
     for (const bucket of this.all) if (bucket.takes(chunk.ref)) bucket.remember(chunk);
   }
 

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Meter } from "../../ports/meter.ts";
-import { objectStoreContract } from "../../ports/object-store.contract.ts";
-import { SimClock } from "../../sim/clock.ts";
-import { MemoryObjectStore } from "../../sim/store.ts";
-import { MeteredStore } from "./metered.ts";
+import type { Meter } from "../ports/meter.ts";
+import { objectStoreContract } from "../ports/object-store.contract.ts";
+import { SimClock } from "../sim/clock.ts";
+import { MemoryObjectStore } from "../sim/store.ts";
+import { meteredStore } from "./metered.ts";
 
 function given(store = new MemoryObjectStore()) {
   const seen: string[] = [];
@@ -17,7 +17,7 @@ function given(store = new MemoryObjectStore()) {
   return {
     store,
     seen,
-    metered: new MeteredStore(store, { meter, clock: new SimClock(), name: "m" }),
+    metered: meteredStore(store, { meter, clock: new SimClock(), name: "m" }),
   };
 }
 
