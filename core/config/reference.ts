@@ -1,4 +1,6 @@
 /** Generates the settings reference in docs/reference/ and the output of `serve -help`. */
+
+import { groupBy } from "../model/maps.ts";
 import { DESCRIPTIONS, descriptionKey } from "./descriptions.ts";
 import { variableOfKey } from "./environment.ts";
 import { PROCESS_FLAGS } from "./flags.ts";
@@ -137,17 +139,6 @@ export function flagsPage(): string {
 /** Lines of 80 columns after an indent of 8. A longer word stays whole. */
 function wrap(text: string, indent: string): string {
   return text.replaceAll(/(.{1,72}|\S+)(?: |$)/g, `${indent}$1\n`);
-}
-
-/** `Map.groupBy`, which Node 20 lacks. */
-function groupBy<Item, Name>(items: Iterable<Item>, name: (item: Item) => Name): Map<Name, Item[]> {
-  const groups = new Map<Name, Item[]>();
-  for (const item of items) {
-    const group = groups.get(name(item));
-    if (group === undefined) groups.set(name(item), [item]);
-    else group.push(item);
-  }
-  return groups;
 }
 
 function details(key: Key): string {

@@ -2,10 +2,13 @@
  * A querier's answers as frontends expect them. Some have another form than the HTTP API gives: frontends put several of
  * them together first. Ours say that they are, and get what the API gives.
  */
+
+import { printLabels } from "../labels/labels.ts";
+import type { QueryResult } from "../model/result.ts";
 import type { Fetch } from "./http-messages.ts";
 import { API, OURS } from "./querier-api.ts";
+import { readAnswer } from "./read-answer.ts";
 import { sketchOf } from "./sketch.ts";
-import { type VectorAnswer, volumesOf } from "./volumes.ts";
 
 interface DetectedLabels {
   readonly detectedLabels?: readonly { readonly label: string; readonly cardinality: number }[];
@@ -49,9 +52,19 @@ async function volumes(fetch: Fetch, request: Request): Promise<Response> {
   url.searchParams.delete("step");
   const answer = await fetch(new Request(url, request));
   if (!answer.ok) return answer;
-  const aggregateBy = url.searchParams.get("aggregateBy") === "labels" ? "labels" : "series";
-  const found = volumesOf((await answer.json()) as VectorAnswer, { aggregateBy });
+  const found = namedVolumes(
+    readAnswer(await answer.json()).result,
+    url.searchParams.get("aggregateBy"),
+  );
   return json({ volumes: found, limit: Number(url.searchParams.get("limit") ?? 100) });
+}
+
+/** A volume vector in the form that Loki's components exchange. */
+export function namedVolumes(result: QueryResult, aggregateBy: string | null) {
+  return (result.kind === "vector" ? result.samples : []).map(({ labels, value: volume }) => ({
+    name: aggregateBy === "labels" ? labels[0]![0] : printLabels(labels),
+    volume,
+  }));
 }
 
 /** Each with a sketch of its values: how many there are in several answers their counts do not tell. */

@@ -22,33 +22,28 @@ export function requestOf(
   { method, url, headers, body }: HttpRequestMessage,
   signal: AbortSignal,
 ): Request {
-  const sent = new Headers();
-  for (const header of headers) {
-    const { key, values } = header!;
-    if (HOP_HEADERS.has(key.toLowerCase())) continue;
-    for (const value of values) sent.append(key, value);
-  }
   const hasBody = body.length > 0 && method !== "GET" && method !== "HEAD";
-  return new Request(HERE + url, {
-    method,
-    headers: sent,
-    signal,
-    ...(hasBody && { body: body as Uint8Array<ArrayBuffer> }),
-  });
+  const sent = hasBody ? (body as Uint8Array<ArrayBuffer>) : null;
+  return new Request(HERE + url, { method, headers: headerPairs(headers), body: sent, signal });
 }
 
 export async function messageOfResponse(response: Response): Promise<HttpResponseMessage> {
-  const body = new Uint8Array(await response.arrayBuffer());
-  return { code: response.status, headers: headersOf(response), body };
-}
-
-/** As Go writes their names: `X-Scope-Orgid`. */
-function headersOf({ headers }: { readonly headers: Headers }) {
-  return [...headers]
+  // As Go writes the names: `X-Scope-Orgid`.
+  const canonical = (name: string) => name.replace(/(^|-)[a-z]/g, (start) => start.toUpperCase());
+  const headers = [...response.headers]
     .filter(([name]) => !HOP_HEADERS.has(name))
-    .map(([name, value]) => ({ key: goName(name), values: [value] }));
+    .map(([name, value]) => ({ key: canonical(name), values: [value] }));
+  return { code: response.status, headers, body: new Uint8Array(await response.arrayBuffer()) };
 }
 
-function goName(name: string): string {
-  return name.replaceAll(/(^|-)[a-z]/g, (letter) => letter.toUpperCase());
+export function headerPairs(headers: HttpRequestDraft["headers"] = []): [string, string][] {
+  return headers.flatMap(({ key = "", values = [] } = {}) =>
+    HOP_HEADERS.has(key.toLowerCase()) ? [] : values.map((value): [string, string] => [key, value]),
+  );
+}
+
+export function headerMessages(headers: Readonly<Record<string, string | undefined>>) {
+  return Object.entries(headers).flatMap(([key, value]) =>
+    value === undefined ? [] : [{ key, values: [value] }],
+  );
 }

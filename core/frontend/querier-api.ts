@@ -1,88 +1,119 @@
-/** Queriers as a frontend asks them: paths and parameters of Loki's HTTP API, answers as JSON, and another try where one failed. */
+/** A client of the queriers' HTTP API, with retries. */
 import { fromUtf8 } from "../bytes/text.ts";
+import { printMatchers } from "../labels/matcher.ts";
 import { BadRequest, Unavailable } from "../model/errors.ts";
 import type { Tenant } from "../model/tenant.ts";
+import type { PatternRequest, PatternSource } from "../ports/patterns.ts";
+import type { QueryAnswer, QueryRequest } from "../ports/query-service.ts";
 import type { Generation } from "./generation.ts";
-import type { HttpResponseMessage } from "./http-messages.ts";
-import type { Queriers } from "./queriers.ts";
-import { ACTOR_HEADER } from "./queriers.ts";
+import { type HttpResponseMessage, headerMessages } from "./http-messages.ts";
+import { ACTOR_HEADER, type Queriers } from "./queriers.ts";
+import { readAnswer } from "./read-answer.ts";
 
 export const API = "/loki/api/v1";
-/** In requests of our frontends. */
+/** Marks the requests of lokits frontends. */
 export const OURS = "X-Lokits-Frontend";
 export const ENCODING_FLAGS = "X-Loki-Response-Encoding-Flags";
 
-export interface QuerierApiParts {
-  readonly queriers: Queriers;
-  /** `query_range.max_retries`: how often a question is put in all. */
-  readonly triesMax: number;
-}
+export type Params = Readonly<
+  Record<string, string | number | bigint | readonly string[] | undefined>
+>;
 
-export type Params = Readonly<Record<string, string | readonly string[] | undefined>>;
-
-export interface Asking {
+export interface RequestContext extends Partial<Record<"tags" | "actor", string | undefined>> {
   readonly tenants: readonly Tenant[];
   readonly signal: AbortSignal;
-  /** Goes on to queriers, and from there to ingesters and into logs. */
-  readonly tags?: string | undefined;
-  /** `X-Loki-Actor-Path`: users of a tenant take turns in its queue. */
-  readonly actor?: string | undefined;
-  /** Is told what queriers say of theirs. */
-  readonly generation?: Generation;
+  /** Set if the response may be cached. */
+  readonly generation?: Generation | undefined;
 }
 
-export class QuerierApi {
-  readonly #parts: QuerierApiParts;
+interface JsonPattern {
+  readonly pattern: string;
+  readonly level?: string;
+  readonly samples: readonly (readonly [seconds: number, count: number])[];
+}
 
-  constructor(parts: QuerierApiParts) {
-    this.#parts = parts;
+export class QuerierApi implements PatternSource {
+  readonly #queriers: Queriers;
+  readonly #triesMax: number;
+
+  constructor({ queriers, triesMax }: { queriers: Queriers; triesMax: number }) {
+    this.#queriers = queriers;
+    this.#triesMax = triesMax;
   }
 
-  /** Throws BadRequest with the querier's status and text, and Unavailable when no try gave an answer. */
-  async get<T>(path: string, params: Params, asking: Asking): Promise<T> {
-    const { body } = await this.#ask(`${path}?${queryOf(params)}`, asking);
-    return JSON.parse(fromUtf8(body)) as T;
+  async query(request: QueryRequest, context: RequestContext): Promise<QueryAnswer> {
+    const params = { ...queryParams(request), shards: request.shards };
+    if (request.kind === "instant")
+      return readAnswer(await this.get(`${API}/query`, params, context), request.time);
+    const interval = request.interval > 0n ? seconds(Number(request.interval) / 1e6) : undefined;
+    const range = { ...params, interval, cursor: request.cursor === "" ? "true" : request.cursor };
+    return readAnswer(await this.get(`${API}/query_range`, range, context));
   }
 
-  async #ask(url: string, asking: Asking): Promise<HttpResponseMessage> {
-    const { tenants, signal, tags, actor, generation } = asking;
-    const tenant = tenants.join("|");
-    const headers = [
-      ...(tags === undefined ? [] : [{ key: "X-Query-Tags", values: [tags] }]),
-      ...(actor === undefined ? [] : [{ key: ACTOR_HEADER, values: [actor] }]),
-      { key: OURS, values: ["1"] },
-      { key: ENCODING_FLAGS, values: ["categorize-labels"] },
-      { key: "X-Scope-Orgid", values: [tenant] },
-    ];
+  async patterns(tenant: Tenant, request: PatternRequest, signal = new AbortController().signal) {
+    const params = {
+      query: printMatchers(request.matchers),
+      start: new Date(request.startMs).toISOString(),
+      end: new Date(request.endMs).toISOString(),
+      step: `${Math.max(1, request.stepMs)}ms`,
+    };
+    const context = { tenants: [tenant], signal };
+    const { data } = await this.get<{ data?: JsonPattern[] }>(`${API}/patterns`, params, context);
+    return (data ?? []).map(({ pattern, level = "unknown", samples }) => ({
+      pattern,
+      level,
+      times: samples.map(([seconds]) => seconds * 1000),
+      counts: samples.map(([, count]) => count),
+    }));
+  }
+
+  /** Throws BadRequest with the querier's status and text, and Unavailable after the last attempt. */
+  async get<T>(path: string, params: Params, context: RequestContext): Promise<T> {
+    const tenant = context.tenants.join("|");
+    const headers = headerMessages({
+      "X-Query-Tags": context.tags,
+      [ACTOR_HEADER]: context.actor,
+      [OURS]: "1",
+      [ENCODING_FLAGS]: "categorize-labels",
+      "X-Scope-Orgid": tenant,
+    });
+    const request = { method: "GET", url: `${path}?${queryString(params)}`, headers };
     for (let tries = 1; ; tries++) {
       try {
-        const answer = await this.#parts.queriers.ask(
-          tenant,
-          { method: "GET", url, headers },
-          signal,
-        );
-        if (answer.code >= 400) throw errorOf(answer);
-        generation?.hear(answer);
-        return answer;
+        const response = await this.#queriers.ask(tenant, request, context.signal);
+        if (response.code >= 400) throw responseError(response);
+        context.generation?.hear(response);
+        return JSON.parse(fromUtf8(response.body));
       } catch (error) {
-        if (!(error instanceof Unavailable) || tries >= this.#parts.triesMax) throw error;
+        if (!(error instanceof Unavailable) || tries >= this.#triesMax) throw error;
       }
     }
   }
 }
 
-function errorOf({ code, body }: HttpResponseMessage): Error {
+function responseError({ code, body }: HttpResponseMessage): Error {
   const text = fromUtf8(body).replace(/\n$/, "");
-  // A query that has had all its time would take it again.
+  // Not retried: the query would time out again.
   if (code === 504) return Object.assign(new Error(text), { name: "TimeoutError" });
   return code < 500 ? new BadRequest(text, { status: code }) : new Unavailable(text);
 }
 
-/** In the order of names, as Go writes them. */
-export function queryOf(params: Params): string {
+export function queryParams(request: QueryRequest): Params {
+  const { query, limit, direction } = request;
+  const params = { query, limit, direction: direction.toUpperCase() };
+  if (request.kind === "instant") return { ...params, time: request.time };
+  return { ...params, start: request.start, end: request.end, step: seconds(request.stepMs) };
+}
+
+export function seconds(ms: number): string {
+  return (ms / 1000).toFixed(6);
+}
+
+/** Sorted by name, as Go writes it. */
+export function queryString(params: Params): string {
   const query = new URLSearchParams();
-  for (const [name, value = []] of Object.entries(params).sort(([a], [b]) => (a < b ? -1 : 1))) {
-    for (const each of typeof value === "string" ? [value] : value) query.append(name, each);
+  for (const name of Object.keys(params).sort()) {
+    for (const value of [params[name] ?? []].flat()) query.append(name, `${value}`);
   }
   return query.toString();
 }

@@ -1,13 +1,11 @@
 /** Whoever answers queries for a frontend: it gives a request away and gets an HTTP answer. */
 
 import { LimitExceeded, Unavailable } from "../model/errors.ts";
-import { HTTP_REQUEST } from "../rpc/httpgrpc.ts";
 import {
-  type Fetch,
   type HttpRequestDraft,
   type HttpResponseMessage,
+  headerPairs,
   messageOfResponse,
-  requestOf,
 } from "./http-messages.ts";
 
 export interface Queriers {
@@ -34,35 +32,18 @@ export function queuePathOf({ headers = [] }: HttpRequestDraft): string[] {
   return actor?.split("|", LEVELS_MAX) ?? [];
 }
 
-/** The querier of this process: nothing waits and nothing is sent. */
-export function ownQuerier(fetch: Fetch): Queriers {
-  return {
-    ask: async (_, request, signal) => {
-      const message = HTTP_REQUEST.decode(HTTP_REQUEST.encode(request));
-      return await messageOfResponse(await fetch(requestOf(message, signal)));
-    },
-  };
-}
-
-/** Queriers behind a URL, `http://querier:3100`: whoever stands there shares out the requests. */
+/** Queriers behind a load balancer, such as `http://querier:3100`. A frontend sends only GETs. */
 export function httpQueriers(
   base: string,
-  credentials = (): Record<string, string> => ({}),
-  send: (url: string, init: RequestInit) => Promise<Response> = fetch,
+  credentials: () => Record<string, string>,
+  send: (url: string, init: RequestInit) => Promise<Response>,
 ): Queriers {
   return {
-    ask: async (_, { method = "GET", url = "", headers = [], body }, signal) => {
-      const sent = headers.flatMap(({ key = "", values = [] } = {}) =>
-        values.map((value): [string, string] => [key, value]),
-      );
-      sent.push(...Object.entries(credentials()));
-      const hasBody = body !== undefined && body.length > 0;
-      const request = {
-        ...{ method, headers: sent, signal },
-        ...(hasBody && { body: body as Uint8Array<ArrayBuffer> }),
-      };
+    ask: async (_, request, signal) => {
+      const url = base.replace(/\/$/, "") + request.url;
+      const headers = [...headerPairs(request.headers), ...Object.entries(credentials())];
       try {
-        return await messageOfResponse(await send(base.replace(/\/$/, "") + url, request));
+        return await messageOfResponse(await send(url, { headers, signal }));
       } catch (cause) {
         signal.throwIfAborted();
         throw new Unavailable("no querier answers at frontend.downstream_url", { cause });

@@ -1,6 +1,7 @@
-/** Answers of queriers, in Loki's JSON, as results again. */
+/** Parses a querier's JSON response. */
 import { byName } from "../labels/labels.ts";
 import type { Labels } from "../model/labels.ts";
+import { groupBy } from "../model/maps.ts";
 import type { QueryResult, ResultStream } from "../model/result.ts";
 import { addWarning, newScanStats } from "../model/stats.ts";
 import { msOf } from "../model/time.ts";
@@ -19,24 +20,15 @@ interface JsonStream {
   readonly values: readonly (readonly [ns: string, line: string, own?: Categories])[];
 }
 
-interface JsonSeries {
-  readonly metric: LabelObject;
-  readonly values: readonly Point[];
-}
-
-interface JsonSample {
-  readonly metric: LabelObject;
-  readonly value: Point;
-}
+type JsonResult =
+  | { resultType: "streams"; result: JsonStream[] }
+  | { resultType: "matrix"; result: { metric: LabelObject; values: Point[] }[] }
+  | { resultType: "vector"; result: { metric: LabelObject; value: Point }[] }
+  | { resultType: "scalar"; result: Point };
 
 export interface JsonAnswer {
   readonly warnings?: readonly string[];
-  readonly data: {
-    readonly resultType: string;
-    readonly result: unknown;
-    readonly stats?: JsonStats;
-    readonly cursor?: string;
-  };
+  readonly data: JsonResult & { readonly stats?: JsonStats; readonly cursor?: string };
 }
 
 interface JsonStats {
@@ -55,49 +47,35 @@ interface JsonStore {
   readonly chunk?: Readonly<Record<string, number>>;
 }
 
-export function readAnswer({ data, warnings = [] }: JsonAnswer): QueryAnswer {
+/** `time` is that of an instant query. */
+export function readAnswer({ data, warnings = [] }: JsonAnswer, time?: bigint): QueryAnswer {
   const stats = readStats(data.stats ?? {});
   for (const text of warnings) addWarning(stats.scan, text);
-  return {
-    result: readResult(data.resultType, data.result),
-    ...{ stats, warnings: stats.scan.warnings },
-    ...(data.cursor !== undefined && { cursor: data.cursor }),
-  };
+  const answer = { result: readResult(data, time), stats, warnings: stats.scan.warnings };
+  return data.cursor === undefined ? answer : { ...answer, cursor: data.cursor };
 }
 
-/** A scalar is of the moment that was asked for: Loki's queriers give that in seconds, its frontends in milliseconds. */
-export function timedAt<R extends QueryResult>(result: R, time: bigint | undefined): R {
-  return result.kind === "scalar" && time !== undefined
-    ? { ...result, timeMs: msOf(time) }
-    : result;
-}
-
-function readResult(type: string, result: unknown): QueryResult {
-  switch (type) {
-    case "streams":
-      return { kind: "streams", streams: (result as JsonStream[]).flatMap(readStream) };
-    case "matrix":
-      return {
-        kind: "matrix",
-        series: (result as JsonSeries[]).map(({ metric, values }) => ({
-          labels: readLabels(metric),
-          times: values.map(([seconds]) => Math.round(seconds * 1000)),
-          values: values.map(([, value]) => readNumber(value)),
-        })),
-      };
-    case "vector":
-      return {
-        kind: "vector",
-        samples: (result as JsonSample[]).map(({ metric, value: [seconds, value] }) => ({
-          ...{ labels: readLabels(metric), timeMs: Math.round(seconds * 1000) },
-          value: readNumber(value),
-        })),
-      };
-    default: {
-      const [timeMs, value] = result as Point;
-      return { kind: "scalar", timeMs, value: readNumber(value) };
-    }
+function readResult({ resultType: kind, result }: JsonResult, time?: bigint): QueryResult {
+  if (kind === "streams") return { kind, streams: result.flatMap(readStream) };
+  if (kind === "matrix") {
+    const series = result.map(({ metric, values }) => ({
+      labels: readLabels(metric),
+      times: values.map(([seconds]) => Math.round(seconds * 1000)),
+      values: values.map(([, value]) => readNumber(value)),
+    }));
+    return { kind, series };
   }
+  if (kind === "vector") {
+    const samples = result.map(({ metric, value: [seconds, value] }) => ({
+      labels: readLabels(metric),
+      timeMs: Math.round(seconds * 1000),
+      value: readNumber(value),
+    }));
+    return { kind, samples };
+  }
+  // Loki's queriers give a scalar's time in seconds, its frontends in milliseconds.
+  const timeMs = time === undefined ? result[0] : msOf(time);
+  return { kind: "scalar", timeMs, value: readNumber(result[1]) };
 }
 
 /** As Go writes them: `+Inf`, `NaN`. */
@@ -106,21 +84,17 @@ function readNumber(text: string): number {
   return Number(text);
 }
 
-/** Entries whose own labels differ are of different streams, unless the querier put them together to say so. */
+/** Undoes `categorize-labels`: entries with different labels are in different streams again. */
 function readStream({ stream, values }: JsonStream): ResultStream[] {
-  const sets = new Map<string, ResultStream & { entries: unknown[] }>();
-  for (const [ns, line, own = {}] of values) {
-    const { structuredMetadata = {}, parsed = {} } = own;
-    const key = JSON.stringify([structuredMetadata, parsed]);
-    let group = sets.get(key);
-    if (group === undefined) {
-      const labels = readLabels({ ...stream, ...structuredMetadata, ...parsed });
-      sets.set(key, (group = { labels, entries: [] }));
-    }
-    const [metadata, found] = [readLabels(structuredMetadata), readLabels(parsed)];
-    group.entries.push({ time: BigInt(ns), line, metadata, parsed: found });
-  }
-  return [...sets.values()];
+  const groups = groupBy(values, ([, , own = {}]) => JSON.stringify(own));
+  return Array.from(groups.values(), (group) => {
+    const { structuredMetadata = {}, parsed = {} } = group[0]![2] ?? {};
+    const own = { metadata: readLabels(structuredMetadata), parsed: readLabels(parsed) };
+    return {
+      labels: readLabels({ ...stream, ...structuredMetadata, ...parsed }),
+      entries: group.map(([ns, line]) => ({ time: BigInt(ns), line, ...own })),
+    };
+  });
 }
 
 /** An empty value stays: a parser may have found one. */
@@ -128,13 +102,8 @@ export function readLabels(labels: LabelObject): Labels {
   return Object.entries(labels).sort(byName);
 }
 
-function readStats({
-  summary = {},
-  querier = {},
-  ingester = {},
-  blocks = {},
-  cache = {},
-}: JsonStats): QueryStats {
+function readStats(json: JsonStats): QueryStats {
+  const { summary = {}, querier = {}, ingester = {}, blocks = {}, cache = {} } = json;
   const { store = {} } = querier;
   const chunk = store.chunk ?? {};
   const hits = (name: string) => cache[name]?.entriesFound ?? 0;

@@ -1,104 +1,148 @@
 /**
- * Answers of pieces of metric queries, kept as extents: times that are known, and the series in them. What a query asks
- * beyond them is asked of queriers, and kept too. Of log queries it is kept where there was nothing.
+ * Caches each time split as extents: disjoint ranges of steps with their series. Only the gaps between
+ * them go to queriers. For log queries only empty splits are cached.
  */
 import { fromUtf8, utf8 } from "../bytes/text.ts";
-import type { MatrixSeries, QueryResult } from "../model/result.ts";
-import { msOf } from "../model/time.ts";
+import type { Limits } from "../model/limits.ts";
+import type { MatrixSeries } from "../model/result.ts";
+import { msOf, nsOf } from "../model/time.ts";
 import type { Cache } from "../ports/cache.ts";
-import type { QueryAnswer } from "../ports/query-service.ts";
-import type { Generation } from "./generation.ts";
-import { joinSteps } from "./join-answers.ts";
-import type { Piece } from "./pieces.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { QueryAnswer, QueryRequest, RangeRequest } from "../ports/query-service.ts";
+import { floorTo } from "../query/plan/steps.ts";
+import { pieceOf } from "../query/plan/time-splits.ts";
+import { Generation, type GenerationOf } from "./generation.ts";
+import { concatSeries, resultEntries, resultSeries } from "./merge.ts";
+import type { RequestContext } from "./querier-api.ts";
 
-/** Both ends belong to it. */
-interface Extent extends Piece {
+export interface CacheOptions {
+  readonly clock: Clock;
+  /** Undefined where `cache_results` is off. */
+  readonly results?: Cache | undefined;
+  readonly generation?: GenerationOf;
+}
+
+/** Unix nanoseconds, both inclusive. */
+export interface TimeRange {
+  readonly start: bigint;
+  readonly end: bigint;
+}
+
+interface Extent extends TimeRange {
   readonly series: readonly MatrixSeries[];
 }
 
-export interface CachedQuery {
+interface SplitQuery {
+  readonly request: RangeRequest & QueryRequest;
   /** Earliest first. Each has a cache entry, however they are grouped into requests. */
-  readonly splits: readonly Piece[];
-  /** Includes everything else that the result of a split depends on. */
-  readonly key: (split: Piece) => string;
-  /** Nanoseconds between the steps of a metric query; undefined for a log query. */
-  readonly step: bigint | undefined;
-  readonly limit: number;
-  /** Later moments may still get lines: what is known of them is not kept. */
-  readonly settled: bigint;
-  readonly generation: Generation;
+  readonly splits: readonly TimeRange[];
+  readonly step: bigint;
+  readonly isLog: boolean;
+  readonly limits: Limits;
 }
 
-export interface CacheLookup {
-  readonly known: readonly Extent[];
-  /** Earliest first, each within one split. */
-  readonly gaps: readonly Piece[];
-  /** Caches the answer for one gap, or for adjacent gaps together. */
-  store(range: Piece, answer: QueryAnswer): void;
-}
+/** Loki's frontends use another format, possibly in the same memcached. */
+const PREFIX = "lokits-results:1:";
 
-export class ResultsCache {
-  readonly #cache: Cache;
-
-  constructor(cache: Cache) {
-    this.#cache = cache;
-  }
-
-  async lookUp(query: CachedQuery): Promise<CacheLookup> {
-    const { splits, step, generation } = query;
-    const keys = splits.map((split) => PREFIX + query.key(split));
-    const entries = (await this.#cache.get(keys)).map(decodeExtents);
-    const parts = splits.map((split, i) => {
-      if (step !== undefined) return divide(split, step, entries[i]!);
-      const isEmpty = divide(inclusive(split), 1n, entries[i]!).gaps.length === 0;
-      return { known: [], gaps: isEmpty ? [] : [split] };
-    });
-    return {
-      known: parts.flatMap(({ known }, i) => known.flatMap((extent) => clip(extent, splits[i]!))),
-      gaps: parts.flatMap(({ gaps }) => gaps),
-      store: (range, { result, warnings }) => {
-        if (warnings.length > 0 || !generation.isAgreed) return;
-        const cacheable = cacheableParts(query, range, result);
-        splits.forEach((split, i) => {
-          const fresh = cacheable(split);
-          if (fresh.length === 0) return;
-          entries[i] = joined([...entries[i]!, ...fresh], step ?? 1n);
-          void this.#cache.put(keys[i]!, utf8(JSON.stringify(entries[i], replace)));
-        });
-      },
-    };
-  }
-}
-
-/** What the result for a range adds to the entry of a split. */
-function cacheableParts(
-  { step, limit, settled }: CachedQuery,
-  { start, end }: Piece,
-  result: QueryResult,
-): (split: Piece) => Extent[] {
-  if (step !== undefined) {
-    const lasting = until({ start, end, series: seriesOf(result) }, settled, step);
-    return (split) => lasting.flatMap((extent) => clip(extent, split));
-  }
-  if (result.kind !== "streams") return () => [];
-  const lines = result.streams.flatMap(({ entries }) => entries);
-  return (split) => {
-    // A result that reached its limit has not looked at all of the range.
-    if (lines.length >= limit || split.start < start || split.end > end || split.end > settled)
-      return [];
-    const hasLines = lines.some(({ time }) => time >= split.start && time < split.end);
-    return hasLines ? [] : [{ ...inclusive(split), series: [] }];
+/** Undefined if the query does not use the cache. */
+export async function lookUpSplits(
+  query: SplitQuery,
+  { tenants }: RequestContext,
+  options: CacheOptions,
+) {
+  const { request, splits, step, isLog, limits } = query;
+  const { results: cache, clock } = options;
+  if (!cache || request.interval > 0n || request.isFresh || request.shards) return undefined;
+  const splitMs = limits.splitQueriesByIntervalMs;
+  const settled = clock.now() - nsOf(limits.maxCacheFreshnessMs);
+  const generation = new Generation((await options.generation?.(tenants)) ?? "");
+  const keys = splits.map(({ start }) => {
+    // On another grid the same query has other steps.
+    const grid = isLog ? "lines" : `${request.stepMs} ${start % step}`;
+    return `${PREFIX}${tenants.join("|")} ${generation.number} ${grid} ${pieceOf(start, splitMs)} ${splitMs} ${request.query}`;
+  });
+  const entries = (await cache.get(keys)).map(decodeExtents);
+  return {
+    generation,
+    hits: splits.flatMap((split, i) => entries[i]!.flatMap((extent) => clip(extent, split))),
+    /** Earliest first, each within one split. */
+    gaps: splits.flatMap((split, i) => {
+      const gaps = findGaps(split, step, entries[i]!);
+      return isLog && gaps.length > 0 ? [split] : gaps;
+    }),
+    /** Caches the response for one gap, or for adjacent gaps together. */
+    store(range: TimeRange, { result, warnings }: QueryAnswer): void {
+      const lines = resultEntries(result);
+      // A result that reached its limit has not read all of the range.
+      if (warnings.length > 0 || !generation.isAgreed || (isLog && lines.length >= request.limit))
+        return;
+      // Later steps may still get lines.
+      const lastSettled = range.start + floorTo(settled - range.start, step);
+      const end = range.end < lastSettled ? range.end : lastSettled;
+      const extent = { start: range.start, end, series: resultSeries(result) };
+      splits.forEach((split, i) => {
+        const [fresh] = clip(extent, split);
+        if (fresh === undefined || (isLog && fresh.end < split.end)) return;
+        if (lines.some(({ time }) => time >= split.start && time <= split.end)) return;
+        entries[i] = insert(entries[i]!, fresh, step);
+        void cache.put(keys[i]!, encodeExtents(entries[i]));
+      });
+    },
   };
 }
 
-function inclusive({ start, end }: Piece): Piece {
-  return { start, end: end - 1n };
+function findGaps({ start, end }: TimeRange, step: bigint, extents: readonly Extent[]) {
+  const gaps: TimeRange[] = [];
+  for (const extent of extents) {
+    if (extent.end < start || extent.start > end) continue;
+    if (extent.start > start) gaps.push({ start, end: extent.start - step });
+    start = extent.end + step;
+  }
+  return start <= end ? [...gaps, { start, end }] : gaps;
 }
 
-function clip(extent: Extent, split: Piece): Extent[] {
-  const start = extent.start > split.start ? extent.start : split.start;
-  const end = extent.end < split.end ? extent.end : split.end;
-  return start > end ? [] : [{ start, end, series: within(extent.series, { start, end }) }];
+/** Extents stay sorted and disjoint, and adjacent ones are merged. */
+function insert(extents: readonly Extent[], fresh: Extent, step: bigint): Extent[] {
+  const added = findGaps(fresh, step, extents).flatMap((gap) => clip(fresh, gap));
+  const sorted = [...extents, ...added].sort((a, b) => Number(a.start - b.start));
+  return coalesce(sorted, step, Infinity).map((group) => ({
+    start: group[0]!.start,
+    end: group.at(-1)!.end,
+    series: group.length === 1 ? group[0]!.series : concatSeries(group.flatMap((it) => it.series)),
+  }));
+}
+
+/** Groups up to `max` sorted ranges, of which each starts one step after the previous one. */
+export function coalesce<T extends TimeRange>(ranges: readonly T[], step: bigint, max: number) {
+  const groups: T[][] = [];
+  for (const range of ranges) {
+    const last = groups.at(-1);
+    if (last && last.length < max && last.at(-1)!.end + step === range.start) last.push(range);
+    else groups.push([range]);
+  }
+  return groups;
+}
+
+function clip(extent: Extent, range: TimeRange): Extent[] {
+  const start = extent.start > range.start ? extent.start : range.start;
+  const end = extent.end < range.end ? extent.end : range.end;
+  if (start > end) return [];
+  const fromMs = msOf(start);
+  const throughMs = msOf(end);
+  const series = extent.series.flatMap(({ labels, times, values }) => {
+    const first = times.findIndex((time) => time >= fromMs);
+    const after = times.findLastIndex((time) => time <= throughMs) + 1;
+    if (first < 0 || first >= after) return [];
+    return [{ labels, times: times.slice(first, after), values: values.slice(first, after) }];
+  });
+  return [{ start, end, series }];
+}
+
+/** JSON has no bigint, NaN or infinity, so those become strings. */
+function encodeExtents(extents: readonly Extent[]): Uint8Array {
+  const needsText = (value: unknown) =>
+    typeof value === "bigint" || (typeof value === "number" && !Number.isFinite(value));
+  return utf8(JSON.stringify(extents, (_, value) => (needsText(value) ? `${value}` : value)));
 }
 
 /** An unreadable entry is a miss. */
@@ -113,73 +157,4 @@ function decodeExtents(bytes: Uint8Array | undefined): Extent[] {
   } catch {
     return [];
   }
-}
-
-/** Loki's frontends keep theirs in another form: both may use one memcached. */
-const PREFIX = "lokits-results:1:";
-
-/** JSON has neither moments in nanoseconds nor numbers that are none. */
-function replace(name: string, value: unknown): unknown {
-  if (name === "values")
-    return (value as number[]).map((each) => (Number.isFinite(each) ? each : `${each}`));
-  return typeof value === "bigint" ? `${value}` : value;
-}
-
-function seriesOf(result: QueryResult): readonly MatrixSeries[] {
-  return result.kind === "matrix" ? result.series : [];
-}
-
-/** What of a piece is known, and what is still to be asked. */
-export function divide(
-  { start, end }: Piece,
-  step: bigint,
-  extents: readonly Extent[],
-): { readonly known: readonly Extent[]; readonly gaps: readonly Piece[] } {
-  const known: Extent[] = [];
-  const gaps: Piece[] = [];
-  let at = start;
-  for (const extent of extents) {
-    if (extent.end < at || extent.start > end) continue;
-    if (extent.start > at) gaps.push({ start: at, end: extent.start - step });
-    known.push(extent);
-    at = extent.end + step;
-  }
-  if (at <= end) gaps.push({ start: at, end });
-  return { known, gaps };
-}
-
-/** Those that touch as one, earliest first. */
-function joined(extents: readonly Extent[], step: bigint): Extent[] {
-  const all: Extent[] = [];
-  for (const extent of extents.toSorted((a, b) => (a.start < b.start ? -1 : 1))) {
-    const last = all.at(-1);
-    if (last === undefined || extent.start > last.end + step) all.push(extent);
-    else if (extent.end > last.end) {
-      const rest = within(extent.series, { start: last.end + step, end: extent.end });
-      const { series } = joinSteps(
-        [last.series, rest].map((one) => ({ kind: "matrix", series: one })),
-      );
-      all[all.length - 1] = { start: last.start, end: extent.end, series };
-    }
-  }
-  return all;
-}
-
-/** The steps up to a moment; nothing when all are later. */
-function until({ start, end, series }: Extent, settled: bigint, step: bigint): Extent[] {
-  if (end <= settled) return [{ start, end, series }];
-  if (start > settled) return [];
-  const last = start + ((settled - start) / step) * step;
-  return [{ start, end: last, series: within(series, { start, end: last }) }];
-}
-
-function within(series: readonly MatrixSeries[], { start, end }: Piece): MatrixSeries[] {
-  const [from, through] = [msOf(start), msOf(end)];
-  return series.flatMap(({ labels, times, values }) => {
-    const first = times.findIndex((time) => time >= from);
-    const after = times.findIndex((time) => time > through);
-    const last = after < 0 ? times.length : after;
-    if (first < 0 || first >= last) return [];
-    return [{ labels, times: times.slice(first, last), values: values.slice(first, last) }];
-  });
 }

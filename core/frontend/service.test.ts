@@ -15,7 +15,6 @@ import { BadRequest } from "../model/errors.ts";
 import type { QueryRequest, QueryService } from "../ports/query-service.ts";
 import { SimClock } from "../sim/clock.ts";
 import type { Queriers } from "./queriers.ts";
-import { ResultsCache } from "./results-cache.ts";
 
 const QUERIES = [
   range('{cluster="myeks"}'),
@@ -51,7 +50,7 @@ for (const minutes of [0, 5, 15]) {
 test("what is known is not asked for again, and answers stay the same", async () => {
   const clock = new SimClock(END);
   const cache = new EmbeddedCache({ bytesMax: 64 << 20, ttlMs: 0, clock });
-  const { frontend, querier, asked } = given(15 * 60_000, { results: new ResultsCache(cache) });
+  const { frontend, querier, asked } = given(15 * 60_000, { results: cache });
   const minute = 60_000_000_000n;
   const windows = [
     { start: START + 5n * minute, end: END - 12n * minute },

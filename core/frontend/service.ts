@@ -1,161 +1,123 @@
 /**
- * The query frontend: holds queries against the tenants' limits, cuts them into pieces of time, has queriers answer those,
- * and puts the answers together. To the HTTP API it is what a querier is.
+ * The query frontend: it applies the tenants' limits, splits queries by time and stream, sends the
+ * parts to queriers and merges the responses. To the HTTP API it looks like a querier.
  */
 import { Semaphore } from "../concurrency/semaphore.ts";
 import { printMatchers } from "../labels/matcher.ts";
 import { BadRequest } from "../model/errors.ts";
-import type { Tenant } from "../model/tenant.ts";
+import type { Schema } from "../model/schema.ts";
+import { addStats, newScanStats } from "../model/stats.ts";
 import type {
-  ContextRequest,
   Explanation,
-  LinesAnswer,
   LinesRequest,
-  PreparedQuery,
   QueryAnswer,
   QueryRequest,
   QueryService,
-  SelectorRequest,
-  SeriesRequest,
-  VolumeRequest,
 } from "../ports/query-service.ts";
-import type { TailBatch, TailRequest } from "../ports/tail.ts";
-import { checkWhole } from "../query/limits/estimate.ts";
+import { checkWhole, readingsOf } from "../query/limits/estimate.ts";
 import { kindOf } from "../query/limits/frontend-limits.ts";
+import { makePlan } from "../query/plan/plan.ts";
 import { type Asked, askedOf, nothingOf } from "../query/prepare-query.ts";
 import { scopeOf } from "../query/scope.ts";
-import { answerPieces, type PiecesParts } from "./answer-pieces.ts";
-import { askQuery } from "./ask-query.ts";
-import { type IndexParts, IndexQuestions } from "./index-questions.ts";
-import { joinStats } from "./join-answers.ts";
-import { LinesInPages } from "./lines-in-pages.ts";
-import { API, type Asking, type Params } from "./querier-api.ts";
-import { type JsonAnswer, readAnswer } from "./read-answer.ts";
-import { type AskQuery, ShardedQuery, type Weigh } from "./sharded-query.ts";
+import { mergedAnswer, mergeLines } from "./merge.ts";
+import type { MetadataOptions } from "./metadata.ts";
+import { metadataService } from "./metadata.ts";
+import type { RequestContext } from "./querier-api.ts";
+import { API, queryParams } from "./querier-api.ts";
+import { readAnswer } from "./read-answer.ts";
+import type { FrontendQuery } from "./sharding.ts";
+import { runSharded } from "./sharding.ts";
+import { runSplits } from "./time-splits.ts";
 
-export interface FrontendParts extends PiecesParts, IndexParts {
-  /** Whether queries that read much are asked of several queriers, of each for some streams. */
+export interface FrontendOptions extends MetadataOptions {
+  readonly schema?: Schema;
+  /** `parallelise_shardable_queries`. */
   readonly isSharding?: boolean;
-  /** Follows queries on a querier; without it there is no tail. */
-  readonly tail?: QueryService["tail"];
-  /** Of a querier in this process: lines as they are found have no place in a queue. */
-  readonly lines?: QueryService["lines"];
 }
 
-export class Frontend implements QueryService {
-  readonly #parts: FrontendParts;
-  readonly #index: IndexQuestions;
+const PAGE_LINES = 5000;
 
-  constructor(parts: FrontendParts) {
-    this.#parts = parts;
-    this.#index = new IndexQuestions(parts);
-  }
+/** Streaming calls do not fit the queue: replace `tail` and `lines` where a querier is at hand. */
+export function createFrontend(options: FrontendOptions): QueryService {
+  const { api, clock, limits, schema = [], isSharding = false } = options;
+  const service: QueryService = {
+    ...metadataService(options),
 
-  prepare(tenants: readonly Tenant[], request: QueryRequest): PreparedQuery {
-    const scope = scopeOf(tenants, { sources: [], limits: this.#parts.limits });
-    const asked = askedOf(scope, request, { now: this.#parts.clock.now() });
-    const run = (signal: AbortSignal) =>
-      this.#run(asked, request, { tenants, signal, tags: request.tags, actor: request.actor });
-    return { kind: kindOf(asked.expr), run };
-  }
+    prepare(tenants, request) {
+      const scope = scopeOf(tenants, { sources: [], limits });
+      const prepared = askedOf(scope, request, { now: clock.now() });
+      const { tags, actor } = request;
+      return {
+        kind: kindOf(prepared.expr),
+        run: (signal) => run(prepared, request, { tenants, signal, tags, actor }),
+      };
+    },
 
-  async #run(asked: Asked, request: QueryRequest, asking: Asking): Promise<QueryAnswer> {
-    if (asked.outside) {
-      return { result: nothingOf(asked), stats: joinStats([], 0), warnings: [] };
-    }
-    const { api, clock, schema, isSharding = false } = this.#parts;
-    const turns = new Semaphore(Math.max(1, asked.params.limits.maxQueryParallelism));
-    const whole: AskQuery = (one, by) => turns.through(() => askQuery(api, one, by), by.signal);
-    const weigh: Weigh = async ({ from, through, matchers }, { tenants, signal }) =>
-      (await this.indexStats(tenants, { matchers, start: from, end: through }, signal)).bytes;
-    const sharded = new ShardedQuery(asked, { ask: whole, weigh, clock, schema });
-    const totalBytes = () => sharded.totalBytes(asking);
-    const { maxQueryBytesRead } = asked.params.limits;
-    // Queriers see their pieces only.
-    if (maxQueryBytesRead > 0) checkWhole(await totalBytes(), maxQueryBytesRead);
-    const ask: AskQuery = isSharding ? (one, by) => sharded.ask(one, by) : whole;
-    if (request.kind === "instant") return await ask(request, asking);
-    return await answerPieces(asked, request, { ask, asking, totalBytes }, this.#parts);
-  }
+    lines(tenants, request, signal) {
+      if (request.around !== undefined)
+        throw new BadRequest("lines around matches are not given through a query frontend");
+      return pagedLines(request, (page) => service.prepare(tenants, page).run(signal));
+    },
 
-  lines(tenants: readonly Tenant[], request: LinesRequest, signal: AbortSignal): LinesAnswer {
-    if (this.#parts.lines !== undefined) return this.#parts.lines(tenants, request, signal);
-    if (request.around !== undefined) {
-      throw new BadRequest("lines around matches are not given through a query frontend");
-    }
-    return new LinesInPages(request, (page) => this.prepare(tenants, page).run(signal));
-  }
+    async explain(tenants, request, { analyze, signal }) {
+      type Body = { data: Explanation["json"] };
+      const params = { ...queryParams(request), format: "json", analyze: `${analyze}` };
+      const { data } = await api.get<Body>(`${API}/explain`, params, { tenants, signal });
+      const { text, ...json } = data;
+      return { text: String(text), json };
+    },
 
-  async explain(
-    tenants: readonly Tenant[],
-    request: QueryRequest,
-    { analyze, signal }: { analyze: boolean; signal: AbortSignal },
-  ): Promise<Explanation> {
-    const { query, limit, direction } = request;
-    const times =
-      request.kind === "instant"
-        ? { time: `${request.time}` }
-        : {
-            ...{ start: `${request.start}`, end: `${request.end}` },
-            step: (request.stepMs / 1000).toFixed(6),
-          };
-    const { data } = await this.#get<{ data: Record<string, unknown> }>(
-      "/explain",
-      {
-        ...{ query, limit: `${limit}`, direction, ...times, format: "json" },
-        analyze: `${analyze}`,
+    async context(tenants, { matchers, time, line, lineHash, before, after }, signal) {
+      const query = printMatchers(matchers);
+      const params = { query, time, line, line_hash: lineHash?.toString(16), before, after };
+      return readAnswer(await api.get(`${API}/context`, params, { tenants, signal }));
+    },
+
+    tail() {
+      throw new BadRequest("tailing needs frontend.tail_proxy_url");
+    },
+  };
+  return service;
+
+  async function run(prepared: Asked, request: QueryRequest, context: RequestContext) {
+    const { expr, params, outside } = prepared;
+    if (outside) return mergedAnswer(nothingOf(prepared));
+    const { maxQueryParallelism, maxQueryBytesRead } = params.limits;
+    const permits = new Semaphore(Math.max(1, maxQueryParallelism));
+    let totalBytes: Promise<number> | undefined;
+    const query: FrontendQuery = {
+      ...prepared,
+      clock,
+      schema,
+      isSharding,
+      send: (part, context) => permits.through(() => api.query(part, context), context.signal),
+      async estimate(plan, signal) {
+        const stats = readingsOf(plan).map(({ matchers, from: start, through: end }) =>
+          service.indexStats(context.tenants, { matchers, start, end }, signal),
+        );
+        return (await Promise.all(stats)).reduce((sum, { bytes }) => sum + bytes, 0);
       },
-      { tenants, signal },
-    );
-    const { text, ...json } = data;
-    return { text: String(text), json };
-  }
-
-  async context(
-    tenants: readonly Tenant[],
-    { matchers, time, line, lineHash, before, after }: ContextRequest,
-    signal: AbortSignal,
-  ): Promise<QueryAnswer> {
-    const params = {
-      ...{ query: printMatchers(matchers), time: `${time}`, line },
-      ...{ line_hash: lineHash?.toString(16), before: `${before}`, after: `${after}` },
+      totalBytes: () => (totalBytes ??= query.estimate(makePlan(expr, params), context.signal)),
     };
-    return readAnswer(await this.#get<JsonAnswer>("/context", params, { tenants, signal }));
+    // Queriers only see their own part.
+    if (maxQueryBytesRead > 0) checkWhole(await query.totalBytes(), maxQueryBytesRead);
+    if (request.kind === "instant") return await runSharded(query, request, context);
+    return await runSplits(query, request, context, options);
   }
+}
 
-  labelNames(tenants: readonly Tenant[], request: SelectorRequest, signal: AbortSignal) {
-    return this.#index.labels("/labels", request, { tenants, signal });
+function pagedLines(request: LinesRequest, run: (page: LinesRequest) => Promise<QueryAnswer>) {
+  const scan = newScanStats();
+  let cursor: string | undefined = request.cursor ?? "";
+  async function* pages() {
+    for (let left = request.limit; left > 0 && cursor !== undefined; ) {
+      const answer = await run({ ...request, cursor, limit: Math.min(left, PAGE_LINES) });
+      addStats(scan, answer.stats.scan);
+      const lines = await mergeLines([answer], request);
+      left -= lines.length;
+      if (lines.length > 0) yield lines;
+      cursor = answer.cursor;
+    }
   }
-
-  labelValues(
-    tenants: readonly Tenant[],
-    name: string,
-    request: SelectorRequest,
-    signal: AbortSignal,
-  ) {
-    const path = `/label/${encodeURIComponent(name)}/values`;
-    return this.#index.labels(path, request, { tenants, signal });
-  }
-
-  series(tenants: readonly Tenant[], request: SeriesRequest, signal: AbortSignal) {
-    return this.#index.series(request, { tenants, signal });
-  }
-
-  indexStats(tenants: readonly Tenant[], request: SelectorRequest, signal: AbortSignal) {
-    return this.#index.stats(request, { tenants, signal });
-  }
-
-  volume(tenants: readonly Tenant[], request: VolumeRequest, signal: AbortSignal) {
-    return this.#index.volume(request, { tenants, signal });
-  }
-
-  tail(tenant: Tenant, request: TailRequest, signal: AbortSignal): AsyncIterable<TailBatch> {
-    const { tail } = this.#parts;
-    if (tail === undefined) throw new BadRequest("tailing needs frontend.tail_proxy_url");
-    return tail(tenant, request, signal);
-  }
-
-  #get<T>(path: string, params: Params, asking: Asking): Promise<T> {
-    return this.#parts.api.get(API + path, params, asking);
-  }
+  return { scan, batches: pages(), cursor: () => cursor || undefined };
 }

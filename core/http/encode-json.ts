@@ -6,6 +6,7 @@ import { formatFloat } from "../golang/float.ts";
 import { escapeHtmlInJson, jsonLabels, jsonStreamLabels, jsonText } from "../golang/json-text.ts";
 import type { Labels } from "../model/labels.ts";
 import type { MatrixSeries, QueryResult, ResultEntry, ResultStream } from "../model/result.ts";
+import { streamLabels } from "../model/result.ts";
 import type { Direction, QueryAnswer } from "../ports/query-service.ts";
 import { jsonStats } from "./stats-json.ts";
 import { warningsMember } from "./warnings.ts";
@@ -148,12 +149,6 @@ function categorized(
   );
   if (inOrder) for (const { entries } of groups.values()) entries.sort(compare);
   return [...groups.values()];
-}
-
-/** What is left of an entry's labels without metadata and parsed ones. */
-export function streamLabels(labels: Labels, { metadata, parsed }: ResultEntry): Labels {
-  const others = new Set([...(metadata ?? []), ...(parsed ?? [])].map(([name]) => name));
-  return others.size === 0 ? labels : labels.filter(([name]) => !others.has(name));
 }
 
 function* encodeSeries({ labels, times, values }: MatrixSeries): Generator<string> {

@@ -2,8 +2,9 @@
 
 import { jsonStreamLabels, jsonText } from "../golang/json-text.ts";
 import { printLabels } from "../labels/labels.ts";
+import { streamLabels } from "../model/result.ts";
 import type { TailEntry } from "../ports/tail.ts";
-import { type EncodeOptions, encodeEntry, streamLabels } from "./encode-json.ts";
+import { type EncodeOptions, encodeEntry } from "./encode-json.ts";
 import { encodeLegacyEntry } from "./legacy-json.ts";
 import type { TailFrame } from "./tail-session.ts";
 

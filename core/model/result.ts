@@ -45,3 +45,9 @@ export interface ScalarResult {
   readonly timeMs: number;
   readonly value: number;
 }
+
+/** What is left of an entry's labels without metadata and parsed ones. */
+export function streamLabels(labels: Labels, { metadata, parsed }: ResultEntry): Labels {
+  const others = new Set([...(metadata ?? []), ...(parsed ?? [])].map(([name]) => name));
+  return others.size === 0 ? labels : labels.filter(([name]) => !others.has(name));
+}

@@ -5,6 +5,7 @@ import type { Expr } from "../logql/syntax/ast.ts";
 import type { Labels } from "../model/labels.ts";
 import type { Limits } from "../model/limits.ts";
 import type { QueryResult, ResultEntry } from "../model/result.ts";
+import type { LineEntry } from "../ports/query-service.ts";
 import { LogQuery } from "./operators/log-query.ts";
 import { lineMemory } from "./operators/ordered-rows.ts";
 import { LeafRun } from "./operators/range/leaf.ts";
@@ -32,14 +33,25 @@ export function runPlan(plan: Plan, limits: Limits, context: QueryContext): Prom
 
 async function runLogs(plan: LogPlan, limits: Limits, context: QueryContext): Promise<QueryResult> {
   const query = new LogQuery(plan, limits, context, { ignoresRest: true });
+  return await fromLines(plan, query.lines(), query.budget);
+}
+
+export type ResultLine = LineEntry & { readonly labels: { readonly key: string } };
+
+/** Groups lines, which come in query order, into the streams of a result. */
+export async function fromLines(
+  plan: LogPlan,
+  batches: AsyncIterable<readonly ResultLine[]> | Iterable<readonly ResultLine[]>,
+  budget?: Budget,
+): Promise<QueryResult> {
   const streams = new Map<string, { labels: Labels; entries: ResultEntry[] }>();
   let count = 0;
   let limitTime: bigint | undefined;
-  for await (const batch of query.lines()) {
+  for await (const batch of batches) {
     for (const entry of batch) {
       const { time, line } = entry;
       const { key, labels, metadata, parsed } = entry.labels;
-      query.budget.hold(lineMemory(entry));
+      budget?.hold(lineMemory(entry));
       let stream = streams.get(key);
       if (stream === undefined) streams.set(key, (stream = { labels, entries: [] }));
       stream.entries.push({ time, line, metadata, parsed });

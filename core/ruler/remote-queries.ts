@@ -1,6 +1,6 @@
 /** `evaluation.mode: remote`: rules ask a frontend, by `httpgrpc.HTTP/Handle` with a form. */
 import { utf8 } from "../bytes/text.ts";
-import { askQuery } from "../frontend/ask-query.ts";
+import { headerMessages } from "../frontend/http-messages.ts";
 import { QuerierApi } from "../frontend/querier-api.ts";
 import type { Queriers } from "../frontend/queriers.ts";
 import { BadRequest, LimitExceeded, Unavailable } from "../model/errors.ts";
@@ -30,11 +30,11 @@ export function remoteQueries({
   const askOne: Queriers["ask"] = async (tenant, { url = "" }) => {
     const { remoteTimeoutMs: timeoutMs, remoteBytesMax } = tenantOf(tenant as Tenant);
     const [path = "", form = ""] = url.split("?");
-    const headers = Object.entries({
+    const headers = headerMessages({
       "Content-Type": "application/x-www-form-urlencoded",
       "X-Query-Tags": "source=ruler",
       "X-Scope-Orgid": tenant,
-    }).map(([key, value]) => ({ key, values: [value] }));
+    });
     const request = { method: "POST", url: path, headers, body: utf8(form) };
     const all = await frontends();
     const first = turn++ % all.length;
@@ -63,5 +63,5 @@ export function remoteQueries({
     throw failure;
   };
   const api = new QuerierApi({ queriers: { ask: askOne }, triesMax: 1 });
-  return (tenant, request) => askQuery(api, request, { tenants: [tenant], signal });
+  return (tenant, request) => api.query(request, { tenants: [tenant], signal });
 }

@@ -1,10 +1,8 @@
 /** The query frontend as the configuration wants it: its queue, its caches, its way to tails. */
 
 import type { Config } from "../../../core/config/config.ts";
-import { queuedPatterns } from "../../../core/frontend/patterns.ts";
 import { QuerierApi } from "../../../core/frontend/querier-api.ts";
-import { ResultsCache } from "../../../core/frontend/results-cache.ts";
-import { Frontend } from "../../../core/frontend/service.ts";
+import { createFrontend } from "../../../core/frontend/service.ts";
 import type { LimitsOf } from "../../../core/model/limits.ts";
 import type { PatternSource } from "../../../core/ports/patterns.ts";
 import type { QueryService } from "../../../core/ports/query-service.ts";
@@ -42,7 +40,7 @@ export async function openFrontend(
   const generation = await cacheGeneration(settings, told);
   const tailUrl = config.text("frontend.tail_proxy_url");
   const api = new QuerierApi({ queriers: queue.queriers, triesMax });
-  const service = new Frontend({
+  const frontend = createFrontend({
     api,
     limits: told.limits,
     clock,
@@ -50,10 +48,13 @@ export async function openFrontend(
     schema: settings.schema,
     isSharding: config.bool("query_range.parallelise_shardable_queries"),
     ...(generation && { generation }),
+  });
+  const service = {
+    ...frontend,
     ...(tailUrl !== "" && { tail: tailThrough(tailUrl, (await clusterAuth(config)).headers) }),
     ...(querier && { tail: querier.tail.bind(querier), lines: querier.lines.bind(querier) }),
-  });
-  return { ...queue, service, patterns: queuedPatterns(api), close: () => ending.abort() };
+  };
+  return { ...queue, service, patterns: api, close: () => ending.abort() };
 }
 
 /** A kind of answers without a cache of its own is kept with results, where those are. */
@@ -72,5 +73,5 @@ function cachesOf(config: Config, told: CacheTold) {
     stats: of("cache_index_stats_results", "index_stats_results_cache"),
     volume: of("cache_volume_results", "volume_results_cache"),
   };
-  return { results: shared && new ResultsCache(shared), indexCaches };
+  return { results: shared, indexCaches };
 }

@@ -5,6 +5,7 @@
 import type { LogExpr, RangeOp } from "../../logql/syntax/ast.ts";
 import type { Stage } from "../../logql/syntax/ast-stages.ts";
 import type { Node } from "./nodes.ts";
+import type { Plan } from "./plan.ts";
 
 export type Dimension = "time" | "stream";
 
@@ -75,11 +76,14 @@ const NODES: Readonly<Record<Node["kind"], Split>> = {
   constant: PER_STEP,
 };
 
-export function logSplits({ stages }: LogExpr, by: Dimension): boolean {
-  return stages.every(({ kind }) => STAGES[kind][by]);
+/** Whether a frontend can merge the finished results of time splits, or of shards. */
+export function planSplits(plan: Plan, by: Dimension): boolean {
+  if (plan.kind === "log") return plan.log.stages.every(({ kind }) => STAGES[kind][by]);
+  if (by === "time") return nodeSplits(plan.root, by);
+  return plan.leaves.length > 0 && plan.leaves.every(({ op }) => shardCombiner(op) !== undefined);
 }
 
-export function nodeSplits(node: Node, by: Dimension): boolean {
+function nodeSplits(node: Node, by: Dimension): boolean {
   return NODES[node.kind][by] && inputs(node).every((input) => nodeSplits(input, by));
 }
 

@@ -22,8 +22,7 @@ import {
   messageOfResponse,
   requestOf,
 } from "../../frontend/http-messages.ts";
-import { typedAnswer } from "../../frontend/typed-answer.ts";
-import { httpOfTyped } from "../../frontend/typed-request.ts";
+import { toHttpRequest, toTypedResponse } from "../../frontend/protobuf.ts";
 import { makeApp } from "../../http/app.ts";
 import { DEFAULT_HTTP_SETTINGS } from "../../http/services.ts";
 import { IngesterSource } from "../../ingester/source.ts";
@@ -188,9 +187,9 @@ test("a querier answers what a frontend of 376 asks in protobuf", async () => {
   for (const { bytes } of sent(SCHEDULER.querierLoop.path, "server")) {
     const { queryID, queryRequest } = SCHEDULER.querierLoop.answer.decode(bytes);
     if (queryRequest === undefined) continue;
-    const request = httpOfTyped(queryRequest)!;
+    const request = toHttpRequest(queryRequest)!;
     const ours = TYPED_RESPONSE.decode(
-      TYPED_RESPONSE.encode(typedAnswer(queryRequest, await ask(request))),
+      TYPED_RESPONSE.encode(toTypedResponse(queryRequest, await ask(request))),
     );
     const theirs = results.find((result) => result.queryID === queryID)?.queryResponse;
     paths.add(request.url.split("?")[0]!);

@@ -9,8 +9,7 @@ import {
   messageOfResponse,
   requestOf,
 } from "../../frontend/http-messages.ts";
-import { typedAnswer } from "../../frontend/typed-answer.ts";
-import { httpOfTyped } from "../../frontend/typed-request.ts";
+import { toHttpRequest, toTypedResponse } from "../../frontend/protobuf.ts";
 import { nsOf } from "../../model/time.ts";
 import type { RpcPeer } from "../../ports/rpc.ts";
 import { ask, converse } from "../../rpc/call.ts";
@@ -64,13 +63,13 @@ function serveScheduler(peer: RpcPeer, closing: AbortSignal, options: WorkerOpti
   const messages = converse(peer, SCHEDULER.querierLoop, replies);
   return handleEach(messages, closing, async (message, cancelled) => {
     const { queryRequest, queryID, frontendAddress, userID } = message;
-    const httpRequest = queryRequest ? httpOfTyped(queryRequest) : message.httpRequest;
+    const httpRequest = queryRequest ? toHttpRequest(queryRequest) : message.httpRequest;
     const { httpResponse, stats } = await execute({ ...message, httpRequest }, cancelled, options);
     if (cancelled.aborted) return;
     const call = asTenant(userID, { timeoutMs: RESULT_TIMEOUT_MS });
     const deliver = (result: DraftOf<typeof QUERY_RESULT>) =>
       ask(frontends.at(frontendAddress), FRONTEND.result, { queryID, stats, ...result }, call);
-    const queryResponse = queryRequest && typedAnswer(queryRequest, httpResponse);
+    const queryResponse = queryRequest && toTypedResponse(queryRequest, httpResponse);
     // The response may exceed the frontend's message size. It then gets an error instead of waiting.
     await deliver(queryResponse ? { queryResponse } : { httpResponse })
       .catch((error: Error) => deliver({ httpResponse: failure(500, error.message) }))

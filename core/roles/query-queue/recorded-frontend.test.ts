@@ -7,7 +7,7 @@ import { fromUtf8 } from "../../bytes/text.ts";
 import type { HttpResponseMessage } from "../../frontend/http-messages.ts";
 import { QuerierApi } from "../../frontend/querier-api.ts";
 import { readAnswer } from "../../frontend/read-answer.ts";
-import { Frontend } from "../../frontend/service.ts";
+import { createFrontend } from "../../frontend/service.ts";
 import { makeApp } from "../../http/app.ts";
 import { answerResponse } from "../../http/query-routes.ts";
 import { DEFAULT_HTTP_SETTINGS } from "../../http/services.ts";
@@ -56,7 +56,7 @@ for (const version of RECORDED) {
         return recorded;
       };
       const parts = { clock: new SimClock(), limits: { of: () => DEFAULT_LIMITS } };
-      const query = new Frontend({
+      const query = createFrontend({
         ...parts,
         api: new QuerierApi({ queriers: { ask }, triesMax: 1 }),
       });

@@ -16,8 +16,7 @@ import { nsOf } from "../model/time.ts";
 import type { QueryService } from "../ports/query-service.ts";
 import { SimClock } from "../sim/clock.ts";
 import { Random } from "../sim/random.ts";
-import type { Piece } from "./pieces.ts";
-import { ResultsCache } from "./results-cache.ts";
+import type { TimeRange } from "./results-cache.ts";
 
 const OLD = { start: START, end: START + nsOf(1_200_000) };
 
@@ -25,13 +24,13 @@ function cached(generationOf = () => "") {
   const cache = new EmbeddedCache({ bytesMax: 1 << 24, ttlMs: 0, clock: new SimClock() });
   const indexCaches = { labels: cache, series: cache, stats: cache, volume: cache };
   return given(0, {
-    results: new ResultsCache(cache),
+    results: cache,
     limits: { maxMetadataCacheFreshnessMs: 0, splitMetadataQueriesByIntervalMs: 300_000 },
     parts: { indexCaches, generation: async () => generationOf() },
   });
 }
 
-async function knows(service: QueryService, time: Piece) {
+async function knows(service: QueryService, time: TimeRange) {
   const matchers = [{ name: "cluster", op: "=", value: "myeks" }] as const;
   const request = { matchers, ...time };
   const volume = { ...request, limit: 3, targetLabels: ["app"], aggregateBy: "series" } as const;

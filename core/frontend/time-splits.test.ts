@@ -15,7 +15,6 @@ import { EmbeddedCache } from "../cache/embedded-cache.ts";
 import type { QueryRequest } from "../ports/query-service.ts";
 import { SimClock } from "../sim/clock.ts";
 import { SIM_SCHEMA } from "../sim/schema.ts";
-import { ResultsCache } from "./results-cache.ts";
 
 const MINUTE = 60_000_000_000n;
 const SPLITS = 16;
@@ -34,7 +33,7 @@ function requestCounter(more: Given = {}) {
 
 function withCache() {
   const cache = new EmbeddedCache({ bytesMax: 1 << 20, ttlMs: 0, clock: new SimClock() });
-  return requestCounter({ results: new ResultsCache(cache) });
+  return requestCounter({ results: cache });
 }
 
 function minutes(from: bigint, to: bigint) {

@@ -9,8 +9,7 @@ import type { DraftOf } from "../rpc/message.ts";
 import { TYPED_REQUEST, TYPED_RESPONSE } from "../rpc/query-range.ts";
 import { forFrontends } from "./for-frontends.ts";
 import { messageOfResponse, requestOf } from "./http-messages.ts";
-import { typedAnswer } from "./typed-answer.ts";
-import { httpOfTyped } from "./typed-request.ts";
+import { toHttpRequest, toTypedResponse } from "./protobuf.ts";
 
 const ASKED = { query: '{app="auth"}', start: START, end: END };
 
@@ -19,10 +18,10 @@ async function ask(draft: DraftOf<typeof TYPED_REQUEST>) {
   const metadata = { ...draft.metadata, "X-Scope-OrgID": "fake" };
   const typed = TYPED_REQUEST.decode(TYPED_REQUEST.encode({ ...draft, metadata }));
   const answer = await forFrontends((request) => app.fetch(request))(
-    requestOf(httpOfTyped(typed)!, signal),
+    requestOf(toHttpRequest(typed)!, signal),
   );
   return TYPED_RESPONSE.decode(
-    TYPED_RESPONSE.encode(typedAnswer(typed, await messageOfResponse(answer))),
+    TYPED_RESPONSE.encode(toTypedResponse(typed, await messageOfResponse(answer))),
   );
 }
 
