@@ -5,8 +5,8 @@ import type { TimeSpan } from "../../core/logfile/time-span.ts";
 import type { Expr } from "../../core/logql/syntax/ast.ts";
 import { SINGLE_TENANT } from "../../core/model/tenant.ts";
 import type { InstantRequest, RangeRequest } from "../../core/ports/query-service.ts";
-import { fileScanner } from "../../core/query/files/file-parts.ts";
-import { FileSource } from "../../core/query/files/file-source.ts";
+import { fileScanner } from "../../core/query/files/file-scanner.ts";
+import { fileSource } from "../../core/query/files/file-source.ts";
 import { Querier } from "../../core/query/service.ts";
 import { COMMAND_LIMITS } from "../wire/query/command-limits.ts";
 import { runtime } from "../wire/runtime.ts";
@@ -71,7 +71,7 @@ function querierOf(
   const { workers } = runtime;
   const { maxQueryMemoryBytes: memoryBytesMax } = COMMAND_LIMITS.of(SINGLE_TENANT);
   return new Querier({
-    sources: [new FileSource(texts)],
+    sources: [fileSource(texts)],
     limits: COMMAND_LIMITS,
     ...runtime,
     scanner: fileScanner(texts, { workers, memoryBytesMax, onUntimed }),

@@ -7,7 +7,7 @@ import { LogReader, type ReaderOptions } from "../../core/logfile/log-reader.ts"
 import { type TimeSpan, timeSpanOf } from "../../core/logfile/time-span.ts";
 import type { StreamId } from "../../core/model/block.ts";
 import type { LogFile } from "../../core/ports/log-file.ts";
-import type { FileStream } from "../../core/query/files/file-lines.ts";
+import type { FileStream } from "../../core/query/files/file-reader.ts";
 
 export interface PlainTextOptions {
   readonly stream: StreamId;

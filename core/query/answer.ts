@@ -1,8 +1,9 @@
-/** Runs the function that answers a request, and measures it. */
+/** Wraps results with their statistics. */
 import type { QueryResult } from "../model/result.ts";
 import { newScanStats, type ScanStats } from "../model/stats.ts";
 import type { Clock } from "../ports/clock.ts";
-import type { QueryAnswer } from "../ports/query-service.ts";
+import type { LineEntry, LinesAnswer, QueryAnswer } from "../ports/query-service.ts";
+import { groupLines } from "./operators/group-by-stream.ts";
 
 export async function answerOf(
   clock: Clock,
@@ -14,4 +15,16 @@ export async function answerOf(
   const execMs = clock.ticksMs() - started;
   const stats = { scan, execMs, queueMs: 0, subqueries: 0, splits: 0, shards: 0 };
   return { result, stats, warnings: scan.warnings };
+}
+
+/** Reads all lines into one page. */
+export async function collectPage(clock: Clock, lines: LinesAnswer): Promise<QueryAnswer> {
+  const collect = async (): Promise<QueryResult> => {
+    const batches: (readonly LineEntry[])[] = [];
+    for await (const batch of lines.batches) batches.push(batch);
+    return { kind: "streams", streams: groupLines(batches.flat()) };
+  };
+  const answer = await answerOf(clock, collect, lines.scan);
+  const cursor = lines.cursor();
+  return cursor === undefined ? answer : { ...answer, cursor };
 }

@@ -8,9 +8,9 @@ import { parseQuery } from "../logql/syntax/parse.ts";
 import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import type { QueryResult } from "../model/result.ts";
 import { newScanStats } from "../model/stats.ts";
-import { evaluate } from "./execute.ts";
 import { type Case, EPOCH, readCases, readLabels, readTime } from "./testing/cases.ts";
 import { isClose } from "./testing/close.ts";
+import { evaluate } from "./testing/evaluate.ts";
 import { MemoryScanner } from "./testing/memory-scanner.ts";
 
 const FOLDER = new URL("../../fixtures/logql/eval/", import.meta.url);

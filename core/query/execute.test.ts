@@ -17,9 +17,9 @@ import type { QueryResult } from "../model/result.ts";
 import { newScanStats, type ScanStats } from "../model/stats.ts";
 import { NS_PER_SECOND } from "../model/time.ts";
 import type { Clock } from "../ports/clock.ts";
-import { evaluate } from "./execute.ts";
 import type { QueryParams } from "./plan/params.ts";
 import { isClose } from "./testing/close.ts";
+import { evaluate } from "./testing/evaluate.ts";
 import { MemoryScanner, type TestEntry } from "./testing/memory-scanner.ts";
 
 const SEED = 3076;

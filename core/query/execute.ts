@@ -1,7 +1,6 @@
 /** Executes a logical plan to a complete result. */
 import { compareText } from "../bytes/text.ts";
 import { Pacer } from "../concurrency/pacer.ts";
-import type { Expr } from "../logql/syntax/ast.ts";
 import type { Labels } from "../model/labels.ts";
 import type { Limits } from "../model/limits.ts";
 import type { QueryResult, ResultEntry } from "../model/result.ts";
@@ -11,22 +10,13 @@ import { lineMemory } from "./operators/ordered-rows.ts";
 import { LeafRun } from "./operators/range/leaf.ts";
 import { limitedLeaves } from "./operators/range/series-limit.ts";
 import { fromLeaves } from "./operators/vector/result.ts";
-import type { QueryParams } from "./plan/params.ts";
 import { planMetricScan } from "./plan/physical.ts";
-import { type LogPlan, type MetricPlan, makePlan, type Plan } from "./plan/plan.ts";
+import type { LogPlan, MetricPlan, Plan } from "./plan/plan.ts";
 import { spansPieces } from "./plan/time-splits.ts";
 import { Budget } from "./runtime/budget.ts";
 import type { QueryContext } from "./runtime/context.ts";
 
 /** Rejects with BadRequest, LimitExceeded, an error of a source, or the signal's reason. */
-export async function evaluate(
-  expr: Expr,
-  params: QueryParams,
-  context: QueryContext,
-): Promise<QueryResult> {
-  return await runPlan(makePlan(expr, params), params.limits, context);
-}
-
 export function runPlan(plan: Plan, limits: Limits, context: QueryContext): Promise<QueryResult> {
   return plan.kind === "log" ? runLogs(plan, limits, context) : runMetrics(plan, limits, context);
 }

@@ -1,59 +1,190 @@
-/** Explains a query: its plan with what the index says it would touch, and on demand what it did touch. */
-import { printBinarySize } from "../golang/bytes-size.ts";
-import type { Expr } from "../logql/syntax/ast.ts";
-import type { QueryResult } from "../model/result.ts";
-import type { Explanation, IndexStats } from "../ports/query-service.ts";
-import type { ScanMeasure, StageCounts } from "./analyze.ts";
-import { countStages, MeasuringScanner, writtenScans } from "./analyze.ts";
-import { runPlan } from "./execute.ts";
-import { checkBytesRead, type EstimateParts, estimate, readingsOf } from "./limits/estimate.ts";
-import { planWithin } from "./limits/querier-limits.ts";
-import type { QueryParams } from "./plan/params.ts";
-import { explainPlan, planToJson } from "./plan/print.ts";
-import type { QueryContext } from "./runtime/context.ts";
+/** Explains a query: its plan and estimated input and, with `analyze`, what its execution did. */
 
-export interface ExplainParts extends EstimateParts {
-  readonly expr: Expr;
-  readonly params: QueryParams;
-  readonly context: QueryContext;
-  readonly analyze: boolean;
+import { rowsWithin } from "../chunk/merge.ts";
+import { Pacer } from "../concurrency/pacer.ts";
+import { printBinarySize } from "../golang/bytes-size.ts";
+import { printStage } from "../logql/syntax/print.ts";
+import type { StreamBlock, StreamId } from "../model/block.ts";
+import { LimitExceeded } from "../model/errors.ts";
+import type { QueryResult } from "../model/result.ts";
+import { addStats, newScanStats, type ScanStats } from "../model/stats.ts";
+import type { Explanation, IndexStats } from "../ports/query-service.ts";
+import { runPlan } from "./execute.ts";
+import { checkBytesRead, estimate, readingsOf } from "./limits/estimate.ts";
+import { planWithin } from "./limits/querier-limits.ts";
+import { LinePipeline } from "./operators/pipeline.ts";
+import type { LeafRun } from "./operators/range/leaf.ts";
+import { partialPipeline } from "./plan/distribution.ts";
+import type { MetricScan } from "./plan/physical.ts";
+import type { LogPlan, Plan } from "./plan/plan.ts";
+import { explainPlan, planToJson } from "./plan/print.ts";
+import type { Asked } from "./prepare-query.ts";
+import type { QueryContext, ScanContext, Scanner, ScanRequest } from "./runtime/context.ts";
+
+/** Every prefix of a pipeline is run, so the work grows with the square of its length. */
+const STAGES_MAX = 100;
+
+/** A scan and its pipelines as they were written. */
+interface WrittenScan extends Pick<ScanRequest, "matchers" | "from" | "through"> {
+  readonly pipelines: readonly Pick<LogPlan, "log" | "from" | "through">[];
 }
 
-export async function explainQuery(parts: ExplainParts): Promise<Explanation> {
-  const { expr, params, context, analyze } = parts;
-  const plan = planWithin(expr, params, context.clock.now());
+export async function explainQuery(
+  { expr, params, scope }: Asked,
+  analyze: boolean,
+  context: QueryContext & { readonly signal: AbortSignal },
+): Promise<Explanation> {
+  const { clock, signal } = context;
+  const plan = planWithin(expr, params, clock.now());
   const estimates: IndexStats[] = [];
-  for (const reading of readingsOf(plan)) estimates.push(await estimate(reading, parts));
-  const hints = estimates.map((hint) => [printEstimate(hint)]);
+  for (const scan of readingsOf(plan)) estimates.push(await estimate(scan, { ...scope, signal }));
+  const notes = estimates.map((each) => [printEstimate(each)]);
   const json = { plan: planToJson(plan), estimates };
-  if (!analyze) return { text: explainPlan(plan, hints), json };
+  if (!analyze) return { text: explainPlan(plan, notes), json };
 
-  await checkBytesRead(readingsOf(plan), params.limits, parts);
-  const { clock } = context;
-  const scans = writtenScans(plan);
+  await checkBytesRead(readingsOf(plan), params.limits, { ...scope, signal });
+  const written = writtenScans(plan);
   const scanner = new MeasuringScanner(context.scanner);
-  const started = clock.ticksMs();
-  const result = await runPlan(plan, params.limits, { ...context, scanner });
-  const ms = clock.ticksMs() - started;
-  const measures: (ScanMeasure & StageCounts)[] = [];
+  const startMs = clock.ticksMs();
+  const found = printSize(await runPlan(plan, params.limits, { ...context, scanner }));
+  const ms = clock.ticksMs() - startMs;
+  const scans: (ScanMeasure & StageCounts)[] = [];
   for (const [index, measure] of scanner.measures.entries()) {
     // The pipeline of a log query runs above its scan.
     if (plan.kind === "log") measure.stats.postFilterLines = context.stats.postFilterLines;
-    const counts = await countStages({ ...scans[index]!, ...scanner.covered }, context);
-    measures.push({ ...measure, ...counts });
+    const counts = await countStages({ ...written[index]!, ...scanner.covered }, context);
+    scans.push({ ...measure, ...counts });
   }
-  const notes = hints.map((hint, index) => {
-    const measure = measures[index];
-    return measure === undefined ? [...hint, "did not read"] : [...hint, ...printMeasure(measure)];
-  });
-  const found = countOf(result);
+  for (const [index, note] of notes.entries())
+    note.push(...(scans[index] ? printMeasure(scans[index]) : ["did not read"]));
   const { warnings } = context.stats;
   const text = [
     explainPlan(plan, notes),
     `gave ${found} in ${printMs(ms)}`,
     ...warnings.map((warning) => `warning: ${warning}`),
   ].join("\n");
-  return { text, json: { ...json, analysis: { ms, found, warnings, scans: measures } } };
+  return { text, json: { ...json, analysis: { ms, found, warnings, scans } } };
+}
+
+/** What one scan did in the real execution. */
+export interface ScanMeasure {
+  readonly stats: ScanStats;
+  readonly streams: number;
+  /** Stored blocks that were decoded. */
+  readonly blocks: number;
+  /** Milliseconds spent waiting for data, and the rest of the scan's time. */
+  readonly readMs: number;
+  readonly workMs: number;
+}
+
+/** Gives each scan its own statistics, and changes nothing else about it. */
+class MeasuringScanner implements Scanner {
+  readonly measures: ScanMeasure[] = [];
+  /** The range that an ordered scan had covered when its consumer had enough. */
+  covered: Pick<ScanRequest, "from" | "through"> | undefined;
+  readonly #scanner: Scanner;
+
+  constructor(scanner: Scanner) {
+    this.#scanner = scanner;
+  }
+
+  async *scan(request: ScanRequest, context: ScanContext): AsyncIterable<StreamBlock> {
+    const { stats, finish } = this.#begin(context);
+    const streams = new Set<StreamId>();
+    try {
+      for await (const next of this.#scanner.scan(request, { ...context, stats })) {
+        stats.streams = streams.add(next.stream).size;
+        const { times, rows } = next.block;
+        const { from, through } = request;
+        this.covered =
+          request.direction === "forward"
+            ? { from, through: times[0]! }
+            : { from: times[rows - 1]! + 1n, through };
+        yield next;
+      }
+      this.covered = undefined;
+    } finally {
+      finish();
+    }
+  }
+
+  async aggregate(plan: MetricScan, leaves: readonly LeafRun[], context: ScanContext) {
+    const { stats, finish } = this.#begin(context);
+    await this.#scanner.aggregate(plan, leaves, { ...context, stats });
+    finish();
+  }
+
+  #begin({ clock, stats: total }: ScanContext) {
+    const stats = newScanStats();
+    const startMs = clock.ticksMs();
+    const finish = () => {
+      const ms = clock.ticksMs() - startMs;
+      // Downloads overlap, so their sum may exceed the elapsed time.
+      const readMs = Math.min(ms, stats.chunksDownloadMs);
+      addStats(total, stats);
+      const { streams, blocksRead: blocks } = stats;
+      this.measures.push({ stats, streams, blocks, readMs, workMs: ms - readMs });
+    };
+    return { stats, finish };
+  }
+}
+
+/** Throws LimitExceeded for a pipeline that is too long to count. */
+function writtenScans(plan: Plan): WrittenScan[] {
+  const scans: WrittenScan[] =
+    plan.kind === "log"
+      ? [{ ...plan, pipelines: [plan] }]
+      : plan.scans.map((scan) => ({
+          ...scan,
+          pipelines: scan.reads.map((read) => ({ ...read, log: read.aggregation.range.log })),
+        }));
+  for (const { log } of scans.flatMap(({ pipelines }) => pipelines)) {
+    if (log.stages.length <= STAGES_MAX) continue;
+    throw new LimitExceeded(
+      "explain_stages",
+      `too many stages to measure each of them (explain_stages: ${log.stages.length}, limit: ${STAGES_MAX})`,
+    );
+  }
+  return scans;
+}
+
+type StageCounts = Awaited<ReturnType<typeof countStages>>;
+
+/**
+ * The lines in a scan's range, and those left after each stage. This is a separate pass over the
+ * text, because the real execution reorders stages and never sees most lines.
+ */
+async function countStages(
+  { matchers, from, through, pipelines }: WrittenScan,
+  context: QueryContext,
+) {
+  const pacer = new Pacer(context.clock, context.signal);
+  const counters = pipelines.map(({ log, ...range }) => {
+    const { stages } = partialPipeline(log);
+    const prefix = (at: number) => ({ ...log, stages: stages.slice(0, at + 1) });
+    return {
+      from: range.from > from ? range.from : from,
+      through: range.through < through ? range.through : through,
+      prefixes: stages.map((_, at) => new LinePipeline(prefix(at), context)),
+      stages: stages.map((stage) => ({ stage: printStage(stage), lines: 0 })),
+    };
+  });
+  const request = { matchers, from, through, direction: "forward" } as const;
+  let lines = 0;
+  for await (const input of context.scanner.scan(request, { ...context, stats: newScanStats() })) {
+    const { first, end } = rowsWithin(input.block, from, through);
+    lines += end - first;
+    for (const counter of counters) {
+      const rows = rowsWithin(input.block, counter.from, counter.through);
+      for (const [at, prefix] of counter.prefixes.entries()) {
+        const { count } = await prefix.run(input, rows);
+        counter.stages[at]!.lines += count;
+        await pacer.step();
+        if (count === 0) break;
+      }
+    }
+  }
+  return { lines, pipelines: counters.map(({ stages }) => ({ stages })) };
 }
 
 function printEstimate({ streams, chunks, entries, bytes }: IndexStats): string {
@@ -86,18 +217,11 @@ function printRequests(requests: number, bytes: number, cacheHits: number): stri
   return `${requests} object requests, ${printBinarySize(bytes)}, ${cacheHits} cache hits`;
 }
 
-/** `12 lines`, `3 series`, `a number`. */
-function countOf(result: QueryResult): string {
-  switch (result.kind) {
-    case "streams":
-      return `${result.streams.reduce((sum, { entries }) => sum + entries.length, 0)} lines`;
-    case "matrix":
-      return `${result.series.length} series`;
-    case "vector":
-      return `${result.samples.length} series`;
-    case "scalar":
-      return "a number";
-  }
+function printSize(result: QueryResult): string {
+  if (result.kind === "scalar") return "a number";
+  if (result.kind === "matrix") return `${result.series.length} series`;
+  if (result.kind === "vector") return `${result.samples.length} series`;
+  return `${result.streams.reduce((sum, { entries }) => sum + entries.length, 0)} lines`;
 }
 
 function printMs(ms: number): string {

@@ -19,7 +19,7 @@ import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import { BadRequest } from "../model/errors.ts";
 import type { Limits } from "../model/limits.ts";
 import { newScanStats } from "../model/stats.ts";
-import { evaluate } from "./execute.ts";
+import { evaluate } from "./testing/evaluate.ts";
 import { instantParams, rangeParams } from "./testing/http-params.ts";
 import { MemoryScanner } from "./testing/memory-scanner.ts";
 

@@ -23,30 +23,23 @@ export interface Asked<E extends Expr = Expr> {
   readonly outside: boolean;
 }
 
-export interface AskedBounds {
-  /** In place of the tenants' own. */
-  readonly entriesMax?: number;
-  /** ns since 1970. */
-  readonly now: bigint;
-}
-
 /** Bounds in which there is nothing. */
 const NOTHING = { start: 0n, end: 0n };
 
+/** `entriesMax` replaces the tenants' own limit. */
 export function askedOf(
   scope: Scope,
   request: QueryRequest,
-  { entriesMax, now }: AskedBounds,
+  {
+    entriesMax = scope.limits.maxEntriesLimitPerQuery,
+    now,
+  }: { entriesMax?: number | undefined; now: bigint },
 ): Asked {
   const { limits } = scope;
   const approxTopk = limits.shardAggregations.includes("approx_topk");
   const expr = parseQuery(request.query, { approxTopk });
   const params = paramsOf(request, limits);
-  checkQuery(
-    expr,
-    params,
-    entriesMax === undefined ? limits : { ...limits, maxEntriesLimitPerQuery: entriesMax },
-  );
+  checkQuery(expr, params, { ...limits, maxEntriesLimitPerQuery: entriesMax });
   const window = windowOf(scope, params, now);
   const outside = window === undefined;
   return { expr, params: { ...params, ...(window ?? NOTHING) }, scope, outside };

@@ -6,10 +6,9 @@ import type { Tenant } from "../model/tenant.ts";
 import type { LogSource } from "../ports/log-source.ts";
 import { inShards } from "../store/index/shard.ts";
 import { JoinedSource } from "../store/joined-source.ts";
-import type { TaskWorkers } from "./exchange/tasks.ts";
 import type { Scanner } from "./runtime/context.ts";
 import type { QueryMemory } from "./runtime/query-memory.ts";
-import type { FetchBounds } from "./scan/prefetch.ts";
+import type { ScannerOptions } from "./scan/scanner.ts";
 import { SourceScanner } from "./scan/scanner.ts";
 import { strictest, TenantSource } from "./tenants.ts";
 
@@ -21,18 +20,12 @@ export interface Scope {
   readonly limits: Limits;
 }
 
-export interface ScopeParts {
+export interface ScopeParts extends Pick<ScannerOptions, "fetch" | "workers" | "taskBytes"> {
   /** In the order in which data moves: an ingester before its store. */
   readonly sources: readonly LogSource[];
   readonly limits: LimitsOf;
   /** Decides what a shard means; tsdb is assumed without it. */
   readonly schema?: Schema;
-  /** What one scan may fetch ahead; FETCH_BOUNDS when left out. */
-  readonly fetch?: FetchBounds;
-  /** Run the tasks of a scan; without them that happens here, with the portable codecs. */
-  readonly workers?: TaskWorkers;
-  /** Bytes of lines that a part has; TASK_BYTES when left out. */
-  readonly taskBytes?: number;
   /** What all queries may hold together; without it each has only its own limit. */
   readonly memory?: QueryMemory;
   /** Reads the lines in place of the sources, which then serve labels and sizes only. */
@@ -52,13 +45,8 @@ export function scopeOf(
       ? sources
       : tenants.flatMap((each) => sources.map((source) => new TenantSource(source, each)));
   const joint = strictest(tenants.map((each) => limits.of(each)));
-  const options = {
-    fetch,
-    workers,
-    taskBytes,
-    permits: memory?.permits,
-    memoryBytesMax: joint.maxQueryMemoryBytes,
-  };
+  const memoryBytesMax = joint.maxQueryMemoryBytes;
+  const options = { fetch, workers, taskBytes, permits: memory?.permits, memoryBytesMax };
   return {
     tenant,
     source: new JoinedSource(own),

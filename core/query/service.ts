@@ -17,7 +17,6 @@ import type { Clock } from "../ports/clock.ts";
 import type {
   ContextRequest,
   Explanation,
-  LineEntry,
   LinesAnswer,
   LinesRequest,
   PreparedQuery,
@@ -27,8 +26,8 @@ import type {
 } from "../ports/query-service.ts";
 import type { TailBatch, TailRequest } from "../ports/tail.ts";
 import { resolveShards } from "../store/index/shard.ts";
-import { answerOf } from "./answer.ts";
-import { parseCursor } from "./cursor.ts";
+import { answerOf, collectPage } from "./answer.ts";
+import { parseCursor, printCursor } from "./cursor.ts";
 import { runPlan } from "./execute.ts";
 import { explainQuery } from "./explain.ts";
 import { checkBytesRead, readingsOf } from "./limits/estimate.ts";
@@ -36,13 +35,12 @@ import { checkEnabled, checkQuery, kindOf } from "./limits/frontend-limits.ts";
 import { checkMatchers, checkText, planWithin } from "./limits/querier-limits.ts";
 import { TimeLimit } from "./limits/time-limit.ts";
 import { IndexAnswers } from "./metadata/index-answers.ts";
-import { ContextRun } from "./operators/context-of-line.ts";
+import { lineContext } from "./operators/context-of-line.ts";
 import { checkAround } from "./operators/context-of-matches.ts";
-import { groupLines } from "./operators/group-by-stream.ts";
-import { checkCursor } from "./operators/log-query.ts";
+import { checkCursor, LogQuery } from "./operators/log-query.ts";
 import type { QueryParams } from "./plan/params.ts";
+import { logPlan } from "./plan/plan.ts";
 import { type Asked, askedOf, nothingOf, windowOf } from "./prepare-query.ts";
-import { readLines } from "./read-lines.ts";
 import type { QueryContext } from "./runtime/context.ts";
 import type { ScopeParts } from "./scope.ts";
 import { type Scope, scopeOf } from "./scope.ts";
@@ -68,25 +66,30 @@ export class Querier implements QueryService {
     const asked = this.#asked(tenants, request);
     const { expr } = asked;
     const kind = kindOf(expr);
-    const whole = this.#wholeOf(tenants, request);
+    // The limits on time and bytes apply to the whole query, of which this may be a time split.
+    const parent = request.kind === "range" && request.pieceOf;
+    const whole = parent ? this.#asked(tenants, { ...request, ...parent }) : asked;
     const isPage = request.kind === "range" && request.cursor !== undefined && expr.kind === "log";
     const open = isPage ? this.#lineReader({ ...asked, expr }, request) : undefined;
     const run = async (signal: AbortSignal) => {
       checkText(expr, request.query, asked.scope.limits, request.tags);
-      if (open === undefined) return await this.#run(asked, signal, { ...request, whole });
-      return await this.#withMemory(signal, (memory) => this.#page(open(signal, memory)));
+      if (open === undefined) return await this.#run(asked, signal, whole, request.partialSeries);
+      return await this.#withMemory(signal, (memory) =>
+        collectPage(this.#parts.clock, open(signal, memory)),
+      );
     };
     return { kind, run };
   }
 
   lines(tenants: readonly Tenant[], request: LinesRequest, signal: AbortSignal): LinesAnswer {
-    const asked = this.#asked(tenants, request, { entriesMax: 0 });
+    const asked = this.#asked(tenants, request, 0);
     const { expr } = asked;
     checkText(expr, request.query, asked.scope.limits, request.tags);
     if (expr.kind !== "log") throw new BadRequest("only log queries have lines");
+    const open = this.#lineReader({ ...asked, expr }, request);
     const memory = this.#parts.memory?.share();
-    const answer = this.#lineReader({ ...asked, expr }, request)(signal, memory);
-    return memory === undefined ? answer : { ...answer, batches: closing(answer.batches, memory) };
+    const answer = open(signal, memory);
+    return { ...answer, batches: streamed(answer.batches, memory) };
   }
 
   async explain(
@@ -94,12 +97,10 @@ export class Querier implements QueryService {
     request: QueryRequest,
     { analyze, signal }: { analyze: boolean; signal: AbortSignal },
   ): Promise<Explanation> {
-    const { expr, params, scope } = this.#asked(tenants, request);
+    const query = this.#asked(tenants, request);
+    const { expr, scope } = query;
     checkText(expr, request.query, scope.limits, request.tags);
-    const { source, tenant } = scope;
-    return await this.#execute(scope, signal, (context) =>
-      explainQuery({ expr, params, context, analyze, source, tenant, signal: context.signal }),
-    );
+    return await this.#execute(scope, signal, (context) => explainQuery(query, analyze, context));
   }
 
   async context(
@@ -108,21 +109,16 @@ export class Querier implements QueryService {
     signal: AbortSignal,
   ): Promise<QueryAnswer> {
     checkAround(request);
-    const scope = this.#scopeOf(tenants);
+    const scope = scopeOf(tenants, this.#parts);
     const { matchers } = request;
     const text = printMatchers(matchers);
     const expr = { kind: "log", matchers, stages: [] } as const;
     checkQuery(expr, { limit: 0 }, scope.limits);
     checkEnabled(scope.limits);
     checkText(expr, text, scope.limits);
-    return await this.#execute(scope, signal, (context) => {
-      const run = new ContextRun(request, scope.limits, context);
-      return answerOf(
-        context.clock,
-        async () => ({ kind: "streams", streams: await run.streams() }),
-        context.stats,
-      );
-    });
+    return await this.#execute(scope, signal, (context) =>
+      answerOf(context.clock, () => lineContext(request, scope.limits, context), context.stats),
+    );
   }
 
   labelNames(...asked: Parameters<QueryService["labelNames"]>) {
@@ -150,7 +146,7 @@ export class Querier implements QueryService {
     if (follow === undefined) throw new BadRequest("tailing needs an ingester in this process");
     const expr = parseQuery(request.query);
     if (expr.kind !== "log") throw new BadRequest("only log selector is supported");
-    const scope = this.#scopeOf([tenant]);
+    const scope = scopeOf([tenant], this.#parts);
     checkMatchers(expr, scope.limits);
     const history = async (from: bigint, end: bigint): Promise<QueryResult> => {
       const { start } = windowOf(scope, { start: from, end }, clock.now()) ?? { start: end };
@@ -173,10 +169,8 @@ export class Querier implements QueryService {
   async #run(
     query: Asked,
     signal: AbortSignal,
-    {
-      partialSeries = false,
-      whole = query,
-    }: { partialSeries?: boolean; whole?: Asked | undefined } = {},
+    whole = query,
+    partialSeries = false,
   ): Promise<QueryAnswer> {
     const { clock } = this.#parts;
     if (query.outside) return await answerOf(clock, async () => nothingOf(query));
@@ -185,10 +179,8 @@ export class Querier implements QueryService {
       const run = async () => {
         const plan = planWithin(expr, params, clock.now());
         const limited = whole === query ? plan : planWithin(whole.expr, whole.params, clock.now());
-        await checkBytesRead(readingsOf(limited), params.limits, {
-          ...scope,
-          signal: context.signal,
-        });
+        const { signal } = context;
+        await checkBytesRead(readingsOf(limited), params.limits, { ...scope, signal });
         return await runPlan(plan, params.limits, { ...context, partialSeries });
       };
       return answerOf(clock, run, context.stats);
@@ -231,59 +223,37 @@ export class Querier implements QueryService {
 
   /** Validates the request now; the returned function starts reading. */
   #lineReader({ expr, params, scope }: Asked<LogExpr>, request: LinesRequest) {
-    if (request.cursor !== undefined) checkCursor(expr, request.interval);
-    if (request.around !== undefined) checkAround(request.around, expr);
-    const position = request.cursor ? { after: parseCursor(request.cursor, request) } : {};
-    return (signal: AbortSignal, memory?: MemoryShare) =>
-      readLines({
-        expr,
-        params,
-        scope,
-        request,
-        ...position,
-        ...this.#start(scope, signal, memory),
-      });
-  }
-
-  async #page({ batches, scan, cursor }: LinesAnswer): Promise<QueryAnswer> {
-    const collect = async (): Promise<QueryResult> => {
-      const found: LineEntry[] = [];
-      for await (const batch of batches) found.push(...batch);
-      return { kind: "streams", streams: groupLines(found) };
+    const { cursor, around } = request;
+    if (cursor !== undefined) checkCursor(expr, request.interval);
+    if (around !== undefined) checkAround(around, expr);
+    const after = cursor ? parseCursor(cursor, request) : undefined;
+    const plan = logPlan(expr, params);
+    return (signal: AbortSignal, memory?: MemoryShare): LinesAnswer => {
+      const { limit, context } = this.#start(scope, signal, memory);
+      const query = new LogQuery(plan, params.limits, context, { after });
+      async function* batches() {
+        const scans = [{ ...plan, matchers: expr.matchers }];
+        await checkBytesRead(scans, params.limits, { ...scope, signal: context.signal });
+        yield* around === undefined ? query.lines() : query.withContext(around);
+      }
+      const next = () =>
+        query.hasMore && !around ? printCursor(query.position!, request) : undefined;
+      return { batches: limit.each(batches()), scan: context.stats, cursor: next };
     };
-    const answer = await answerOf(this.#parts.clock, collect, scan);
-    const next = cursor();
-    return next === undefined ? answer : { ...answer, cursor: next };
   }
 
-  #asked(
-    tenants: readonly Tenant[],
-    request: QueryRequest,
-    bounds: { readonly entriesMax?: number } = {},
-  ): Asked {
+  #asked(tenants: readonly Tenant[], request: QueryRequest, entriesMax?: number): Asked {
+    const { schema, clock } = this.#parts;
     const start = request.kind === "instant" ? request.time : request.start;
-    const shards = resolveShards(request.shards, this.#parts.schema, start);
-    return askedOf(this.#scopeOf(tenants, shards), request, {
-      ...bounds,
-      now: this.#parts.clock.now(),
-    });
-  }
-
-  /** What a piece of a query is a piece of. Throws where that is more than the tenants may ask. */
-  #wholeOf(tenants: readonly Tenant[], request: QueryRequest): Asked | undefined {
-    if (request.kind === "instant" || request.pieceOf === undefined) return undefined;
-    return this.#asked(tenants, { ...request, ...request.pieceOf });
-  }
-
-  #scopeOf(tenants: readonly Tenant[], shards?: readonly string[]): Scope {
-    return scopeOf(tenants, this.#parts, shards);
+    const scope = scopeOf(tenants, this.#parts, resolveShards(request.shards, schema, start));
+    return askedOf(scope, request, { entriesMax, now: clock.now() });
   }
 }
 
-async function* closing<T>(batches: AsyncIterable<T>, memory: MemoryShare): AsyncGenerator<T> {
+async function* streamed(batches: LinesAnswer["batches"], memory: MemoryShare | undefined) {
   try {
     yield* batches;
   } finally {
-    memory.close();
+    memory?.close();
   }
 }

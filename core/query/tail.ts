@@ -81,16 +81,10 @@ export async function* tail(parts: TailParts): AsyncGenerator<TailBatch> {
 const SHOWN_FOR = 60_000n * NS_PER_MS;
 
 function run(pipeline: LinePipeline, { stream, block }: StreamBlock): TailEntry[] {
-  const survivors = pipeline.runSync({ stream, block });
-  return Array.from({ length: survivors.count }, (_, index) => {
-    const set = survivors.labelsOf(index);
-    return {
-      time: block.times[survivors.rows[index]!]!,
-      line: survivors.line(index),
-      labels: set.labels,
-      metadata: set.metadata,
-      parsed: set.parsed,
-    };
+  const passed = pipeline.runSync({ stream, block });
+  return Array.from(passed.rows, (_, index) => {
+    const { labels, metadata, parsed } = passed.labelsOf(index);
+    return { time: passed.time(index), line: passed.line(index), labels, metadata, parsed };
   });
 }
 

@@ -90,8 +90,7 @@ export class TenantSource implements LogSource {
 
 /** What all of several tenants allow: of two limits the smaller, and none only where nobody has one. */
 export function strictest(all: readonly Limits[]): Limits {
-  const [first, ...others] = all;
-  return others.reduce(stricter, first!);
+  return all.reduce(stricter);
 }
 
 function stricter(a: Limits, b: Limits): Limits {

@@ -8,7 +8,7 @@ import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import { newScanStats } from "../model/stats.ts";
 import { NS_PER_MS, NS_PER_SECOND } from "../model/time.ts";
 import type { Clock } from "../ports/clock.ts";
-import { evaluate } from "./execute.ts";
+import { evaluate } from "./testing/evaluate.ts";
 import { MemoryScanner, type TestEntry } from "./testing/memory-scanner.ts";
 
 const BASE = 1_700_002_800n * NS_PER_SECOND;

@@ -1,9 +1,9 @@
 /** Worker threads that run parts of queries on all cores of the machine. */
 
 import { Threads } from "../../../adapters/bun/threads.ts";
+import type { TaskTools } from "../../../core/query/exchange/run-task.ts";
 import { runTask } from "../../../core/query/exchange/run-task.ts";
 import { sharedTask } from "../../../core/query/exchange/shared-task.ts";
-import type { TaskTools } from "../../../core/query/exchange/task-spans.ts";
 import type { QueryTask, TaskResult, TaskWorkers } from "../../../core/query/exchange/tasks.ts";
 import { cpuLimit } from "../cgroup.ts";
 import { canStartThreads } from "../thread-support.ts";

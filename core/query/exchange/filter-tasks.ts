@@ -25,65 +25,54 @@ interface Batch {
   blocks?: Promise<Block[][]>;
 }
 
-export class FilterTasks {
-  readonly #filter: Filter;
-  readonly #workers: TaskWorkers;
-  readonly #taskBytes: number;
-  readonly #context: ScanContext;
-  #localBytes = 0;
-  #rows = 0;
-  #passed = 0;
-
-  constructor(filter: Filter, workers: TaskWorkers, taskBytes: number, context: ScanContext) {
-    this.#filter = filter;
-    this.#workers = workers;
-    this.#taskBytes = taskBytes;
-    this.#context = context;
-  }
-
-  /** Neighbouring spans share a task, which starts when the first of them is opened. */
-  assign(inputs: readonly StreamSpan[]): Span[] {
-    let batch: Batch = { inputs: [], lineBytes: 0 };
-    return inputs.map(({ stream, span }) => {
-      const lineBytes = span.lineBytes ?? span.bytes;
-      if (span.data === undefined || this.#localBytes < LOCAL_SHARE * this.#taskBytes) {
-        this.#localBytes += lineBytes;
-        return span;
-      }
-      if (batch.lineBytes >= TASK_SHARE * this.#taskBytes || batch.inputs.length >= TASK_SPANS)
-        batch = { inputs: [], lineBytes: 0 };
-      const own = batch;
-      const position = own.inputs.push({ stream, span }) - 1;
-      own.lineBytes += lineBytes;
-      const open = async () => {
-        if (own.blocks === undefined && !this.#isSelective) return await span.open();
-        own.blocks ??= this.#run(own);
-        // Spans live as long as the scan, so they must not keep their rows.
-        return (await own.blocks)[position]!.splice(0).map(handleOf);
-      };
-      return deriveSpan(span, { open });
-    });
-  }
-
-  get #isSelective(): boolean {
-    return this.#rows <= SAMPLE_ROWS || this.#passed <= PASSING_SHARE * this.#rows;
-  }
-
-  async #run({ inputs, lineBytes }: Batch): Promise<Block[][]> {
+/** Neighbouring spans share a task, which starts when the first of them is opened. */
+export function filterInTasks(
+  filter: Filter,
+  workers: TaskWorkers,
+  taskBytes: number,
+  { stats, signal }: ScanContext,
+): (inputs: readonly StreamSpan[]) => Span[] {
+  let localBytes = 0;
+  let scannedRows = 0;
+  let passedRows = 0;
+  const run = async ({ inputs, lineBytes }: Batch) => {
     const streams = await Promise.all(inputs.map(fetchSpan));
-    const task: FilterTask = { kind: "filter", ...this.#filter, streams, lineBytes };
-    const result = (await this.#workers.run(task, this.#context.signal)) as FilterResult;
-    addStats(this.#context.stats, result.stats);
-    this.#rows += result.rows;
-    for (const { rows } of result.blocks.flat()) this.#passed += rows;
+    const task: FilterTask = { kind: "filter", ...filter, streams, lineBytes };
+    const result = (await workers.run(task, signal)) as FilterResult;
+    addStats(stats, result.stats);
+    scannedRows += result.rows;
+    for (const { rows } of result.blocks.flat()) passedRows += rows;
     return result.blocks;
-  }
+  };
+  const addTo = (batch: Batch, { stream, span }: StreamSpan) => {
+    const position = batch.inputs.push({ stream, span }) - 1;
+    const open = async () => {
+      const isSelective = scannedRows <= SAMPLE_ROWS || passedRows <= PASSING_SHARE * scannedRows;
+      if (batch.blocks === undefined && !isSelective) return await span.open();
+      batch.blocks ??= run(batch);
+      // Spans live as long as the scan, so they must not keep their rows.
+      return (await batch.blocks)[position]!.splice(0).map(handleOf);
+    };
+    return deriveSpan(span, { open });
+  };
+  return (inputs) => {
+    let batch: Batch = { inputs: [], lineBytes: 0 };
+    return inputs.map((input) => {
+      const lineBytes = input.span.lineBytes ?? input.span.bytes;
+      if (input.span.data === undefined || localBytes < LOCAL_SHARE * taskBytes) {
+        localBytes += lineBytes;
+        return input.span;
+      }
+      if (batch.lineBytes >= TASK_SHARE * taskBytes || batch.inputs.length >= TASK_SPANS)
+        batch = { inputs: [], lineBytes: 0 };
+      batch.lineBytes += lineBytes;
+      return addTo(batch, input);
+    });
+  };
 }
 
-async function fetchSpan({
-  stream: { labels, fingerprint },
-  span,
-}: StreamSpan): Promise<TaskStream> {
+async function fetchSpan({ stream, span }: StreamSpan): Promise<TaskStream> {
+  const { labels, fingerprint } = stream;
   const { minTime, maxTime } = span;
   const data = await span.data!();
   return { stream: { labels, fingerprint }, spans: data ? [{ minTime, maxTime, data }] : [] };

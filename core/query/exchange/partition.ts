@@ -1,7 +1,10 @@
-/** Splits the spans of a metric query into independent partitions: by stream, then by time. */
+/** Splits the spans of a metric query into the inputs of independent tasks: by stream, then by time. */
 
 import type { Pacer } from "../../concurrency/pacer.ts";
 import type { StreamId } from "../../model/block.ts";
+import type { ScanStats } from "../../model/stats.ts";
+import type { HeldBlock, Span, SpanData } from "../../ports/log-source.ts";
+import { readOrWarn } from "../../store/open-span.ts";
 import type { SourceSpan } from "../scan/scan-order.ts";
 import {
   areDisjoint,
@@ -13,6 +16,7 @@ import {
   type ScanWindow,
   StreamTable,
 } from "../scan/scan-order.ts";
+import type { TaskSpan, TaskStream } from "./tasks.ts";
 
 const SPANS_PER_STEP = 2048;
 
@@ -147,4 +151,41 @@ export function* partitionRanges(
     [lineBytes, inMemory, fetches] = [0, 0, 0];
   }
   if (ranges.length > 0) yield { ranges, lineBytes };
+}
+
+/** Fetches the partitions of one query, which must be passed in order. */
+export function taskFetcher(stats: ScanStats): (partition: Partition) => Promise<TaskStream[]> {
+  // A span that crosses into the stream's next range is fetched once.
+  const crossing = new Map<Span, Promise<SpanData | undefined>>();
+  const fetchSpan = async (ordered: OrderedSpan, range: ScanRange): Promise<TaskSpan[]> => {
+    const { span } = ordered;
+    const bounds = { low: range.minTime ?? ordered.low, high: range.maxTime ?? ordered.high };
+    const fetched = crossing.get(span) ?? span.data?.() ?? decodeLocally(span, stats);
+    if (bounds.high < ordered.high) crossing.set(span, fetched);
+    else crossing.delete(span);
+    const data = await fetched;
+    if (data === undefined) return [];
+    return clipSpan(ordered, bounds).map(({ low: minTime, high: maxTime }) => {
+      const isCut = minTime !== span.minTime || maxTime !== span.maxTime;
+      return { minTime, maxTime, isFilling: span.isFilling ?? false, isCut, data };
+    });
+  };
+  const fetchRange = async (range: ScanRange) => {
+    const { labels, fingerprint } = range.stream;
+    const oldestFirst = range.spans.toSorted((a, b) => a.age - b.age);
+    const spans = await Promise.all(oldestFirst.map((span) => fetchSpan(span, range)));
+    return { stream: { labels, fingerprint }, spans: spans.flat() };
+  };
+  return ({ ranges }) => Promise.all(ranges.map(fetchRange));
+}
+
+/** Decodes a span that has no serializable form. */
+async function decodeLocally(span: Span, stats: ScanStats): Promise<SpanData> {
+  const blocks: HeldBlock[] = [];
+  for (const handle of await span.open()) {
+    const { minTime, maxTime, rows, bytes } = handle;
+    const content = await readOrWarn(handle, stats);
+    if (content !== undefined) blocks.push({ minTime, maxTime, rows, bytes, content });
+  }
+  return { kind: "held", blocks };
 }

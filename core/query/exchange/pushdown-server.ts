@@ -41,7 +41,17 @@ export async function aggregateWindows(
   const { workers, search, clock } = options;
   const plan = planMetricScan(decodeMessage<MetricFragment>(encoded));
   const memoryBytesMax = Math.min(options.memoryBytesMax || Infinity, RESULT_BYTES_MAX);
-  const streams = await spansIn(windows, options);
+  const pacer = new Pacer(clock, options.signal);
+  // Windows are disjoint, so each is scanned like a stream of its own.
+  const streams: SpansInOrder[] = [];
+  for (const { stream: index, minTime: low, maxTime: high } of windows) {
+    const { stream, spans } = options.streams[index]!;
+    const within = spans.flatMap((span, age) =>
+      clipSpan({ span, age, low: span.minTime, high: span.maxTime }, { low, high }),
+    );
+    streams.push({ stream, spans: within.sort(byLow) });
+    await pacer.step();
+  }
   const aggregate = async (memory?: MemoryShare) => {
     const [stats, ended] = [newScanStats(), new AbortController()];
     const signal = deriveSignal(options.signal, ended.signal);
@@ -55,22 +65,4 @@ export async function aggregateWindows(
     return encodeMessage(packResult(plan, leaves, stats));
   };
   return await (options.memory?.run(aggregate, options.signal) ?? aggregate());
-}
-
-/** One entry per window, since windows are disjoint. */
-async function spansIn(
-  windows: readonly StreamWindow[],
-  { streams, clock, signal }: PushdownOptions,
-): Promise<SpansInOrder[]> {
-  const pacer = new Pacer(clock, signal);
-  const all: SpansInOrder[] = [];
-  for (const { stream: index, minTime: low, maxTime: high } of windows) {
-    const { stream, spans } = streams[index]!;
-    const within = spans.flatMap((span, age) =>
-      clipSpan({ span, age, low: span.minTime, high: span.maxTime }, { low, high }),
-    );
-    all.push({ stream, spans: within.sort(byLow) });
-    await pacer.step();
-  }
-  return all;
 }

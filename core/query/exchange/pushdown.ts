@@ -1,4 +1,4 @@
-import type { RemoteReader, Span, StreamWindow } from "../../ports/log-source.ts";
+import type { RemoteReader, StreamWindow } from "../../ports/log-source.ts";
 import type { MetricResult } from "../operators/partial-aggregate.ts";
 import { decodeMessage, encodeMessage } from "../plan/message.ts";
 import type { MetricFragment } from "../plan/physical.ts";
@@ -10,8 +10,6 @@ import {
   type ScanBounds,
 } from "../scan/scan-order.ts";
 import type { SpansInOrder } from "./partition.ts";
-
-type Remote = NonNullable<Span["remote"]>;
 
 export class Pushdown {
   readonly #windows = new Map<RemoteReader, StreamWindow[]>();
@@ -26,8 +24,11 @@ export class Pushdown {
       const isOwn = ({ span }: OrderedSpan) => span.remote?.reader === remote.reader;
       const own = spans.filter(isOwn);
       const others = mergeIntervals(spans.filter((span) => !isOwn(span)).map(inWholeMs));
-      for (const bounds of subtractIntervals(mergeIntervals(own), others))
-        this.#add(remote, bounds);
+      for (const { low, high } of subtractIntervals(mergeIntervals(own), others)) {
+        const windows = this.#windows.get(remote.reader) ?? [];
+        windows.push({ stream: remote.stream, minTime: low, maxTime: high });
+        this.#windows.set(remote.reader, windows);
+      }
       for (const span of own)
         for (const bounds of others) local.push(...clipSpan(span, bounds).map(fetchableSpan));
     }
@@ -40,11 +41,6 @@ export class Pushdown {
       const fragment = encodeMessage({ scan, leaves, steps });
       return decodeMessage<MetricResult>(await reader.collect(fragment, windows));
     });
-  }
-
-  #add({ reader, stream }: Remote, { low: minTime, high: maxTime }: ScanBounds): void {
-    if (!this.#windows.has(reader)) this.#windows.set(reader, []);
-    this.#windows.get(reader)!.push({ stream, minTime, maxTime });
   }
 }
 

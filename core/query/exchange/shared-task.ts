@@ -12,7 +12,7 @@ const SHARED_MIN = 32 << 10;
 const SYMBOLS_MIN = 256;
 
 export function sharedTask(task: QueryTask): QueryTask {
-  if (task.kind !== "metric" && task.kind !== "filter") return task;
+  if (task.kind === "text") return task;
   const streams = task.streams.map((one) => ({ ...one, spans: one.spans.map(sharedSpan) }));
   return { ...task, streams };
 }
@@ -24,18 +24,11 @@ function sharedSpan(span: TaskSpan): TaskSpan {
 }
 
 function sharedBlock(block: HeldBlock): HeldBlock {
-  const { content } = block;
-  return withSharedSymbols(
-    "packed" in content
-      ? { ...block, content: { ...content, packed: sharedIfLarge(content.packed) } }
-      : { ...block, content: { ...content, text: sharedIfLarge(content.text) } },
-  );
-}
-
-function withSharedSymbols(block: HeldBlock): HeldBlock {
-  const { content } = block;
+  let { content } = block;
+  if ("packed" in content) content = { ...content, packed: sharedIfLarge(content.packed) };
+  else content = { ...content, text: sharedIfLarge(content.text) };
   const symbols = ("packed" in content ? content : content.metadata)?.symbols ?? [];
-  if (symbols.length < SYMBOLS_MIN) return block;
+  if (symbols.length < SYMBOLS_MIN) return { ...block, content };
   return { ...block, content: withSymbols(content, []), symbols: sharedSymbols(symbols) };
 }
 

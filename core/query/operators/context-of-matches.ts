@@ -1,35 +1,26 @@
-/**
- * Lines with their neighbours: what `grep -C` shows. One scan finds both. A stream's blocks come one
- * after the other, so all that is kept of a stream is the last few lines before the one it is at and
- * how many are still wanted after a match.
- */
-
+/** Matches with their neighbouring lines, as `grep -C` shows them. One scan finds both. */
 import { rowsWithin } from "../../chunk/merge.ts";
 import { Pacer } from "../../concurrency/pacer.ts";
+import type { RowRange } from "../../logql/stages/machine.ts";
 import type { Survivors } from "../../logql/stages/pipeline.ts";
 import { isBeyond } from "../../logql/stages/reorder.ts";
 import type { LogExpr } from "../../logql/syntax/ast.ts";
 import type { StreamId } from "../../model/block.ts";
 import { BadRequest, LimitExceeded } from "../../model/errors.ts";
 import type { Around, LineEntry } from "../../ports/query-service.ts";
-import type { QueryParams } from "../plan/params.ts";
-import { Budget } from "../runtime/budget.ts";
+import type { Position } from "../cursor.ts";
+import type { LogPlan } from "../plan/plan.ts";
+import type { Budget } from "../runtime/budget.ts";
 import type { QueryContext } from "../runtime/context.ts";
+import { lineAt, linesMemory } from "./ordered-rows.ts";
 import { LinePipeline } from "./pipeline.ts";
 
 /** Neighbours of one line. */
 const AROUND_MAX = 1000;
 /** After the last match a scan goes on for its neighbours, but no further than this, nanoseconds. */
 const REACH = 3_600_000_000_000n;
-
-export interface AroundParts {
-  readonly expr: LogExpr;
-  readonly params: QueryParams;
-  readonly context: QueryContext;
-  readonly around: Around;
-  /** The last match that is wanted and how many of its moment; undefined for all. */
-  readonly last?: { readonly time: bigint; readonly count: number };
-}
+/** A longer group is returned in several batches. */
+const BATCH_LINES = 1024;
 
 /** Throws BadRequest for numbers of neighbours that are none, and for queries whose lines have none. */
 export function checkAround({ before, after }: Around, expr?: LogExpr): void {
@@ -49,204 +40,104 @@ export function checkAround({ before, after }: Around, expr?: LogExpr): void {
     throw new BadRequest(`lines of context cannot go with | ${beyond.kind}`);
 }
 
-/** Groups of lines, each of one stream and in the query's direction. */
-export async function* linesAround(parts: AroundParts): AsyncGenerator<readonly LineEntry[]> {
-  const { expr, params, context, around } = parts;
-  const { scanner, stats, signal, clock } = context;
-  const { start: from, end: through, direction } = params;
-  const forward = direction === "forward";
-  const matching = new LinePipeline(expr, context);
-  const plain = new LinePipeline({ ...expr, stages: [] }, context);
-  const pacer = new Pacer(clock, signal);
-  // A scan that goes back in time meets what is after a line before it.
-  const turned = forward ? around : { before: around.after, after: around.before };
-  const groups = new Groups(turned, new Budget(params.limits.maxQueryMemoryBytes, context.memory));
-  const wanted = new Wanted(parts.last, forward);
-  const request = { matchers: expr.matchers, from, through, direction };
+/** Selects the lines to show of one stream or file, block by block. */
+export class ContextWindow<Line extends LineEntry> {
+  /** The last lines that were not shown, as many as the next match would need. */
+  preceding: Line[] = [];
+  /** Lines still to show after the last match. */
+  owed = 0;
+  /** The number of the open group. Omitting a line closes it. */
+  group: number | undefined;
+  readonly #around: Around;
+  readonly #nextGroup: () => number;
+
+  constructor(around: Around, nextGroup: () => number) {
+    this.#around = around;
+    this.#nextGroup = nextGroup;
+  }
+
+  /** `matches` are keyed by row, ascending. `read` is called only for rows that may be shown. */
+  push(rows: number, matches: Map<number, Line>, read: (rows: RowRange) => Line[]): Line[] {
+    const { before, after } = this.#around;
+    const shown: Line[] = [];
+    const show = (line: Line, match: boolean) =>
+      shown.push({ ...line, group: (this.group ??= this.#nextGroup()), match });
+    const readRange = (first: number, end: number) => (first < end ? read({ first, end }) : []);
+    const passOver = (first: number, end: number) => {
+      const hidden = Math.min(first + this.owed, end);
+      for (const line of readRange(first, hidden)) show(line, false);
+      this.owed -= hidden - first;
+      if (this.preceding.length + end - hidden > before) this.group = undefined;
+      this.preceding.push(...readRange(Math.max(hidden, end - before), end));
+      this.preceding.splice(0, this.preceding.length - before);
+    };
+    let next = 0;
+    for (const [row, match] of matches) {
+      passOver(next, row);
+      for (const line of this.preceding.splice(0)) show(line, false);
+      show(match, true);
+      this.owed = after;
+      next = row + 1;
+    }
+    passOver(next, rows);
+    return shown;
+  }
+}
+
+/** Groups of lines, each of one stream and in the query's direction. Matches count up to `last`. */
+export async function* linesAround(
+  { log, from, through, direction }: LogPlan,
+  { around, last, budget }: { around: Around; last: Position | undefined; budget: Budget },
+  context: QueryContext,
+): AsyncGenerator<readonly LineEntry[]> {
+  const backward = direction === "backward";
+  const matching = new LinePipeline(log, context);
+  const plain = new LinePipeline({ ...log, stages: [] }, context);
   if (from >= through) return;
-  for await (const { stream, block } of scanner.scan(request, context)) {
+  const pacer = new Pacer(context.clock, context.signal);
+  const inScanOrder = backward ? { before: around.after, after: around.before } : around;
+  const pastLast = (time: bigint) => (!last ? -1n : backward ? last.time - time : time - last.time);
+  let tiesLeft = last?.count ?? 0;
+  let groups = 0;
+  const streams = new Map<StreamId, { window: ContextWindow<LineEntry>; open: LineEntry[] }>();
+  const owing = new Set<StreamId>();
+  const request = { matchers: log.matchers, from, through, direction };
+  for await (const input of context.scanner.scan(request, context)) {
     await pacer.step();
+    const { stream, block } = input;
     const rows = rowsWithin(block, from, through);
     if (rows.first === rows.end) continue;
-    // Blocks come by their own bounds, also where these are outside of the time asked for.
-    const edge = block.times[forward ? 0 : block.rows - 1]!;
-    if (wanted.isPast(edge) && (!groups.areWaiting || wanted.isFarPast(edge))) break;
-    const options = { backward: !forward };
-    const found = await matching.run({ stream, block }, rows, options);
-    stats.postFilterLines += found.count;
-    const all = plain.runSync({ stream, block }, rows);
-    groups.take(stream, merge(found, all, forward), (entry) => wanted.takes(entry.time));
-    yield* groups.done();
-  }
-  groups.finish();
-  yield* groups.done();
-}
+    // Blocks are ordered by their own bounds, even where those lie outside the range.
+    if (pastLast(block.times[backward ? block.rows - 1 : 0]!) > (owing.size > 0 ? REACH : 0n))
+      break;
 
-function* merge(found: Survivors, all: Survivors, forward: boolean): Generator<Row> {
-  let next = forward ? 0 : found.count - 1;
-  const step = forward ? 1 : -1;
-  for (let index = 0; index < all.count; index++) {
-    const at = forward ? index : all.count - 1 - index;
-    const isMatch = next >= 0 && next < found.count && found.rows[next] === all.rows[at];
-    yield { match: isMatch ? entryOf(found, next) : undefined, plain: () => entryOf(all, at) };
-    if (isMatch) next += step;
-  }
-}
-
-function entryOf(survivors: Survivors, index: number): LineEntry {
-  return {
-    time: survivors.time(index),
-    line: survivors.line(index),
-    labels: survivors.labelsOf(index),
-  };
-}
-
-/** Which matches count: all, or those up to the last one in the order of time. */
-class Wanted {
-  readonly #last: AroundParts["last"];
-  readonly #forward: boolean;
-  #left: number;
-
-  constructor(last: AroundParts["last"], forward: boolean) {
-    this.#last = last;
-    this.#forward = forward;
-    this.#left = last?.count ?? 0;
-  }
-
-  takes(time: bigint): boolean {
-    if (this.#last === undefined) return true;
-    if (time === this.#last.time) return this.#left-- > 0;
-    return !this.isPast(time);
-  }
-
-  isPast(time: bigint): boolean {
-    if (this.#last === undefined) return false;
-    return this.#forward ? time > this.#last.time : time < this.#last.time;
-  }
-
-  isFarPast(time: bigint): boolean {
-    const distance = time - this.#last!.time;
-    return (distance < 0n ? -distance : distance) > REACH;
-  }
-}
-
-/** Lines of a group that are given before it ends. */
-const PART_LINES = 1024;
-
-/** A row of a block, in the query's direction; the text is made when it is shown. */
-interface Row {
-  readonly match: LineEntry | undefined;
-  readonly plain: () => LineEntry;
-}
-
-interface Open {
-  /** Lines before the one that the stream is at, not shown yet; without text where they are of its block. */
-  carry: (LineEntry | Row)[];
-  /** Neighbours still wanted after the last match. */
-  after: number;
-  /** Number of the group that the next line belongs to if it is shown. */
-  group: number | undefined;
-  lines: LineEntry[];
-  /** Held for `carry`. */
-  bytes: number;
-}
-
-/** Collects matches and their neighbours into groups, stream by stream. */
-class Groups {
-  /** Streams whose last match still wants neighbours. */
-  #waiting = 0;
-  readonly #around: Around;
-  readonly #budget: Budget;
-  readonly #streams = new Map<StreamId, Open>();
-  #ready: LineEntry[][] = [];
-  #count = 0;
-
-  constructor(around: Around, budget: Budget) {
-    this.#around = around;
-    this.#budget = budget;
-  }
-
-  get areWaiting(): boolean {
-    return this.#waiting > 0;
-  }
-
-  take(stream: StreamId, rows: Iterable<Row>, isWanted: (entry: LineEntry) => boolean): void {
-    const open = this.#of(stream);
-    const { before, after } = this.#around;
-    for (const row of rows) {
-      if (row.match !== undefined && isWanted(row.match)) {
-        for (const earlier of open.carry.splice(0)) this.#show(open, plainOf(earlier), false);
-        this.#show(open, row.match, true);
-        this.#want(open, after);
-      } else if (open.after > 0) {
-        this.#show(open, row.plain(), false);
-        this.#want(open, open.after - 1);
-      } else {
-        open.carry.push(row);
-        if (open.carry.length <= before) continue;
-        // A line is left out here, so what comes next is apart from what was shown.
-        open.carry.shift();
-        this.#close(open);
-      }
+    const found = await matching.run(input, rows, { backward });
+    context.stats.postFilterLines += found.count;
+    const all = plain.runSync(input, rows);
+    const flip = (index: number, { count }: Survivors) => (backward ? count - 1 - index : index);
+    const matches = new Map<number, LineEntry>();
+    for (let index = 0; index < found.count; index++) {
+      const at = flip(index, found);
+      const distance = pastLast(found.time(at));
+      if (distance > 0n || (distance === 0n && tiesLeft-- <= 0)) break;
+      matches.set(flip(found.rows[at]! - rows.first, all), lineAt(found, at, stream));
     }
-    // The block goes; its last lines may still be wanted.
-    this.#budget.release(open.bytes);
-    const kept = open.carry.map(plainOf);
-    open.carry = kept;
-    open.bytes = kept.reduce((sum, { line }) => sum + bytesOf(line), 0);
-    this.#budget.hold(open.bytes);
-  }
+    const read = ({ first, end }: RowRange) =>
+      Array.from({ length: end - first }, (_, at) => lineAt(all, flip(first + at, all), stream));
 
-  /** Groups that are complete, or long enough to be given in parts. */
-  *done(): Generator<readonly LineEntry[]> {
-    const ready = this.#ready;
-    this.#ready = [];
-    for (const lines of ready) {
-      for (const { line } of lines) this.#budget.release(bytesOf(line));
-      yield lines;
+    if (!streams.has(stream))
+      streams.set(stream, { window: new ContextWindow(inScanOrder, () => ++groups), open: [] });
+    const { window, open } = streams.get(stream)!;
+    budget.release(linesMemory(open) + linesMemory(window.preceding));
+    // An open group is held back, so that those of other streams do not interrupt it.
+    for (const line of window.push(all.count, matches, read)) {
+      if (open.length > 0 && open[0]!.group !== line.group) yield open.splice(0);
+      if (open.push(line) === BATCH_LINES) yield open.splice(0);
     }
+    if (open.length > 0 && window.group === undefined) yield open.splice(0);
+    budget.hold(linesMemory(open) + linesMemory(window.preceding));
+    if (window.owed > 0) owing.add(stream);
+    else owing.delete(stream);
   }
-
-  finish(): void {
-    for (const open of this.#streams.values()) this.#close(open);
-  }
-
-  #of(stream: StreamId): Open {
-    let open = this.#streams.get(stream);
-    if (open === undefined) {
-      open = { carry: [], after: 0, group: undefined, lines: [], bytes: 0 };
-      this.#streams.set(stream, open);
-    }
-    return open;
-  }
-
-  #want(open: Open, count: number): void {
-    this.#waiting += Number(count > 0) - Number(open.after > 0);
-    open.after = count;
-  }
-
-  #show(open: Open, entry: LineEntry, match: boolean): void {
-    open.group ??= ++this.#count;
-    this.#budget.hold(bytesOf(entry.line));
-    open.lines.push({ ...entry, match, group: open.group });
-    if (open.lines.length >= PART_LINES) this.#give(open);
-  }
-
-  #close(open: Open): void {
-    open.group = undefined;
-    this.#give(open);
-  }
-
-  #give(open: Open): void {
-    if (open.lines.length > 0) this.#ready.push(open.lines);
-    open.lines = [];
-  }
-}
-
-function plainOf(line: LineEntry | Row): LineEntry {
-  return "plain" in line ? line.plain() : line;
-}
-
-function bytesOf(line: string): number {
-  return 120 + 2 * line.length;
+  for (const { open } of streams.values()) if (open.length > 0) yield open;
 }

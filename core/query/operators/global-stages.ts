@@ -9,89 +9,48 @@ import { labelValue } from "../../labels/labels.ts";
 import type { LabelSet } from "../../logql/stages/label-set.ts";
 import type { BeyondStage } from "../../logql/syntax/ast-stages.ts";
 import type { Direction } from "../../ports/query-service.ts";
+import type { LogPlan } from "../plan/plan.ts";
+import type { Budget } from "../runtime/budget.ts";
 import { sortInTurns } from "./sort-in-turns.ts";
 
-export interface LabelledLine {
-  readonly time: bigint;
-  readonly labels: LabelSet;
-  readonly line: string;
+interface Labelled {
+  readonly labels: Pick<LabelSet, "labels">;
 }
 
-/** How a scan may go about a query whose first such stage is `first` or `last`: from that end, and no further. */
-export interface ScanOrder {
-  readonly direction: Direction;
-  /** Lines after which the scan may stop; undefined when all must be seen. */
-  readonly enough: number | undefined;
-}
-
-export function scanOrder(
-  stages: readonly BeyondStage[],
-  { direction, limit }: { direction: Direction; limit: number },
-): ScanOrder {
+/** The direction to scan in, and the number of lines after which the scan may stop. */
+export function scanOrder(stages: readonly BeyondStage[], { direction, limit }: LogPlan) {
   const [stage] = stages;
-  if (stage === undefined) return { direction, enough: limit };
-  if (stage.kind === "first") return { direction: "forward", enough: stage.count };
-  if (stage.kind === "last") return { direction: "backward", enough: stage.count };
-  return { direction, enough: stages.every(({ kind }) => kind === "distinct") ? limit : undefined };
+  if (stage?.kind === "first") return { direction: "forward", enough: stage.count } as const;
+  if (stage?.kind === "last") return { direction: "backward", enough: stage.count } as const;
+  return { direction, enough: stages.every(({ kind }) => kind === "distinct") ? limit : Infinity };
 }
 
-/** Tells repeats while lines are still coming: the leading `distinct` stages. */
-export class Distinct {
-  readonly #stages: readonly { names: readonly string[]; seen: Set<string> }[];
-  readonly #hold: (bytes: number) => void;
-
-  /** `hold` is told of the memory that remembering takes. */
-  constructor(stages: readonly BeyondStage[], hold: (bytes: number) => void = () => {}) {
-    this.#hold = hold;
-    const end = stages.findIndex(({ kind }) => kind !== "distinct");
-    this.#stages = stages
-      .slice(0, end < 0 ? stages.length : end)
-      .map((stage) => ({ names: stage.kind === "distinct" ? stage.names : [], seen: new Set() }));
-  }
-
-  /** Number of leading stages that this does the work of. */
-  get count(): number {
-    return this.#stages.length;
-  }
-
-  /** Whether it is the first line with its values. */
-  takes({ labels }: Pick<LabelSet, "labels">): boolean {
-    for (const { names, seen } of this.#stages) {
-      const key = JSON.stringify(names.map((name) => labelValue(labels, name)));
-      if (seen.has(key)) return false;
-      this.#hold(80 + 2 * key.length);
-      seen.add(key);
-    }
+/** A filter that passes the first line with each combination of values. */
+export function distinctFilter(names: readonly string[], budget?: Budget) {
+  const seen = new Set<string>();
+  return ({ labels }: Labelled): boolean => {
+    const key = JSON.stringify(names.map((name) => labelValue(labels.labels, name)));
+    if (seen.has(key)) return false;
+    budget?.hold(80 + 2 * key.length);
+    seen.add(key);
     return true;
-  }
+  };
 }
 
-/** Runs the stages over lines that are in the order of `scanned`; gives them in that of the query, or sorted. */
-export async function orderLines<T extends { readonly labels: Pick<LabelSet, "labels"> }>(
+/** Takes lines in the order of `scanned`, and returns them sorted or in the order of `wanted`. */
+export async function orderLines<T extends Labelled>(
   lines: readonly T[],
   stages: readonly BeyondStage[],
   { scanned, wanted, pacer }: { scanned: Direction; wanted: Direction; pacer: Pacer },
 ): Promise<T[]> {
   let result = scanned === wanted ? [...lines] : lines.toReversed();
-  let earliestFirst = wanted === "forward";
+  let isAscending = wanted === "forward";
   for (const stage of stages) {
-    switch (stage.kind) {
-      case "distinct": {
-        const distinct = new Distinct([stage]);
-        result = result.filter(({ labels }) => distinct.takes(labels));
-        break;
-      }
-      case "sort":
-        result = await sorted(result, stage.by, pacer);
-        earliestFirst = true;
-        break;
-      case "first":
-      case "last":
-        result =
-          (stage.kind === "first") === earliestFirst
-            ? result.slice(0, stage.count)
-            : result.slice(Math.max(0, result.length - stage.count));
-    }
+    if (stage.kind === "distinct") result = result.filter(distinctFilter(stage.names));
+    else if (stage.kind === "sort") result = await sorted(result, stage.by, pacer);
+    else if ((stage.kind === "first") === isAscending) result = result.slice(0, stage.count);
+    else result = result.slice(Math.max(0, result.length - stage.count));
+    isAscending ||= stage.kind === "sort";
   }
   return result;
 }
@@ -99,7 +58,7 @@ export async function orderLines<T extends { readonly labels: Pick<LabelSet, "la
 type SortKey = Extract<BeyondStage, { kind: "sort" }>["by"][number];
 
 /** Each value is looked up and read once, not in every comparison. */
-async function sorted<T extends { readonly labels: Pick<LabelSet, "labels"> }>(
+async function sorted<T extends Labelled>(
   lines: readonly T[],
   by: readonly SortKey[],
   pacer: Pacer,

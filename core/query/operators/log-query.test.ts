@@ -20,7 +20,6 @@ import type { QueryParams } from "../plan/params.ts";
 import { logPlan } from "../plan/plan.ts";
 import type { QueryContext } from "../runtime/context.ts";
 import { MemoryScanner, type TestEntry } from "../testing/memory-scanner.ts";
-import { linesAround } from "./context-of-matches.ts";
 import { LogQuery } from "./log-query.ts";
 
 const BASE = 1_700_000_000_000_000_000n;
@@ -100,7 +99,7 @@ test("lines come in the order of time, hash and arrival, and up to the limit", a
     const wanted = inOrder(one);
     const run = logQuery(ALL, one.params, one.context());
     assert.deepEqual(textsOf(await all(run.lines())), textsOf(wanted), `seed ${seed}`);
-    assert.equal(run.rest, undefined);
+    assert.equal(run.hasMore, false);
     const limit = one.random.int(1, 40);
     const hits = wanted.filter(({ line }) => line.endsWith("hit"));
     const few = logQuery(HITS, { ...one.params, limit }, one.context());
@@ -109,7 +108,7 @@ test("lines come in the order of time, hash and arrival, and up to the limit", a
       textsOf(hits.slice(0, limit)),
       `seed ${seed}, limit ${limit}`,
     );
-    assert.equal(few.rest !== undefined, hits.length > limit, `seed ${seed}`);
+    assert.equal(few.hasMore, hits.length > limit, `seed ${seed}`);
   }
 });
 
@@ -127,7 +126,7 @@ test("pages from position to position are the whole, however many lines share a 
         after === undefined ? {} : { after },
       );
       found.push(...(await all(run.lines())));
-      after = run.rest;
+      after = run.hasMore ? run.position : undefined;
     } while (after !== undefined);
     const wanted = inOrder(one).filter(({ line }) => line.endsWith("hit"));
     assert.deepEqual(textsOf(found), textsOf(wanted), `seed ${seed}, ${limit} a page`);
@@ -138,8 +137,7 @@ test("neighbours are those that grep would show, stream by stream", async () => 
   for (let seed = 1; seed <= RUNS; seed++) {
     const one = given(seed, 15);
     const around = { before: one.random.int(0, 4), after: one.random.int(0, 4) };
-    const parts = { expr: HITS, params: one.params, context: one.context(), around };
-    const found = await all(linesAround(parts));
+    const found = await all(logQuery(HITS, one.params, one.context()).withContext(around));
     const forward = one.params.direction === "forward";
     for (const app of ["0", "1", "2", "3", "4"]) {
       const own = inOrder(one).filter(({ labels }) => labelValue(labels, "app") === app);
@@ -158,16 +156,8 @@ test("with a limit they are those of the first lines in time", async () => {
     const one = given(seed, 0);
     const hits = inOrder(one).filter(({ line }) => line.endsWith("hit"));
     const limit = one.random.int(1, 8);
-    const last = hits.slice(0, limit).at(-1);
-    if (last === undefined) continue;
-    const parts = { expr: HITS, params: one.params, context: one.context() };
-    const found = await all(
-      linesAround({
-        ...parts,
-        around: { before: 2, after: 2 },
-        last: { time: last.time, count: 1 },
-      }),
-    );
+    const query = logQuery(HITS, { ...one.params, limit }, one.context());
+    const found = await all(query.withContext({ before: 2, after: 2 }));
     assert.deepEqual(
       textsOf(found.filter(({ match }) => match)).toSorted(),
       textsOf(hits.slice(0, limit)).toSorted(),

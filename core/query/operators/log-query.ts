@@ -3,32 +3,37 @@ import { Pacer } from "../../concurrency/pacer.ts";
 import { isBeyond } from "../../logql/stages/reorder.ts";
 import type { LogExpr } from "../../logql/syntax/ast.ts";
 import { BadRequest } from "../../model/errors.ts";
+import type { Around, LineEntry } from "../../ports/query-service.ts";
 import type { Position } from "../cursor.ts";
 import { planLogScan } from "../plan/physical.ts";
 import type { LogPlan } from "../plan/plan.ts";
+import { pieceOf } from "../plan/time-splits.ts";
 import { Budget } from "../runtime/budget.ts";
 import type { QueryContext } from "../runtime/context.ts";
-import { Distinct, orderLines, scanOrder } from "./global-stages.ts";
-import { IntervalSampler } from "./interval.ts";
-import { type LinesInput, lineMemory, type OrderedLine, orderedLines } from "./ordered-rows.ts";
+import { linesAround } from "./context-of-matches.ts";
+import { distinctFilter, orderLines, scanOrder } from "./global-stages.ts";
+import { type LinesInput, linesMemory, type OrderedLine, orderedLines } from "./ordered-rows.ts";
 import { LinePipeline } from "./pipeline.ts";
 
 type LineBatches = AsyncIterable<readonly OrderedLine[]>;
+type LineFilter = (line: OrderedLine) => boolean;
 
-export interface LogQueryOptions {
+interface LogQueryOptions {
   /** Continues behind this position. */
   readonly after?: Position | undefined;
   /** Replaces the merge by time, for a source with an order of its own. */
   readonly read?: (input: LinesInput) => LineBatches;
-  /** Saves the search for one line past the limit; `rest` is then not set. */
+  /** Saves the search for one line past the limit; `hasMore` is then meaningless. */
   readonly ignoresRest?: boolean;
 }
 
 const BATCH_LINES = 1024;
 
 export class LogQuery {
-  /** Where the next page starts, if there is one. Known once all lines have been taken. */
-  rest: Position | undefined;
+  /** Behind the last line that was taken, in scan order. */
+  position: Position | undefined;
+  /** Whether the limit left lines out. Known once all lines have been taken. */
+  hasMore = false;
   readonly budget: Budget;
   readonly #plan: LogPlan;
   readonly #context: QueryContext;
@@ -57,33 +62,42 @@ export class LogQuery {
     const { from, through } = this.#range();
     if (from >= through) return;
     const order = scanOrder(pipeline.globalStages, this.#plan);
-    const enough = order.enough ?? Infinity;
-    const distinct = new Distinct(pipeline.globalStages, (bytes) => budget.hold(bytes));
-    const dropsLines = distinct.count > 0 || interval > 0n;
+    const { enough } = order;
+    const filters = interval > 0n ? [intervalFilter(this.#plan)] : [];
+    // Leading `distinct` stages can stream.
+    const blocking = [...pipeline.globalStages];
+    for (; blocking[0]?.kind === "distinct"; blocking.shift())
+      filters.push(distinctFilter(blocking[0].names, budget));
     const merged = read({
       pipeline,
       request: { matchers, from, through, direction: order.direction, consumer },
-      limit: dropsLines ? Infinity : enough + (after?.count ?? 0) + (ignoresRest ? 0 : 1),
+      limit: filters.length > 0 ? Infinity : enough + (after?.count ?? 0) + (ignoresRest ? 0 : 1),
       budget,
       context,
     });
-    const lines = this.#filter(merged, distinct);
-    const blocking = pipeline.globalStages.slice(distinct.count);
-    if (blocking.length === 0) return yield* this.#limit(lines, limit, !ignoresRest);
+    if (blocking.length === 0) return yield* this.#take(merged, filters, limit, !ignoresRest);
 
     const all: OrderedLine[] = [];
-    for await (const batch of this.#limit(lines, enough, false)) {
-      for (const line of batch) {
-        budget.hold(lineMemory(line));
-        all.push(line);
-      }
+    for await (const batch of this.#take(merged, filters, enough, false)) {
+      budget.hold(linesMemory(batch));
+      for (const line of batch) all.push(line);
     }
     const pacer = new Pacer(context.clock, context.signal);
     const directions = { scanned: order.direction, wanted: direction, pacer };
     const result = (await orderLines(all, blocking, directions)).slice(0, limit);
-    for (const line of all.splice(0)) budget.release(lineMemory(line));
+    budget.release(linesMemory(all.splice(0)));
     for (let at = 0; at < result.length; at += BATCH_LINES)
       yield result.slice(at, at + BATCH_LINES);
+  }
+
+  /** Under a limit, a first scan finds the last match, since groups do not come in time order. */
+  async *withContext(around: Around): AsyncGenerator<readonly LineEntry[]> {
+    if (Number.isFinite(this.#plan.limit)) {
+      for await (const _ of this.lines());
+      if (this.position === undefined) return;
+    }
+    const options = { around, last: this.position, budget: this.budget };
+    yield* linesAround(this.#plan, options, this.#context);
   }
 
   #range(): { from: bigint; through: bigint } {
@@ -95,36 +109,42 @@ export class LogQuery {
     return direction === "forward" ? { from: time, through } : { from, through: time + 1n };
   }
 
-  /** Drops the lines before the cursor, those within the interval, and repeated values. */
-  async *#filter(batches: LineBatches, distinct: Distinct): LineBatches {
+  /** The first lines behind the cursor that pass the filters. */
+  async *#take(batches: LineBatches, filters: LineFilter[], limit: number, findsRest: boolean) {
     const { after } = this.#options;
-    const sampling = new IntervalSampler(this.#plan.interval, this.#plan.splitMs);
     let skipped = 0;
     for await (const batch of batches) {
-      yield batch.filter(({ time, labels }) => {
-        if (time === after?.time && skipped++ < after.count) return false;
-        return sampling.takes(time) && distinct.takes(labels);
+      const passed = batch.filter((line) => {
+        if (line.time === after?.time && skipped++ < after.count) return false;
+        return filters.every((filter) => filter(line));
       });
-    }
-  }
-
-  async *#limit(batches: LineBatches, limit: number, findsRest: boolean): LineBatches {
-    let remaining = limit;
-    let { time: last, count } = this.#options.after ?? { time: 0n, count: 0 };
-    for await (const batch of batches) {
-      const taken = batch.length <= remaining ? batch : batch.slice(0, remaining);
-      remaining -= taken.length;
-      if (taken.length > 0) yield taken;
-      if (!findsRest && remaining <= 0) return;
-      for (const { time } of taken) {
-        count = time === last ? count + 1 : 1;
-        last = time;
+      const taken = passed.slice(0, limit);
+      limit -= taken.length;
+      if (taken.length > 0) {
+        this.position = advance(this.position ?? after, taken);
+        yield taken;
       }
-      if (taken.length === batch.length) continue;
-      this.rest = { time: last, count };
-      return;
+      this.hasMore = findsRest && taken.length < passed.length;
+      if (findsRest ? this.hasMore : limit <= 0) return;
     }
   }
+}
+
+function advance(position: Position | undefined, lines: readonly OrderedLine[]): Position {
+  const { time } = lines.at(-1)!;
+  const count = lines.length - 1 - lines.findLastIndex((line) => line.time !== time);
+  return { time, count: count + (position?.time === time ? position.count : 0) };
+}
+
+/** Passes lines that are at least `interval` apart. As in Loki, each time split starts anew. */
+function intervalFilter({ interval, splitMs }: LogPlan): LineFilter {
+  let last: bigint | undefined;
+  return ({ time }) => {
+    const isNear = last !== undefined && time - last < interval && last - time < interval;
+    if (isNear && pieceOf(time, splitMs) === pieceOf(last!, splitMs)) return false;
+    last = time;
+    return true;
+  };
 }
 
 /** A cursor is a position in the stored order, so it cannot follow an order that the query makes. */

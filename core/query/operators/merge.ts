@@ -40,28 +40,6 @@ const COMPACT_BYTES = 8 << 20;
 /** And this much per item still wanted, so that compaction costs no more than reading did. */
 const COMPACT_BYTES_PER_ITEM = 1024;
 
-export async function* mergeRuns<T>(
-  runs: AsyncIterable<Run<T>> | Iterable<Run<T>>,
-  options: MergeOptions<T>,
-): AsyncGenerator<readonly T[]> {
-  const merge = new Merge(options);
-  if (merge.remaining <= 0) return;
-  for await (const run of runs) {
-    while (merge.hasBefore(run.watermark)) {
-      const items = await merge.take(run.watermark);
-      if (items.length > 0) yield items;
-      if (merge.remaining <= 0) return;
-    }
-    merge.add(run);
-    if (merge.isOversized) await merge.compact();
-    await options.pacer?.step();
-  }
-  while (merge.remaining > 0 && merge.hasBefore(undefined)) {
-    const items = await merge.take(undefined);
-    if (items.length > 0) yield items;
-  }
-}
-
 interface Cursor<T> {
   readonly run: Pick<Run<T>, "bytes" | "next">;
   readonly order: number;
@@ -71,107 +49,108 @@ interface Cursor<T> {
   time: bigint;
 }
 
-class Merge<T> {
-  remaining: number;
-  readonly #options: MergeOptions<T>;
-  readonly #isForward: boolean;
-  readonly #heap = new Heap<Cursor<T>>((a, b) => this.#precedes(a, b));
-  #order = 0;
-  #bytes = 0;
-  #compactedBytes = 0;
+export async function* mergeRuns<T>(
+  runs: AsyncIterable<Run<T>> | Iterable<Run<T>>,
+  { direction, size, limit: remaining = Infinity, budget, pacer }: MergeOptions<T>,
+): AsyncGenerator<readonly T[]> {
+  const isForward = direction === "forward";
+  const heap = new Heap<Cursor<T>>((a, b) => precedes(a, b, isForward));
+  let order = 0;
+  let openBytes = 0;
+  let compactedBytes = 0;
 
-  constructor(options: MergeOptions<T>) {
-    this.remaining = options.limit ?? Infinity;
-    this.#options = options;
-    this.#isForward = options.direction === "forward";
+  function open(run: Omit<Run<T>, "watermark">, batch?: SortedBatch<T>): void {
+    budget?.hold(run.bytes);
+    openBytes += run.bytes;
+    heap.push({ run, order: order++, batch, index: 0, time: run.start });
   }
 
-  get isOversized(): boolean {
-    const allowed = Math.max(COMPACT_BYTES, COMPACT_BYTES_PER_ITEM * this.remaining);
-    return this.#bytes - this.#compactedBytes > allowed;
+  function close({ run }: Cursor<T>): void {
+    budget?.release(run.bytes);
+    openBytes -= run.bytes;
   }
 
-  add(run: Omit<Run<T>, "watermark">, batch?: SortedBatch<T>): void {
-    this.#options.budget?.hold(run.bytes);
-    this.#bytes += run.bytes;
-    this.#heap.push({ run, order: this.#order++, batch, index: 0, time: run.start });
-  }
-
-  hasBefore(bound: bigint | undefined): boolean {
-    const top = this.#heap.peek();
-    if (top === undefined || bound === undefined) return top !== undefined;
-    return this.#isForward ? top.time < bound : top.time > bound;
-  }
-
-  /** One output batch of the items before `bound`. */
-  async take(bound: bigint | undefined): Promise<T[]> {
-    const items: T[] = [];
-    let bytes = 0;
-    await this.#drain(bound, (batch, index) => {
-      const item = batch.item(index);
-      items.push(item);
-      bytes += this.#options.size(item);
-      return --this.remaining > 0 && bytes < OUTPUT_BYTES;
-    });
-    return items;
-  }
-
-  /** Replaces all open runs with one that has as many of their first items as may still be wanted. */
-  async compact(): Promise<void> {
-    const best: { time: bigint; rank: bigint; item: T }[] = [];
-    await this.#drain(undefined, (batch, index) => {
-      best.push({ time: batch.time(index), rank: batch.rank(index), item: batch.item(index) });
-      return best.length < this.remaining;
-    });
-    while (this.#heap.size > 0) this.#close(this.#heap.pop()!);
-    this.#compactedBytes = best.reduce((sum, { item }) => sum + this.#options.size(item), 0);
-    if (best.length === 0) return;
-    this.add(
-      { start: best[0]!.time, bytes: this.#compactedBytes, next: async () => undefined },
-      {
-        count: best.length,
-        time: (index) => best[index]!.time,
-        rank: (index) => best[index]!.rank,
-        item: (index) => best[index]!.item,
-      },
-    );
+  function hasBefore(bound: bigint | undefined): boolean {
+    const top = heap.peek();
+    if (top === undefined || remaining <= 0) return false;
+    return bound === undefined || (isForward ? top.time < bound : top.time > bound);
   }
 
   /** Consumes items in order, until `visit` returns false. */
-  async #drain(
-    bound: bigint | undefined,
-    visit: (batch: SortedBatch<T>, index: number) => boolean,
-  ): Promise<void> {
-    for (let goesOn = true; goesOn && this.hasBefore(bound); ) {
-      const cursor = this.#heap.pop()!;
+  async function drain(visit: (batch: SortedBatch<T>, index: number) => boolean, bound?: bigint) {
+    for (let goesOn = true; goesOn && hasBefore(bound); ) {
+      const cursor = heap.pop()!;
       if (cursor.batch !== undefined) {
         goesOn = visit(cursor.batch, cursor.index++);
       } else {
-        await this.#options.pacer?.step();
+        await pacer?.step();
         cursor.batch = await cursor.run.next();
         cursor.index = 0;
       }
       if (cursor.batch === undefined) {
-        this.#close(cursor);
+        close(cursor);
         continue;
       }
       if (cursor.index < cursor.batch.count) cursor.time = cursor.batch.time(cursor.index);
       else cursor.batch = undefined;
-      this.#heap.push(cursor);
+      heap.push(cursor);
     }
   }
 
-  #close({ run }: Cursor<T>): void {
-    this.#options.budget?.release(run.bytes);
-    this.#bytes -= run.bytes;
+  async function* emit(bound?: bigint): AsyncGenerator<T[]> {
+    while (hasBefore(bound)) {
+      const items: T[] = [];
+      let bytes = 0;
+      await drain((batch, index) => {
+        const item = batch.item(index);
+        items.push(item);
+        bytes += size(item);
+        return --remaining > 0 && bytes < OUTPUT_BYTES;
+      }, bound);
+      if (items.length > 0) yield items;
+    }
   }
 
-  #precedes(a: Cursor<T>, b: Cursor<T>): boolean {
-    if (a.time !== b.time) return a.time < b.time === this.#isForward;
-    // A run whose next item is not known yet may win the tie.
-    if (a.batch === undefined || b.batch === undefined) return b.batch !== undefined;
-    const left = a.batch.rank(a.index);
-    const right = b.batch.rank(b.index);
-    return left === right ? a.order < b.order : left < right;
+  /** Replaces all open runs with one that has as many of their first items as may still be wanted. */
+  async function compact(): Promise<void> {
+    const best: { time: bigint; rank: bigint; item: T }[] = [];
+    await drain((batch, index) => {
+      best.push({ time: batch.time(index), rank: batch.rank(index), item: batch.item(index) });
+      return best.length < remaining;
+    });
+    while (heap.size > 0) close(heap.pop()!);
+    compactedBytes = best.reduce((sum, { item }) => sum + size(item), 0);
+    if (best.length === 0) return;
+    const run = { start: best[0]!.time, bytes: compactedBytes, next: async () => undefined };
+    open(run, {
+      count: best.length,
+      time: (index) => best[index]!.time,
+      rank: (index) => best[index]!.rank,
+      item: (index) => best[index]!.item,
+    });
   }
+
+  if (remaining <= 0) return;
+  try {
+    for await (const run of runs) {
+      if (hasBefore(run.watermark)) yield* emit(run.watermark);
+      if (remaining <= 0) return;
+      open(run);
+      const allowed = Math.max(COMPACT_BYTES, COMPACT_BYTES_PER_ITEM * remaining);
+      if (openBytes - compactedBytes > allowed) await compact();
+      await pacer?.step();
+    }
+    yield* emit();
+  } finally {
+    budget?.release(openBytes);
+  }
+}
+
+function precedes<T>(a: Cursor<T>, b: Cursor<T>, isForward: boolean): boolean {
+  if (a.time !== b.time) return a.time < b.time === isForward;
+  // A run whose next item is not known yet may win the tie.
+  if (a.batch === undefined || b.batch === undefined) return b.batch !== undefined;
+  const left = a.batch.rank(a.index);
+  const right = b.batch.rank(b.index);
+  return left === right ? a.order < b.order : left < right;
 }

@@ -8,19 +8,20 @@ import { Pacer } from "../../concurrency/pacer.ts";
 import { labelValue } from "../../labels/labels.ts";
 import { LabelSet } from "../../logql/stages/label-set.ts";
 import type { RowRange } from "../../logql/stages/machine.ts";
+import type { Survivors } from "../../logql/stages/survivors.ts";
 import { hashText } from "../../logql/stages/text.ts";
 import type { RangeAggregation } from "../../logql/syntax/ast.ts";
 import type { StreamBlock, StreamId } from "../../model/block.ts";
-import { withMatchers } from "../plan/scans.ts";
-import { indexMatchers } from "../plan/stream-matchers.ts";
+import type { LineEntry } from "../../ports/query-service.ts";
+import { scanMatchers } from "../plan/stream-matchers.ts";
 import type { Budget } from "../runtime/budget.ts";
 import type { QueryContext, ScanRequest } from "../runtime/context.ts";
 import { TENANT_ID } from "../tenants.ts";
-import type { LabelledLine } from "./global-stages.ts";
 import { mergeRuns, type Run, type SortedBatch } from "./merge.ts";
 import { type LinePipeline, SamplePipeline } from "./pipeline.ts";
 
-export interface OrderedLine extends LabelledLine {
+export interface OrderedLine extends LineEntry {
+  readonly labels: LabelSet;
   readonly stream: StreamId;
 }
 
@@ -50,6 +51,15 @@ export function lineMemory({ line }: { readonly line: string }): number {
   return 120 + 2 * line.length;
 }
 
+export function linesMemory(lines: readonly LineEntry[]): number {
+  return lines.reduce((sum, line) => sum + lineMemory(line), 0);
+}
+
+/** Materializes a row, so that it can outlive its block. */
+export function lineAt(rows: Survivors, index: number, stream: StreamId): OrderedLine {
+  return { time: rows.time(index), line: rows.line(index), labels: rows.labelsOf(index), stream };
+}
+
 export async function* orderedLines(input: LinesInput): AsyncGenerator<readonly OrderedLine[]> {
   const { request, limit, budget, context } = input;
   const pacer = new Pacer(context.clock, context.signal);
@@ -58,13 +68,8 @@ export async function* orderedLines(input: LinesInput): AsyncGenerator<readonly 
     lineReader(block, rows, input),
   );
   try {
-    yield* mergeRuns(runs, {
-      direction: request.direction,
-      size: lineMemory,
-      limit,
-      budget,
-      pacer,
-    });
+    const { direction } = request;
+    yield* mergeRuns(runs, { direction, size: lineMemory, limit, budget, pacer });
   } finally {
     loan.end();
   }
@@ -93,15 +98,7 @@ function lineReader(
       count,
       time: (index) => passed.time(position(index)),
       rank: () => (rank ??= streamRank(stream)),
-      item: (index) => {
-        const at = position(index);
-        return {
-          time: passed.time(at),
-          line: passed.line(at),
-          labels: passed.labelsOf(at),
-          stream,
-        };
-      },
+      item: (index) => lineAt(passed, position(index), stream),
     };
   };
 }
@@ -119,7 +116,7 @@ export async function* orderedSamples(
 ): AsyncGenerator<OrderedSample> {
   const { log } = aggregation.range;
   const pipeline = new SamplePipeline(aggregation, context, { keepsFailures: true });
-  const matchers = withMatchers(log.matchers, indexMatchers(log.stages));
+  const matchers = scanMatchers([log]);
   const direction = "forward";
   const runs = blockRuns({ matchers, from, through, direction }, context, (input, range) => {
     const { stream, block } = input;

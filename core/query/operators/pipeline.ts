@@ -1,5 +1,3 @@
-/** The one place where the read path compiles pipelines: for lines, for samples and for columns. */
-import { Pacer } from "../../concurrency/pacer.ts";
 import type { Substitute } from "../../logql/stages/compile.ts";
 import {
   compileExtractor,
@@ -11,13 +9,9 @@ import {
 import { logHints } from "../../logql/stages/hints.ts";
 import { Machine, type RowRange } from "../../logql/stages/machine.ts";
 import { Names } from "../../logql/stages/names.ts";
-import {
-  compilePipeline,
-  type Pipeline,
-  type Survivors,
-  splitTail,
-} from "../../logql/stages/pipeline.ts";
-import type { Samples } from "../../logql/stages/samples.ts";
+import { compilePipeline, type Pipeline, splitTail } from "../../logql/stages/pipeline.ts";
+import { joinSamples, type Samples } from "../../logql/stages/samples.ts";
+import { joinSurvivors, type Survivors } from "../../logql/stages/survivors.ts";
 import type { LogExpr, RangeAggregation } from "../../logql/syntax/ast.ts";
 import type { BeyondStage } from "../../logql/syntax/ast-stages.ts";
 import type { StreamBlock } from "../../model/block.ts";
@@ -36,17 +30,17 @@ export class LinePipeline {
 
   constructor(log: LogExpr, { search, clock, signal }: PipelineContext) {
     this.#pipeline = compilePipeline(log, { search, now: () => clock.now(), categorize: true });
-    this.#slices = new TimeSlicer({ clock, pacer: new Pacer(clock, signal) });
+    this.#slices = new TimeSlicer(clock, signal);
     this.globalStages = this.#pipeline.tail;
   }
 
-  /** A promise only when the work takes more than one time slice. */
-  run(
+  async run(
     { stream, block }: StreamBlock,
     rows: RowRange = { first: 0, end: block.rows },
     options: { readonly limit?: number; readonly backward?: boolean } = {},
-  ): Survivors | Promise<Survivors> {
-    return this.#slices.survivors(this.#pipeline.forStream(stream), block, rows, options);
+  ): Promise<Survivors> {
+    const batches = await this.#slices.run(this.#pipeline.forStream(stream), block, rows, options);
+    return joinSurvivors(block, batches);
   }
 
   /** For work that is known to be short. */
@@ -66,11 +60,11 @@ export class SamplePipeline {
     options: Pick<ExtractorOptions, "counts" | "keepsFailures" | "output" | "metadataNames">,
   ) {
     this.#extractor = compileExtractor(aggregation, { ...options, search, now: () => clock.now() });
-    this.#slices = new TimeSlicer({ clock, pacer: new Pacer(clock, signal) });
+    this.#slices = new TimeSlicer(clock, signal);
   }
 
-  run({ stream, block }: StreamBlock, rows: RowRange): Samples | Promise<Samples> {
-    return this.#slices.samples(this.#extractor.forStream(stream), block, rows);
+  async run({ stream, block }: StreamBlock, rows: RowRange): Promise<Samples> {
+    return joinSamples(await this.#slices.run(this.#extractor.forStream(stream), block, rows));
   }
 }
 

@@ -6,19 +6,18 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { portableSearch } from "../../bytes/search.ts";
-import { Pacer } from "../../concurrency/pacer.ts";
 import { labelsOf } from "../../labels/labels.ts";
 import type { RowRange } from "../../logql/stages/machine.ts";
 import type { RunOptions } from "../../logql/stages/pipeline.ts";
-import { Survivors } from "../../logql/stages/survivors.ts";
+import { joinSurvivors, Survivors } from "../../logql/stages/survivors.ts";
 import { blockOf } from "../../logql/stages/testing/blocks.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
 import type { Block } from "../../model/block.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { newScanStats } from "../../model/stats.ts";
 import type { Clock } from "../../ports/clock.ts";
-import { evaluate } from "../execute.ts";
 import type { QueryParams } from "../plan/params.ts";
+import { evaluate } from "../testing/evaluate.ts";
 import { MemoryScanner } from "../testing/memory-scanner.ts";
 import { TimeSlicer } from "./time-slices.ts";
 
@@ -69,8 +68,12 @@ function linesOf(count: number, size = 10): Block {
   return blockOf(Array.from({ length: count }, entry));
 }
 
-function stretchesOn(clock: WorkClock): TimeSlicer {
-  return new TimeSlicer({ clock, pacer: new Pacer(clock) });
+function stretchesOn(clock: WorkClock) {
+  const slicer = new TimeSlicer(clock);
+  return {
+    survivors: async (stages: SlowStages, block: Block, rows: RowRange, options?: RunOptions) =>
+      joinSurvivors(block, await slicer.run(stages, block, rows, options)),
+  };
 }
 
 test("quick work on a block is one stretch", async () => {

@@ -8,7 +8,6 @@ import type {
   LabelReplaceExpr,
   MetricExpr,
   RangeAggregation,
-  VariantsExpr,
   VectorAggregation,
   VectorMatching,
   VectorOp,
@@ -19,6 +18,7 @@ import { Bug } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { Matcher } from "../../model/matcher.ts";
 import type { LeafSet } from "./scans.ts";
+import { ONE_GROUP } from "./scans.ts";
 
 export type Node = VectorNode | ConstantNode;
 
@@ -78,12 +78,7 @@ export interface SetNode {
   readonly right: VectorNode;
 }
 
-export interface LabelReplaceNode {
-  readonly kind: "label-replace";
-  readonly target: string;
-  readonly replacement: string;
-  readonly source: string;
-  readonly pattern: string;
+export interface LabelReplaceNode extends Omit<LabelReplaceExpr, "inner"> {
   readonly inner: VectorNode;
 }
 
@@ -101,9 +96,9 @@ export function nodeOf(expr: MetricExpr, leaves: LeafSet): Node {
     case "vector":
       return { kind: "vector", value: expr.value };
     case "label-replace":
-      return labelReplaceNode(expr, leaves);
+      return { ...expr, inner: vectorOf(expr.inner, leaves) };
     case "variants":
-      return variantsNode(expr, leaves);
+      return { kind: "variants", variants: expr.variants.map((it) => vectorOf(it, leaves)) };
   }
 }
 
@@ -115,18 +110,13 @@ function rangeNode(expr: RangeAggregation, leaves: LeafSet): VectorNode {
 
 /** What the selector says the missing series would be called: names asked for by one `=` and nothing else. */
 function absentLabels(matchers: readonly Matcher[]): Labels {
-  return labelsOf(
-    matchers
-      .filter(
-        ({ name, op }) =>
-          op === "=" && matchers.filter((other) => other.name === name).length === 1,
-      )
-      .map(({ name, value }) => [name, value]),
-  );
+  const isOnly = ({ name }: Matcher) => matchers.filter((it) => it.name === name).length === 1;
+  const fixed = matchers.filter((matcher) => matcher.op === "=" && isOnly(matcher));
+  return labelsOf(fixed.map(({ name, value }) => [name, value]));
 }
 
 function aggregateNode(expr: VectorAggregation, leaves: LeafSet): VectorNode {
-  const { op, parameter, grouping = EVERYTHING } = expr;
+  const { op, parameter, grouping = ONE_GROUP } = expr;
   return {
     kind: "aggregate",
     op,
@@ -142,15 +132,12 @@ function aggregateNode(expr: VectorAggregation, leaves: LeafSet): VectorNode {
  * `by`, this does not change what parsers extract, and so not which lines fail.
  */
 function extremeLeaf(expr: VectorAggregation, leaves: LeafSet): VectorNode | undefined {
-  const { op, inner, grouping = EVERYTHING } = expr;
+  const { op, inner, grouping = ONE_GROUP } = expr;
   if ((op !== "min" && op !== "max") || inner.kind !== "range") return undefined;
   if (inner.op !== `${op}_over_time` || inner.grouping || grouping.without) return undefined;
   const names = grouping.names.filter((name) => name !== inner.range.unwrap?.name);
   return { kind: "leaf", leaf: leaves.add(inner, { without: false, names }) };
 }
-
-/** One group. */
-const EVERYTHING: Grouping = { without: false, names: [] };
 
 function binaryNode({ op, bool, matching, ...sides }: BinaryExpr, leaves: LeafSet): Node {
   const [left, right] = [nodeOf(sides.left, leaves), nodeOf(sides.right, leaves)];
@@ -174,14 +161,6 @@ function binaryNode({ op, bool, matching, ...sides }: BinaryExpr, leaves: LeafSe
 
 /** Samples match when all their labels are equal. */
 const ALL_LABELS: VectorMatching = { on: false, names: [], card: "one-to-one", include: [] };
-
-function labelReplaceNode({ kind, inner, ...rest }: LabelReplaceExpr, leaves: LeafSet): VectorNode {
-  return { kind, ...rest, inner: vectorOf(inner, leaves) };
-}
-
-function variantsNode({ variants }: VariantsExpr, leaves: LeafSet): VectorNode {
-  return { kind: "variants", variants: variants.map((variant) => vectorOf(variant, leaves)) };
-}
 
 /** A number where series are wanted has no streams to look for, and Loki says so. */
 function vectorOf(expr: MetricExpr, leaves: LeafSet): VectorNode {

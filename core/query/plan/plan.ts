@@ -14,9 +14,9 @@ import { nsOf } from "../../model/time.ts";
 import type { Direction } from "../../ports/query-service.ts";
 import { type Node, nodeOf } from "./nodes.ts";
 import { checkParams, type QueryParams } from "./params.ts";
-import { type Leaf, LeafSet, type Scan, withMatchers } from "./scans.ts";
+import { type Leaf, LeafSet, type Scan } from "./scans.ts";
 import { type Steps, stepsOf } from "./steps.ts";
-import { indexMatchers } from "./stream-matchers.ts";
+import { scanMatchers } from "./stream-matchers.ts";
 import { stepsSpanPieces } from "./time-splits.ts";
 
 export type Plan = LogPlan | MetricPlan;
@@ -64,7 +64,7 @@ export function logPlan(log: LogExpr, params: QueryParams): LogPlan {
   }
   return {
     kind: "log",
-    matchers: withMatchers(log.matchers, indexMatchers(log.stages)),
+    matchers: scanMatchers([log]),
     from: params.start,
     through: params.end,
     log,

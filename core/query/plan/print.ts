@@ -93,13 +93,10 @@ function partsOf(node: Node, leaves: readonly Leaf[]): [text: string, ...below: 
       return [node.side === "left" ? `${scalar} ${op} each` : `each ${op} ${scalar}`, node.inner];
     }
     case "match":
-      return [
-        `${node.op}${node.bool ? " bool" : ""}${printMatching(node.matching)}`,
-        node.left,
-        node.right,
-      ];
-    case "set":
-      return [`${node.op}${printMatching(node.matching)}`, node.left, node.right];
+    case "set": {
+      const bool = node.kind === "match" && node.bool ? " bool" : "";
+      return [`${node.op}${bool}${printMatching(node.matching)}`, node.left, node.right];
+    }
     case "label-replace": {
       const texts = [node.target, node.replacement, node.source, node.pattern].map(quote);
       return [`label_replace ${texts.join(" ")}`, node.inner];

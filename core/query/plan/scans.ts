@@ -12,7 +12,7 @@ import {
 } from "../../logql/syntax/ast.ts";
 import type { Matcher } from "../../model/matcher.ts";
 import { lastStep, type Steps } from "./steps.ts";
-import { indexMatchers } from "./stream-matchers.ts";
+import { scanMatchers } from "./stream-matchers.ts";
 
 /** One range aggregation: how samples become a number at each step. */
 export interface Leaf {
@@ -51,118 +51,60 @@ export interface Scan {
 export class LeafSet {
   readonly leaves: Leaf[] = [];
   readonly #steps: Steps;
-  readonly #demands: Demand[] = [];
+  /** One per leaf. Those with equal keys extract the same samples. */
+  readonly #reads: { readonly key: string; readonly read: Read }[] = [];
+  readonly #indexes = new Map<string, number>();
 
   constructor(steps: Steps) {
     this.#steps = steps;
   }
 
-  /** The index of the leaf; an equal one that is known already serves again. */
+  /** Returns the index of the leaf. Equal leaves have one index. */
   add(aggregation: RangeAggregation, output?: Grouping): number {
-    const { op, parameter, range: logRange } = aggregation;
-    const { log, unwrap, range, offset } = logRange;
+    const { op, parameter } = aggregation;
+    const { log, unwrap, range, offset } = aggregation.range;
     const leaf = { op, ...(parameter === undefined ? {} : { parameter }), range, offset };
-    const grouping = op === "absent_over_time" ? NO_NAMES : aggregation.grouping;
-    const readKey = keyOf({ log, unwrap, grouping, output, bytes: countsBytes(op) });
-    const key = `${readKey}${keyOf(leaf)}`;
-    const known = this.#demands.findIndex((demand) => demand.key === key);
-    if (known >= 0) return known;
-    const { first } = this.#steps;
-    this.#demands.push({
-      key,
-      readKey,
-      selector: printMatchers(log.matchers),
-      aggregation,
-      output,
-      from: first - offset - range + 1n,
-      through: lastStep(this.#steps) - offset + 1n,
-      leaf: this.leaves.length,
-    });
-    return this.leaves.push(leaf) - 1;
+    const grouping = op === "absent_over_time" ? ONE_GROUP : aggregation.grouping;
+    const key = treeKey({ log, unwrap, grouping, output, bytes: countsBytes(op) });
+    const known = this.#indexes.get(key + treeKey(leaf));
+    if (known !== undefined) return known;
+    const index = this.leaves.push(leaf) - 1;
+    this.#indexes.set(key + treeKey(leaf), index);
+    const from = this.#steps.first - offset - range + 1n;
+    const through = lastStep(this.#steps) - offset + 1n;
+    const read = { aggregation, ...(output && { output }), from, through, leaves: [index] };
+    this.#reads.push({ key, read });
+    return index;
   }
 
-  /** The scans that feed the leaves. */
+  /** Ranges with a gap between them are scanned separately, so that the gap is not read. */
   scans(): Scan[] {
-    return clusters(this.#demands).map((demands) => {
-      const reads = readsOf(demands);
-      return { matchers: matchersOf(reads), ...boundsOf(demands), reads };
+    const scans: { selector: string; from: bigint; through: bigint; reads: Map<string, Read> }[] =
+      [];
+    for (const { key, read } of this.#reads.toSorted((a, b) => Number(a.read.from - b.read.from))) {
+      const { from, through } = read;
+      const selector = printMatchers(read.aggregation.range.log.matchers);
+      let scan = scans.find((other) => other.selector === selector && other.through >= from);
+      if (scan === undefined) scans.push((scan = { selector, from, through, reads: new Map() }));
+      if (through > scan.through) scan.through = through;
+      const shared = scan.reads.get(key) ?? { ...read, leaves: [] };
+      scan.reads.set(key, {
+        ...shared,
+        through: through > shared.through ? through : shared.through,
+        leaves: [...shared.leaves, ...read.leaves],
+      });
+    }
+    return scans.map(({ from, through, reads }) => {
+      const logs = Array.from(reads.values(), ({ aggregation }) => aggregation.range.log);
+      return { matchers: scanMatchers(logs), from, through, reads: [...reads.values()] };
     });
   }
 }
 
-interface Demand {
-  readonly key: string;
-  readonly readKey: string;
-  readonly selector: string;
-  readonly output: Grouping | undefined;
-  readonly aggregation: RangeAggregation;
-  readonly from: bigint;
-  readonly through: bigint;
-  readonly leaf: number;
-}
-
-/** Absence has no labels. */
-const NO_NAMES: Grouping = { without: false, names: [] };
-
-/** Demands on the same streams whose times overlap. Times far apart are read apart: between them nothing is wanted. */
-function clusters(demands: readonly Demand[]): Demand[][] {
-  const groups: Demand[][] = [];
-  for (const demand of demands.toSorted((a, b) =>
-    a.from < b.from ? -1 : a.from > b.from ? 1 : a.leaf - b.leaf,
-  )) {
-    const group = groups.find(
-      (other) => other[0]!.selector === demand.selector && boundsOf(other).through >= demand.from,
-    );
-    if (group === undefined) groups.push([demand]);
-    else group.push(demand);
-  }
-  return groups;
-}
-
-function readsOf(demands: readonly Demand[]): Read[] {
-  const groups = new Map<string, Demand[]>();
-  for (const demand of demands) {
-    groups.set(demand.readKey, [...(groups.get(demand.readKey) ?? []), demand]);
-  }
-  return [...groups.values()].map((group) => ({
-    aggregation: group[0]!.aggregation,
-    ...(group[0]!.output && { output: group[0]!.output }),
-    ...boundsOf(group),
-    leaves: group.map(({ leaf }) => leaf),
-  }));
-}
-
-function boundsOf(spans: readonly { from: bigint; through: bigint }[]): {
-  from: bigint;
-  through: bigint;
-} {
-  let { from, through } = spans[0]!;
-  for (const span of spans) {
-    if (span.from < from) from = span.from;
-    if (span.through > through) through = span.through;
-  }
-  return { from, through };
-}
-
-/** The selector, narrowed by what every one of the reads asks of stream labels. */
-function matchersOf(reads: readonly Read[]): Matcher[] {
-  const [first, ...rest] = reads.map(({ aggregation }) =>
-    indexMatchers(aggregation.range.log.stages),
-  );
-  const common = first!.filter((matcher) =>
-    rest.every((others) => others.some((other) => keyOf(other) === keyOf(matcher))),
-  );
-  return withMatchers(reads[0]!.aggregation.range.log.matchers, common);
-}
-
-/** A selector and more matchers, each once. */
-export function withMatchers(selector: readonly Matcher[], more: readonly Matcher[]): Matcher[] {
-  const known = new Map([...selector, ...more].map((matcher) => [keyOf(matcher), matcher]));
-  return [...known.values()];
-}
+export const ONE_GROUP: Grouping = { without: false, names: [] };
 
 /** Text that is equal for equal trees. */
-function keyOf(tree: unknown): string {
+function treeKey(tree: unknown): string {
   return JSON.stringify(tree, (_, value: unknown) =>
     typeof value === "bigint" ? `${value}n` : typeof value === "number" ? `${value}` : value,
   );

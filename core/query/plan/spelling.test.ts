@@ -5,7 +5,7 @@ import { EPOCH, isSameMatrix, MEMORY, querierOf, SECOND } from "../../http/testi
 import { labelsOf } from "../../labels/labels.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { Random } from "../../sim/random.ts";
-import type { ScanMeasure } from "../analyze.ts";
+import type { ScanMeasure } from "../explain.ts";
 
 const ROWS = 1500;
 const random = new Random(7);

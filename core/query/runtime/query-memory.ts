@@ -1,9 +1,7 @@
 /**
- * Lets queries run within the memory that all of them may hold together. A query takes memory as it needs it. When
- * others leave none it gives all back, waits for its turn with the first right to memory, and starts over: so one
- * at least always goes on. Who waits for too long is told to come again, and who is too large alone what to do.
+ * Runs queries within the shared memory pool. A query reserves memory as it grows. If the pool is
+ * exhausted, it releases everything, queues for priority and restarts, so one always makes progress.
  */
-
 import type { MemoryPool, MemoryShare } from "../../concurrency/memory-pool.ts";
 import { Semaphore } from "../../concurrency/semaphore.ts";
 import { LimitExceeded, MemoryShort } from "../../model/errors.ts";
@@ -27,6 +25,7 @@ const LOOK_MS = 25;
 const [COLLECT_BYTES, COLLECT_PART] = [32 << 20, 1 / 6];
 /** Of a process that uses more than this, no further large query begins, and garbage goes at once. */
 const FULL_PART = 3 / 4;
+const RETRY = Symbol("retry");
 const RETRY_SECONDS = 10;
 /** What a part holds with three replicas of its chunks. One is fetched while two are read. */
 const [PLACE_BYTES, PLACES_MIN] = [24 << 20, 3];
@@ -51,45 +50,40 @@ export class QueryMemory {
 
   /** Runs `work`, and runs it anew when others took the memory that it needs. */
   async run<T>(work: (share: MemoryShare) => Promise<T>, signal: AbortSignal): Promise<T> {
-    const first = await this.#try(work, false);
-    if (first.done) return first.value;
-    const late = new AbortController();
-    const { clock, waitMs } = this.#parts;
-    const waiting = AbortSignal.any([signal, late.signal]);
-    const begun = new AbortController();
-    void clock.sleep(waitMs, begun.signal).then(() => {
-      if (!begun.signal.aborted) late.abort();
+    const first = await this.#attempt(work, false);
+    if (first !== RETRY) return first;
+    const { clock, meter, waitMs } = this.#parts;
+    const refusal = new LimitExceeded("max_inflight_query_bytes", "too many outstanding requests", {
+      status: 429,
+      atFrontend: true,
+      retryAfter: RETRY_SECONDS,
     });
+    const timeout = new AbortController();
+    void clock.sleep(waitMs, timeout.signal).then(() => timeout.abort(refusal));
+    const waiting = AbortSignal.any([signal, timeout.signal]);
     try {
       return await this.#first.through(async () => {
         for (;;) {
-          await this.#room(waiting);
-          const next = await this.#try(work, true);
-          if (next.done) return next.value;
+          while (this.#isFull() && !waiting.aborted) await clock.sleep(LOOK_MS, waiting);
+          waiting.throwIfAborted();
+          const next = await this.#attempt(work, true);
+          if (next !== RETRY) return next;
         }
       }, waiting);
     } catch (error) {
-      if (late.signal.aborted && !signal.aborted && error === late.signal.reason) {
-        this.#parts.meter.count("lokits_queries_refused_total", 1, { reason: "memory" });
-        throw new LimitExceeded("max_inflight_query_bytes", "too many outstanding requests", {
-          ...{ status: 429, atFrontend: true, retryAfter: RETRY_SECONDS },
-        });
-      }
+      if (error === refusal) meter.count("lokits_queries_refused_total", 1, { reason: "memory" });
       throw error;
     } finally {
-      begun.abort();
+      timeout.abort();
     }
   }
 
-  async #try<T>(
-    work: (share: MemoryShare) => Promise<T>,
-    isFirst: boolean,
-  ): Promise<{ done: true; value: T } | { done: false }> {
+  async #attempt<T>(work: (share: MemoryShare) => Promise<T>, isFirst: boolean) {
     const { pool, process } = this.#parts;
     const share = pool.share({ isFirst });
     let isShort = false;
     try {
-      return { done: true, value: await work(share) };
+      return await work(share);
     } catch (error) {
       if (!(error instanceof MemoryShort)) throw error;
       isShort = true;
@@ -98,7 +92,7 @@ export class QueryMemory {
       // Others may have left since it found no room: of a small one that is known only when it had the first right.
       const isKnown = isFirst || wanted > pool.allowed / 2;
       if (isKnown && pool.held <= OTHERS_PART * pool.allowed) throw tooLarge(wanted, pool.allowed);
-      return { done: false };
+      return RETRY;
     } finally {
       share.close();
       if (isShort || share.most >= COLLECT_BYTES) {
@@ -109,16 +103,9 @@ export class QueryMemory {
     }
   }
 
-  /** Resolves when others have left most of the memory. */
-  async #room(signal: AbortSignal): Promise<void> {
-    const { pool, process, clock } = this.#parts;
-    const isFull = () =>
-      pool.held > OTHERS_PART * pool.allowed || process.used() > FULL_PART * process.limit;
-    while (isFull()) {
-      signal.throwIfAborted();
-      await clock.sleep(LOOK_MS, signal);
-    }
-    signal.throwIfAborted();
+  #isFull(): boolean {
+    const { pool, process } = this.#parts;
+    return pool.held > OTHERS_PART * pool.allowed || process.used() > FULL_PART * process.limit;
   }
 }
 

@@ -7,12 +7,12 @@ import { Pacer } from "../../concurrency/pacer.ts";
 import type { Semaphore } from "../../concurrency/semaphore.ts";
 import type { IndexedChunk } from "../../ports/chunk-index.ts";
 import type { Span } from "../../ports/log-source.ts";
-import { taskFetcher } from "../exchange/fetch-task.ts";
 import {
   inReadingOrder,
   type Partition,
   partitionRanges,
   type SpansInOrder,
+  taskFetcher,
   totalLineBytes,
 } from "../exchange/partition.ts";
 import { Pushdown } from "../exchange/pushdown.ts";

@@ -6,7 +6,7 @@ import { deriveSignal } from "../../concurrency/scheduler.ts";
 import type { StreamBlock } from "../../model/block.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { LogSource, Select } from "../../ports/log-source.ts";
-import { FilterTasks } from "../exchange/filter-tasks.ts";
+import { filterInTasks } from "../exchange/filter-tasks.ts";
 import { groupByStream } from "../exchange/partition.ts";
 import { inlineExchange } from "../exchange/run-task.ts";
 import { TASK_BYTES, type TaskWorkers } from "../exchange/tasks.ts";
@@ -61,11 +61,11 @@ export class SourceScanner implements Scanner {
       const spans = await this.#select({ ...select, ...hints }, context);
       const { from, through } = request;
       const filters =
-        workers && new FilterTasks({ log, literals, from, through }, workers, taskBytes, context);
+        workers && filterInTasks({ log, literals, from, through }, workers, taskBytes, context);
       yield* readInOrder(spans, request, context, {
         fetch,
         narrow: narrowByIndex(new IndexScan([consumer], [], context), context),
-        wrap: filters && ((wave) => filters.assign(wave)),
+        wrap: filters,
       });
     } finally {
       cancel();

@@ -9,12 +9,12 @@ import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import type { QueryResult } from "../../model/result.ts";
 import { newScanStats } from "../../model/stats.ts";
 import { Random } from "../../sim/random.ts";
-import { evaluate } from "../execute.ts";
 import { MatchError } from "../operators/vector/binary.ts";
 import type { QueryParams } from "../plan/params.ts";
 import { stepsOf } from "../plan/steps.ts";
 import { isClose } from "./close.ts";
 import { damagedQuery, damagedStreams } from "./damaged.ts";
+import { evaluate } from "./evaluate.ts";
 import { MemoryScanner } from "./memory-scanner.ts";
 import { NoAnswer, type ReferenceStream, vectorAt } from "./reference-metrics.ts";
 

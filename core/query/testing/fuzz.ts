@@ -17,9 +17,9 @@ import { newScanStats } from "../../model/stats.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { Random } from "../../sim/random.ts";
 import { handleOf } from "../../store/open-span.ts";
-import { evaluate } from "../execute.ts";
 import type { QueryParams } from "../plan/params.ts";
 import { SourceScanner } from "../scan/scanner.ts";
+import { evaluate } from "./evaluate.ts";
 import { fuzzText } from "./fuzz-text.ts";
 
 /** What became of one input. */

@@ -1,43 +1,32 @@
-/**
- * Lines that may pass a query's first filters, found by a search of whole pieces of a text. Where few lines have what
- * is looked for, nobody needs to know where the others begin.
- */
+/** Finds the lines that may pass a query's line filters, without splitting the text into lines. */
 import { utf8 } from "../../bytes/text.ts";
 import type { LineBounds } from "../../logfile/line-pieces.ts";
 import type { LineFilterStage, Stage } from "../../logql/syntax/ast-stages.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
-import type { Clock } from "../../ports/clock.ts";
 import { type BytePattern, bytePattern } from "../../regex/byte-pattern.ts";
 import { simplifyRegex } from "../../regex/simplify.ts";
+import type { PipelineContext } from "../operators/pipeline.ts";
 import type { LiteralSet } from "../plan/predicate.ts";
 import { linePredicate, requiredLiterals } from "../plan/predicate.ts";
 import { splitLineFilters } from "../plan/rewrite.ts";
 
-/** Puts the bounds of such lines, in order, in place of what is there. False when all lines must be looked at. */
-export type FindCandidates = (text: Uint8Array, bounds: LineBounds) => boolean;
-
-export interface CandidateTools {
-  readonly search: ByteSearch;
-  readonly clock: Clock;
-}
+/** Replaces `bounds` with the candidate lines, in order. False if every line is a candidate. */
+type Prefilter = (text: Uint8Array, bounds: LineBounds) => boolean;
 
 const NEWLINE = 10;
 /** Each is looked for by itself. */
 const NEEDLES_MAX = 8;
 
 /** Undefined where the filters tell nothing beforehand. */
-export function candidatesOf(
-  stages: readonly Stage[],
-  { search, clock }: CandidateTools,
-): FindCandidates | undefined {
+export function compilePrefilter(stages: readonly Stage[], context: PipelineContext) {
   const { filters } = splitLineFilters(stages);
   const pattern = filters.flatMap((filter) => patternOf(filter) ?? [])[0];
   const texts = filters.filter((filter) => patternOf(filter) === undefined);
   const [best] = requiredLiterals(linePredicate(texts))
     .filter((some) => some.length > 0 && some.length <= NEEDLES_MAX && !some.some(isUseless))
     .sort((a, b) => a.length - b.length || shortest(b) - shortest(a));
-  if (best !== undefined) return byTexts(best, search);
-  return pattern === undefined ? undefined : byPattern(pattern, { search, clock });
+  if (best !== undefined) return byTexts(best, context.search);
+  return pattern === undefined ? undefined : byPattern(pattern, context);
 }
 
 /** Of a filter that is more than some texts. */
@@ -48,7 +37,7 @@ function patternOf({ op, match, ip, or }: LineFilterStage): BytePattern | undefi
   return isText ? undefined : bytePattern(match);
 }
 
-function byTexts(texts: LiteralSet, search: ByteSearch): FindCandidates {
+function byTexts(texts: LiteralSet, search: ByteSearch): Prefilter {
   const needles = texts.map(utf8);
   return (text, bounds) => {
     bounds.count = 0;
@@ -73,8 +62,8 @@ const SLOW_MS = 100;
 
 function byPattern(
   { source, lineBytesMax }: BytePattern,
-  { search, clock }: CandidateTools,
-): FindCandidates | undefined {
+  { search, clock }: PipelineContext,
+): Prefilter | undefined {
   const { latin1 } = search;
   if (latin1 === undefined) return undefined;
   const regex = new RegExp(source, "gm");
