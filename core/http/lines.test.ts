@@ -242,8 +242,7 @@ test("a client that takes its time holds up the scan, one that leaves ends it", 
 
   const params = { query: '{app="a"}', limit: "0", stream: "true" };
   const reader = (await served.get("query_range", params)).body!.getReader();
-  // Lines are sent as soon as their order is certain, without batching, so any piece may be one line.
-  assert.match(new TextDecoder().decode((await reader.read()).value), /"app":"a"/);
+  assert.ok((await reader.read()).value!.length > 100_000);
   await reader.cancel();
 });
 

@@ -17,6 +17,7 @@ import type { Clock } from "../ports/clock.ts";
 import type {
   ContextRequest,
   Explanation,
+  LineEntry,
   LinesAnswer,
   LinesRequest,
   PreparedQuery,
@@ -38,6 +39,7 @@ import { IndexAnswers } from "./metadata/index-answers.ts";
 import { lineContext } from "./operators/context-of-line.ts";
 import { checkAround } from "./operators/context-of-matches.ts";
 import { checkCursor, LogQuery } from "./operators/log-query.ts";
+import { linesMemory } from "./operators/ordered-rows.ts";
 import type { QueryParams } from "./plan/params.ts";
 import { logPlan } from "./plan/plan.ts";
 import { type Asked, askedOf, nothingOf, windowOf } from "./prepare-query.ts";
@@ -52,6 +54,9 @@ export interface QuerierParts extends ScopeParts {
   /** Follows lines as they come in; without it there is no tail. */
   readonly follow?: Follow;
 }
+
+/** The memory of the lines in one batch of a streamed response. */
+const BATCH_BYTES = 512 << 10;
 
 export class Querier implements QueryService {
   readonly #parts: QuerierParts;
@@ -89,7 +94,7 @@ export class Querier implements QueryService {
     const open = this.#lineReader({ ...asked, expr }, request);
     const memory = this.#parts.memory?.share();
     const answer = open(signal, memory);
-    return { ...answer, batches: streamed(answer.batches, memory) };
+    return { ...answer, batches: closing(answer.batches, memory) };
   }
 
   async explain(
@@ -234,7 +239,7 @@ export class Querier implements QueryService {
       async function* batches() {
         const scans = [{ ...plan, matchers: expr.matchers }];
         await checkBytesRead(scans, params.limits, { ...scope, signal: context.signal });
-        yield* around === undefined ? query.lines() : query.withContext(around);
+        yield* around === undefined ? coalesce(query.lines()) : query.withContext(around);
       }
       const next = () =>
         query.hasMore && !around ? printCursor(query.position!, request) : undefined;
@@ -250,7 +255,21 @@ export class Querier implements QueryService {
   }
 }
 
-async function* streamed(batches: LinesAnswer["batches"], memory: MemoryShare | undefined) {
+/** The merge may emit a few lines per block, and each batch costs a timer and a write. */
+async function* coalesce(batches: LinesAnswer["batches"]) {
+  const lines: LineEntry[] = [];
+  let bytes = 0;
+  for await (const batch of batches) {
+    for (const line of batch) lines.push(line);
+    bytes += linesMemory(batch);
+    if (bytes < BATCH_BYTES) continue;
+    yield lines.splice(0);
+    bytes = 0;
+  }
+  if (lines.length > 0) yield lines;
+}
+
+async function* closing(batches: LinesAnswer["batches"], memory: MemoryShare | undefined) {
   try {
     yield* batches;
   } finally {
