@@ -6,6 +6,7 @@ import { ExitError } from "./common/exit-error.ts";
 import { UsageError } from "./common/flags.ts";
 import { programState } from "./common/program-state.ts";
 import { escapeConsoleErrors } from "./common/terminal-text.ts";
+import { threadStartBytes } from "./common/thread-start.ts";
 import { VERSION } from "./common/version.ts";
 
 /** Commands parse their line themselves. */
@@ -29,6 +30,13 @@ async function run(args: string[]): Promise<number> {
   if (name === "--version" || name === "-version") {
     console.log(`lokits, version ${VERSION}`);
     return 0;
+  }
+  try {
+    // Commands read it while their modules load, where an error would be a stack trace.
+    threadStartBytes();
+  } catch (error) {
+    console.error(`lokits: ${(error as Error).message}`);
+    return 2;
   }
   if (name === "help" && rest.length > 0)
     return await (await import("./help/help.ts")).help(rest, run);

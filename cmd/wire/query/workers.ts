@@ -5,17 +5,12 @@ import type { TaskTools } from "../../../core/query/exchange/run-task.ts";
 import { runTask } from "../../../core/query/exchange/run-task.ts";
 import { sharedTask } from "../../../core/query/exchange/shared-task.ts";
 import type { QueryTask, TaskResult, TaskWorkers } from "../../../core/query/exchange/tasks.ts";
+import { threadStartBytes } from "../../common/thread-start.ts";
 import { cpuLimit } from "../cgroup.ts";
 import { canStartThreads } from "../thread-support.ts";
 
 /** Scanning fewer bytes than this is faster than sending them to a thread. */
 const HERE_BYTES = 1 << 20;
-
-/**
- * A new thread compiles the engine again, which takes about as long as scanning this much. So threads
- * start with the first larger query, or when two queries scan at once.
- */
-const THREAD_START_BYTES = 32 << 20;
 
 /** The text of a log file was copied for its task alone. */
 function movesWith(task: QueryTask): readonly ArrayBuffer[] {
@@ -25,8 +20,9 @@ function movesWith(task: QueryTask): readonly ArrayBuffer[] {
 /** Query threads give way to the thread that serves requests. */
 const QUERY_NICENESS = 11;
 
+const never = new AbortController().signal;
+
 export function queryWorkers(tools: TaskTools): TaskWorkers {
-  const never = new AbortController().signal;
   const here = (task: QueryTask, signal = never) => runTask(task, tools, signal);
   const threads = canStartThreads()
     ? new Threads<QueryTask, TaskResult>({
@@ -37,7 +33,18 @@ export function queryWorkers(tools: TaskTools): TaskWorkers {
       })
     : undefined;
   if (threads === undefined || threads.width === 1) return { width: 1, run: here };
-  const startBytes = Number(process.env["LOKITS_THREAD_START_BYTES"] ?? THREAD_START_BYTES);
+  return startOnDemand(here, threads, threadStartBytes());
+}
+
+/**
+ * A new thread has to compile the engine again. So tasks run here until a query has scanned
+ * `startBytes`, or two queries scan at once.
+ */
+export function startOnDemand(
+  here: TaskWorkers["run"],
+  threads: TaskWorkers,
+  startBytes: number,
+): TaskWorkers {
   const bytesByQuery = new WeakMap<AbortSignal, number>();
   const runningHere: AbortSignal[] = [];
   let areStarted = false;

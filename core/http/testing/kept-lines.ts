@@ -75,6 +75,7 @@ export async function querierOf(
   given: readonly TestEntry[],
   cut: Cut,
   taskBytes?: number,
+  workers = elsewhere,
 ): Promise<Querier> {
   const clock = new SimClock(EPOCH + 120n * SECOND);
   const parts = {
@@ -108,7 +109,7 @@ export async function querierOf(
   // What is flushed stays in memory for a while. Without it all lines come from the bucket.
   const isGone = cut.flushed === 10 && !cut.twice && !cut.retained;
   const sources = [...(isGone ? [] : [memory]), bucket.source];
-  const inParts = taskBytes === undefined ? {} : { taskBytes, workers: elsewhere(clock) };
+  const inParts = taskBytes === undefined ? {} : { taskBytes, workers: workers(clock) };
   return new Querier({ sources, limits: LIMITS, clock, search: portableSearch, ...inParts });
 }
 
