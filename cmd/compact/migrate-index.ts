@@ -1,7 +1,7 @@
 /** `lokits compact migrate --index tsdb`: Loki's older indexes as tsdb, where they lie. */
 import { resolve } from "node:path";
 import { DiskObjectStore } from "../../adapters/disk/object-store.ts";
-import type { PassOptions } from "../../core/compactor/pass-options.ts";
+import type { PassOptions } from "../../core/compactor/pass.ts";
 import type { Config } from "../../core/config/config.ts";
 import { loadConfig } from "../../core/config/load.ts";
 import { DAY_MS } from "../../core/model/schema.ts";

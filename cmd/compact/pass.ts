@@ -2,8 +2,8 @@
 
 import { readFile } from "node:fs/promises";
 import { type ArgsDef, defineCommand } from "citty";
+import type { PassOptions } from "../../core/compactor/pass.ts";
 import { runPass } from "../../core/compactor/pass.ts";
-import type { PassOptions } from "../../core/compactor/pass-options.ts";
 import { leaveLeases, underLease } from "../../core/compactor/service.ts";
 import { loadConfig } from "../../core/config/load.ts";
 import type { Journal } from "../../core/ports/journal.ts";

@@ -3,8 +3,9 @@
 import { bunSearch } from "../../adapters/bun/byte-search.ts";
 import { systemRandom as random } from "../../adapters/bun/random.ts";
 import { workerClock as clock } from "../../adapters/web/clock.ts";
+import type { PassOptions } from "../../core/compactor/pass.ts";
 import { runPass } from "../../core/compactor/pass.ts";
-import type { PassOptions, Site } from "../../core/compactor/pass-options.ts";
+import type { Site } from "../../core/compactor/run.ts";
 import { leaveLeases, underLease } from "../../core/compactor/service.ts";
 import type { Config } from "../../core/config/config.ts";
 import { inboxBarrier } from "../../core/inbox/inbox.ts";

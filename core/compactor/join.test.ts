@@ -11,8 +11,8 @@ import type { QueryService } from "../ports/query-service.ts";
 import { Querier } from "../query/service.ts";
 import { Random } from "../sim/random.ts";
 import { planJoins } from "./join-plan.ts";
+import type { PassOptions } from "./pass.ts";
 import { runCompaction, runJoining, runPass } from "./pass.ts";
-import type { PassOptions } from "./pass-options.ts";
 import { DAY_0, HOUR_MS, type Line, World } from "./testing/world.ts";
 
 const NOW = DAY_0 + 3 * DAY_MS;

@@ -5,9 +5,9 @@ import type { Tenant } from "../model/tenant.ts";
 import { SILENT } from "../ports/journal.ts";
 import { UNMETERED } from "../ports/meter.ts";
 import { Losses, type LossReport } from "./losses.ts";
+import type { PassOptions } from "./pass.ts";
 import { runRetention } from "./pass.ts";
-import type { PassOptions } from "./pass-options.ts";
-import type { RetentionSettings } from "./retention-options.ts";
+import type { RetentionSettings } from "./retention.ts";
 import { planRules } from "./rules-plan.ts";
 
 export interface Outlook {

@@ -7,24 +7,55 @@
 import { UnknownVersion } from "../bytes/own-json.ts";
 import { grouped } from "../deletes/grouped.ts";
 import { Corrupt } from "../model/errors.ts";
+import type { LimitsOf } from "../model/limits.ts";
 import type { Schema } from "../model/schema.ts";
 import type { Tenant } from "../model/tenant.ts";
+import type { ByteSearch } from "../ports/byte-search.ts";
+import type { Random } from "../ports/clock.ts";
+import type { DeleteRequests } from "../ports/delete-requests.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
 import { hasUnfinishedDeletes } from "./delete-progress.ts";
+import type { DeleteSettings, FlushBarrier } from "./delete-run.ts";
 import { DeleteRun, type FinishedRequest } from "./delete-run.ts";
 import { isFull } from "./full-store.ts";
 import type { IndexParts } from "./index-set.ts";
+import type { JoinOptions, JoinSettings } from "./join.ts";
 import { type JoinReport, joinCold } from "./join.ts";
 import { Losses } from "./losses.ts";
 import { deleteOrphanSkipFiles } from "./orphan-skip-files.ts";
+import type { PackSettings } from "./pack.ts";
 import { type PackReport, packCold } from "./pack.ts";
-import type { PassOptions, Site } from "./pass-options.ts";
 import { proveUnknown } from "./prove.ts";
+import type { RetentionOptions, RetentionSettings } from "./retention.ts";
 import { applyRetention, type RetentionReport } from "./retention.ts";
+import type { Site, TableChoice } from "./run.ts";
 import { type CompactAllReport, compactAll, sumReports, tablesOf } from "./run.ts";
+import type { MaintenanceOptions } from "./segments.ts";
 import { purgeSegments, SegmentMaintenance, type SegmentReport } from "./segments.ts";
 import { isSweepDue, type SweepOptions, type SweepReport, sweep } from "./sweep.ts";
 import { reportProcessed, tellOfRetention } from "./tell.ts";
+
+export interface PassOptions extends MaintenanceOptions {
+  readonly random: Random;
+  readonly tenantLimits: LimitsOf;
+  readonly choice: TableChoice;
+  readonly retention: RetentionSettings;
+  readonly sweeping: { readonly delayMs: number; readonly workers: number };
+  readonly joining?: JoinSettings;
+  readonly onJoined?: NonNullable<JoinOptions["onJoined"]>;
+  readonly packing?: PackSettings;
+  readonly deletes?: {
+    readonly requests: DeleteRequests;
+    readonly settings: DeleteSettings;
+    readonly barrier?: FlushBarrier;
+  };
+  readonly search?: ByteSearch;
+  readonly preview?: RetentionOptions["preview"];
+  /** Reads index files too that need no merging, to know that they are sound. */
+  readonly provesAll?: boolean;
+  /** Told of tables that had files to merge, and of the place of their site in the list. */
+  readonly onMerged?: (site: number, table: string) => void;
+}
 
 export interface PassReport {
   readonly compaction: CompactAllReport;

@@ -4,8 +4,8 @@ import { test } from "node:test";
 import { DAY_MS } from "../model/schema.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type { Journal } from "../ports/journal.ts";
+import type { PassOptions } from "./pass.ts";
 import { runRetention, runSweep } from "./pass.ts";
-import type { PassOptions } from "./pass-options.ts";
 import { DAY_0, HOUR_MS, type Line, World } from "./testing/world.ts";
 
 const NOW = DAY_0 + 40 * DAY_MS + 12 * HOUR_MS;

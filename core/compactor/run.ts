@@ -8,10 +8,26 @@
  */
 import { pooled } from "../concurrency/pooled.ts";
 import { DELETE_REQUESTS, type Table, tableNamed } from "../index/table.ts";
+import type { ObjectStore } from "../ports/object-store.ts";
+import type { ChunkStore } from "../store/chunks/chunks.ts";
+import type { SegmentCatalog } from "../store/segments/catalog.ts";
+import type { SegmentWriter } from "../store/segments/writer.ts";
 import { listTable } from "./list-table.ts";
 import { newestFirst, planTable } from "./plan.ts";
 import { leftAlone, proveIndexes } from "./prove.ts";
 import { type CompactReport, NOTHING, type TableOptions, TableRun } from "./table-run.ts";
+
+/** One of the stores of a schema. Two may share their objects and keep their tables in different folders. */
+export interface Site {
+  /** Where the index lies: with the chunks, or in a store of its own. */
+  readonly store: ObjectStore;
+  readonly prefix: string;
+  readonly objects: ObjectStore;
+  readonly chunks: ChunkStore;
+  readonly segments?: SegmentCatalog;
+  /** Without it index segments are removed when they must be, and none are built. */
+  readonly segmentWriter?: SegmentWriter | undefined;
+}
 
 export interface CompactOptions extends TableOptions {
   /** Reads files too that need no merging, to know that they are sound. */

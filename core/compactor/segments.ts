@@ -10,9 +10,14 @@ import {
   tenantMatcher,
   withoutTenant,
 } from "../index/table.ts";
+import type { Schema } from "../model/schema.ts";
 import { DAY_MS } from "../model/schema.ts";
 import { storedTenant, type Tenant } from "../model/tenant.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { Codecs } from "../ports/codecs.ts";
+import type { Journal } from "../ports/journal.ts";
 import { SILENT } from "../ports/journal.ts";
+import type { Meter } from "../ports/meter.ts";
 import type { SourceChunk } from "../store/segments/build.ts";
 import { listSegments } from "../store/segments/files.ts";
 import { partitionDay, SEGMENTS_PREFIX, type SegmentFile } from "../store/segments/keys.ts";
@@ -24,22 +29,24 @@ import {
 } from "../store/segments/reconcile.ts";
 import { fetchIndex } from "./index-set.ts";
 import { listTable } from "./list-table.ts";
-import type { PassOptions, Site } from "./pass-options.ts";
 import type { TableFiles } from "./plan.ts";
+import type { OnTable, Site } from "./run.ts";
 
-export type MaintenanceOptions = Pick<
-  PassOptions,
-  | "sites"
-  | "schema"
-  | "codecs"
-  | "clock"
-  | "journal"
-  | "meter"
-  | "signal"
-  | "dryRun"
-  | "buildsSegments"
-  | "onTable"
->;
+export interface MaintenanceOptions {
+  /** At least one; that of the oldest period first. */
+  readonly sites: readonly Site[];
+  readonly schema: Schema;
+  readonly codecs: Codecs;
+  readonly clock: Clock;
+  readonly journal: Journal;
+  readonly meter: Meter;
+  readonly signal?: AbortSignal;
+  /** Says what would be done and changes nothing. */
+  readonly dryRun?: boolean;
+  /** With false, index segments are only removed. */
+  readonly buildsSegments?: boolean;
+  readonly onTable?: OnTable;
+}
 
 export interface MaintenancePolicy extends ReconcilePolicy {
   /**

@@ -7,6 +7,7 @@ import type { ObjectStore } from "../ports/object-store.ts";
 import { takeOnFull } from "./full-store.ts";
 import { type HeldBy, Lease } from "./lease.ts";
 import type { LeaseParts } from "./lease-terms.ts";
+import type { PassOptions } from "./pass.ts";
 import {
   runCompaction,
   runJoining,
@@ -17,7 +18,7 @@ import {
   sweepOf,
   sweptWhenFull,
 } from "./pass.ts";
-import type { PassOptions, Site } from "./pass-options.ts";
+import type { Site } from "./run.ts";
 import { SegmentMaintenance } from "./segments.ts";
 import { isSweepDue } from "./sweep.ts";
 

@@ -1,5 +1,6 @@
 /** What the `compactor` block says of a pass. */
-import type { PassOptions } from "../compactor/pass-options.ts";
+
+import type { PassOptions } from "../compactor/pass.ts";
 import type { Config } from "../config/config.ts";
 
 export type CompactorSettings = Pick<PassOptions, "choice" | "retention" | "sweeping"> & {

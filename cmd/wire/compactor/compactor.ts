@@ -4,7 +4,7 @@ import { hostname } from "node:os";
 import type { FlushBarrier } from "../../../core/compactor/delete-run.ts";
 import type { JoinSettings } from "../../../core/compactor/join.ts";
 import type { PackSettings } from "../../../core/compactor/pack.ts";
-import type { Site } from "../../../core/compactor/pass-options.ts";
+import type { Site } from "../../../core/compactor/run.ts";
 import { Compactor } from "../../../core/compactor/service.ts";
 import type { Config } from "../../../core/config/config.ts";
 import { DEFAULT_INGESTER } from "../../../core/ingester/settings.ts";

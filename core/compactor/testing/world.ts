@@ -28,9 +28,9 @@ import { MemoryObjectStore } from "../../sim/store.ts";
 import { Bucket, type SegmentSettings } from "../../store/bucket.ts";
 import { openIndexFile } from "../../store/index/stored-index.ts";
 import { decodeMarks, nameText } from "../marks.ts";
-import type { PassOptions } from "../pass-options.ts";
+import type { PassOptions } from "../pass.ts";
 import { MARKS, stampOf } from "../places.ts";
-import type { RetentionSettings } from "../retention-options.ts";
+import type { RetentionSettings } from "../retention.ts";
 
 /** 2023-10-28T00:00:00Z, as good a day as any. */
 export const DAY_0 = 19_658 * DAY_MS;
