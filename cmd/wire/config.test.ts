@@ -12,7 +12,7 @@ import { checkTenant } from "../../core/model/tenant.ts";
 import { SILENT } from "../../core/ports/journal.ts";
 import type { LogSource } from "../../core/ports/log-source.ts";
 import { querierSources } from "../../core/settings/querier-sources.ts";
-import { PrefixedStore } from "../../core/store/objects/prefixed.ts";
+import { MemoryObjectStore } from "../../core/sim/store.ts";
 import { UsageError } from "../common/flags.ts";
 import { loadSettings } from "./config.ts";
 import { memoryLimit } from "./memory.ts";
@@ -234,7 +234,15 @@ test("object_prefix puts every object of a bucket below a folder", async () => {
     SCHEMA.replace("filesystem", kind) +
     `storage_config: {object_prefix: loki/, aws: {s3: "inmemory:///x"}, filesystem: {directory: d}}\n`;
   const { stores } = await storeOfConfig(await fileOf(text("s3")), undefined);
-  assert.ok(stores[0]?.objects instanceof PrefixedStore);
+  const { put } = MemoryObjectStore.prototype;
+  const keys: string[] = [];
+  MemoryObjectStore.prototype.put = async (key) => keys.push(key) > 0;
+  try {
+    await stores[0]!.objects.put("a", new Uint8Array());
+  } finally {
+    MemoryObjectStore.prototype.put = put;
+  }
+  assert.deepEqual(keys, ["loki/a"]);
   await assert.rejects(storeOfConfig(await fileOf(text("filesystem")), undefined), {
     message:
       "not implemented yet: object_prefix in a folder, only in a bucket; filesystem has loki/",

@@ -62,6 +62,7 @@ export function fromFilesystemKey(name: string): string {
   throw new Corrupt(`${name} is not the name of a chunk`);
 }
 
-function hasFolders(schema: SchemaVersion): boolean {
+/** Whether the keys of a schema have a folder for each stream. */
+export function hasFolders(schema: SchemaVersion): boolean {
   return schema === "v12" || schema === "v13";
 }

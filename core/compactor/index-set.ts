@@ -20,8 +20,7 @@ import type { Clock } from "../ports/clock.ts";
 import type { Codecs } from "../ports/codecs.ts";
 import type { Journal } from "../ports/journal.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
-import { packIndex } from "../store/index/packed-index.ts";
-import { fetchStoredIndex, named } from "../store/index/stored-index.ts";
+import { fetchStoredIndex, named, packIndex } from "../store/index/stored-index.ts";
 import { IndexMerge } from "./merge-index.ts";
 
 export interface IndexParts {

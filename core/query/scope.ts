@@ -5,11 +5,10 @@ import type { Schema } from "../model/schema.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type { LogSource } from "../ports/log-source.ts";
 import { inShards } from "../store/index/shard.ts";
-import { JoinedSource } from "../store/joined-source.ts";
+import { joinSources } from "../store/joined-source.ts";
 import type { Scanner } from "./runtime/context.ts";
 import type { QueryMemory } from "./runtime/query-memory.ts";
-import type { ScannerOptions } from "./scan/scanner.ts";
-import { SourceScanner } from "./scan/scanner.ts";
+import { type ScannerOptions, SourceScanner } from "./scan/scanner.ts";
 import { strictest, TenantSource } from "./tenants.ts";
 
 export interface Scope {
@@ -49,7 +48,7 @@ export function scopeOf(
   const options = { fetch, workers, taskBytes, permits: memory?.permits, memoryBytesMax };
   return {
     tenant,
-    source: new JoinedSource(own),
+    source: joinSources(own),
     scanner: scanner ?? new SourceScanner(tenant, own, options),
     limits: joint,
   };

@@ -35,7 +35,7 @@ import { checkBytesRead, readingsOf } from "./limits/estimate.ts";
 import { checkEnabled, checkQuery, kindOf } from "./limits/frontend-limits.ts";
 import { checkMatchers, checkText, planWithin } from "./limits/querier-limits.ts";
 import { TimeLimit } from "./limits/time-limit.ts";
-import { IndexAnswers } from "./metadata/index-answers.ts";
+import { type MetadataQueries, metadataQueries } from "./metadata/index-answers.ts";
 import { lineContext } from "./operators/context-of-line.ts";
 import { checkAround } from "./operators/context-of-matches.ts";
 import { checkCursor, LogQuery } from "./operators/log-query.ts";
@@ -44,8 +44,7 @@ import type { QueryParams } from "./plan/params.ts";
 import { logPlan } from "./plan/plan.ts";
 import { type Asked, askedOf, nothingOf, windowOf } from "./prepare-query.ts";
 import type { QueryContext } from "./runtime/context.ts";
-import type { ScopeParts } from "./scope.ts";
-import { type Scope, scopeOf } from "./scope.ts";
+import { type Scope, type ScopeParts, scopeOf } from "./scope.ts";
 import { type Follow, tail } from "./tail.ts";
 
 export interface QuerierParts extends ScopeParts {
@@ -60,11 +59,11 @@ const BATCH_BYTES = 512 << 10;
 
 export class Querier implements QueryService {
   readonly #parts: QuerierParts;
-  readonly #index: IndexAnswers;
+  readonly #index: MetadataQueries;
 
   constructor(parts: QuerierParts) {
     this.#parts = parts;
-    this.#index = new IndexAnswers(parts);
+    this.#index = metadataQueries(parts);
   }
 
   prepare(tenants: readonly Tenant[], request: QueryRequest): PreparedQuery {
@@ -139,7 +138,7 @@ export class Querier implements QueryService {
   }
 
   indexStats(...asked: Parameters<QueryService["indexStats"]>) {
-    return this.#index.stats(...asked);
+    return this.#index.indexStats(...asked);
   }
 
   volume(...asked: Parameters<QueryService["volume"]>) {

@@ -16,7 +16,7 @@ import { indexVersionOf, isBolt } from "../model/schema.ts";
 import type { Clock } from "../ports/clock.ts";
 import { ENCODINGS } from "../ports/codecs.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
-import { packIndex } from "../store/index/packed-index.ts";
+import { packIndex } from "../store/index/stored-index.ts";
 import { type IndexObject, readIndex, seriesOf } from "./index-walk.ts";
 import { type EntriesOptions, EntryReader, type IndexEntry } from "./rebuild-entries.ts";
 import { planRebuild, type RebuildJob, type RebuildPlan } from "./rebuild-plan.ts";

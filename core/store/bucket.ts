@@ -22,14 +22,13 @@ import type { Journal } from "../ports/journal.ts";
 import type { LogSource } from "../ports/log-source.ts";
 import { type Meter, UNMETERED } from "../ports/meter.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
-import type { KeyForm } from "./chunks/chunk-namings.ts";
-import { ChunkStore } from "./chunks/chunks.ts";
+import { ChunkStore, type KeyForm } from "./chunks/chunks.ts";
 import { IndexFiles, type IndexKeeping } from "./index/index-files.ts";
 import { buildHeadFile, IndexHead } from "./index/index-head.ts";
 import { Indexes } from "./index/indexes.ts";
-import { packIndex } from "./index/packed-index.ts";
+import { packIndex } from "./index/stored-index.ts";
 import { counted, meteredSource, meteredStore } from "./metered.ts";
-import { ImpatientStore } from "./objects/impatient.ts";
+import { failFastStore } from "./objects/fail-fast.ts";
 import type { StartBuild } from "./segments/build.ts";
 import { type CatalogSettings, SegmentCatalog } from "./segments/catalog.ts";
 import { SegmentWriter } from "./segments/writer.ts";
@@ -97,8 +96,7 @@ export class Bucket implements ChunkSink {
     this.indexObjects = options.indexObjects ?? objects;
     this.indexPrefix = options.indexPrefix;
 
-    const forQueries = (store: ObjectStore) =>
-      options.impatient ? new ImpatientStore(store) : store;
+    const forQueries = (store: ObjectStore) => (options.impatient ? failFastStore(store) : store);
     const common = { objects: forQueries(objects), codecs, clock, journal, meter, memory };
     const name = "loki_boltdb_shipper_request_duration_seconds";
     this.files = new IndexFiles({

@@ -1,56 +1,28 @@
 /** Several sources as one: what each knows of names, values, series and volumes, put together. */
 import { uniteTexts } from "../index/texts.ts";
 import { distinctStreams, numbersByLabels } from "../labels/stream-numbers.ts";
-import type { StreamId } from "../model/block.ts";
-import type { LogSource, Select, StreamSpans, StreamVolume } from "../ports/log-source.ts";
+import type { LogSource, StreamSpans, StreamVolume } from "../ports/log-source.ts";
 
-export class JoinedSource implements LogSource {
-  readonly sources: readonly LogSource[];
-
-  constructor(sources: readonly LogSource[]) {
-    this.sources = sources;
-  }
-
-  async streams(select: Select): Promise<StreamSpans[]> {
-    const answers: StreamSpans[] = [];
-    for (const source of this.sources) answers.push(...(await source.streams(select)));
-    return answers;
-  }
-
-  labelNames(select: Select): Promise<string[]> {
-    return this.#union((source) => source.labelNames(select));
-  }
-
-  labelValues(select: Select, name: string): Promise<string[]> {
-    return this.#union((source) => source.labelValues(select, name));
-  }
-
-  async series(select: Select): Promise<StreamId[]> {
-    const answers: StreamId[][] = [];
-    for (const source of this.sources) {
-      const found = await source.series(select);
-      if (found.length > 0) answers.push(found);
+/** The sources are queried in turn, in the order in which data moves between them. */
+export function joinSources(sources: readonly LogSource[]): LogSource {
+  if (sources.length === 1) return sources[0]!;
+  async function join<T>(merge: (lists: T[][]) => T[], query: (source: LogSource) => Promise<T[]>) {
+    const lists: T[][] = [];
+    for (const source of sources) {
+      const found = await query(source);
+      if (found.length > 0) lists.push(found);
     }
-    // Fast path: what only one of them knows is there once.
-    if (answers.length <= 1) return answers[0] ?? [];
-    return distinctStreams(answers);
+    // Fast path: the result of a single source has no duplicates.
+    return lists.length <= 1 ? (lists[0] ?? []) : merge(lists);
   }
-
-  async volume(select: Select): Promise<StreamVolume[]> {
-    const answers: StreamVolume[][] = [];
-    for (const source of this.sources) {
-      const found = await source.volume(select);
-      if (found.length > 0) answers.push(found);
-    }
-    if (answers.length <= 1) return answers[0] ?? [];
-    return sumVolumes(answers);
-  }
-
-  async #union(ask: (source: LogSource) => Promise<string[]>): Promise<string[]> {
-    const answers: string[][] = [];
-    for (const source of this.sources) answers.push(await ask(source));
-    return uniteTexts(answers);
-  }
+  const concat = (lists: StreamSpans[][]) => lists.flat();
+  return {
+    streams: (select) => join(concat, (source) => source.streams(select)),
+    labelNames: (select) => join(uniteTexts, (source) => source.labelNames(select)),
+    labelValues: (select, name) => join(uniteTexts, (source) => source.labelValues(select, name)),
+    series: (select) => join(distinctStreams, (source) => source.series(select)),
+    volume: (select) => join(sumVolumes, (source) => source.volume(select)),
+  };
 }
 
 function add(a: StreamVolume, b: StreamVolume): StreamVolume {
@@ -64,15 +36,13 @@ function add(a: StreamVolume, b: StreamVolume): StreamVolume {
 
 /** Adds up by stream. Each list has a stream at most once. */
 export function sumVolumes(answers: readonly (readonly StreamVolume[])[]): StreamVolume[] {
-  const streams = answers.map((found) => found.map(({ stream }) => stream));
+  const numbers = numbersByLabels(answers.map((found) => found.map(({ stream }) => stream)));
   const sums: StreamVolume[] = [];
-  numbersByLabels(streams).forEach((numbers, at) => {
-    const found = answers[at]!;
-    for (let index = 0; index < found.length; index++) {
-      const number = numbers[index]!;
-      const volume = found[index]!;
+  answers.forEach((found, list) => {
+    found.forEach((volume, at) => {
+      const number = numbers[list]![at]!;
       sums[number] = number === sums.length ? volume : add(sums[number]!, volume);
-    }
+    });
   });
   return sums;
 }

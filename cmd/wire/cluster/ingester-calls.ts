@@ -14,7 +14,7 @@ import { IngestersSource } from "../../../core/roles/ingester-client/ingesters-s
 import { IngestersWithin } from "../../../core/roles/ingester-client/ingesters-within.ts";
 import { serveIngester } from "../../../core/roles/ingester-server/ingester-service.ts";
 import type { ReadFrom } from "../../../core/settings/querier-sources.ts";
-import { NamedChunks } from "../../../core/store/chunks/named-chunks.ts";
+import { withNamedChunks } from "../../../core/store/chunks/named-chunks.ts";
 import type { Buckets } from "../../../core/store/objects/buckets.ts";
 import type { AppSettings } from "../config.ts";
 import type { IngesterParts } from "../ingest/ingester.ts";
@@ -86,7 +86,7 @@ export function sourcesOf(
     release: PLAN_VERSION,
   });
   const all = new IngestersWithin(asked, { withinMs, clock: runtime.clock });
-  const named = new NamedChunks({ buckets, index, names: (select) => all.chunkNames(select) });
+  const named = withNamedChunks({ buckets, index, names: (select) => all.chunkNames(select) });
   if (memory === undefined) return { ingester: all, store, named };
   const own = memory.source;
   if (!rings.isShared) return { ingester: own, store, named: store };

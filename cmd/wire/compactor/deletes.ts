@@ -21,7 +21,7 @@ import type { DeleteRequests } from "../../../core/ports/delete-requests.ts";
 import type { Journal } from "../../../core/ports/journal.ts";
 import type { LogSource } from "../../../core/ports/log-source.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
-import { ImpatientStore } from "../../../core/store/objects/impatient.ts";
+import { failFastStore } from "../../../core/store/objects/fail-fast.ts";
 import type { Metrics } from "../../../core/telemetry/metrics.ts";
 import type { AppSettings } from "../config.ts";
 import { runtime } from "../runtime.ts";
@@ -139,7 +139,7 @@ export async function bucketRequests(
   const { objects } = await deleteRequestStore(settings);
   // Who asks for a delete is told when the bucket is away, and the compactor comes again.
   return new BucketDeleteRequests({
-    objects: new ImpatientStore(objects),
+    objects: failFastStore(objects),
     clock: runtime.clock,
     journal,
   });
@@ -196,7 +196,7 @@ export async function importFromLoki(
   requests: DeleteRequests,
   journal: Journal,
 ): Promise<boolean> {
-  const objects = new ImpatientStore((await deleteRequestStore(settings)).objects);
+  const objects = failFastStore((await deleteRequestStore(settings)).objects);
   try {
     return await importLokiDeletes(settings, objects, requests, journal);
   } finally {

@@ -16,7 +16,6 @@ import type { Meter } from "../../../core/ports/meter.ts";
 import type { Lifecycler } from "../../../core/ring/lifecycler.ts";
 import { type RingCheck, ringProblem } from "../../../core/ring/readiness.ts";
 import type { Part } from "../../../core/service/part.ts";
-import { recentlyIndexed } from "../../../core/store/index/recent-index.ts";
 import { UploadedChunks } from "../../../core/store/index/uploaded-chunks.ts";
 import type { Buckets } from "../../../core/store/objects/buckets.ts";
 import { type Rings, sharesRings } from "../cluster/rings.ts";
@@ -159,7 +158,7 @@ async function recall(settings: AppSettings, parts: IngesterParts): Promise<void
   const { uploaded, buckets, journal } = parts;
   const instance = instanceOf(settings);
   try {
-    await uploaded.recall((sinceMs) => recentlyIndexed(buckets, { instance, sinceMs }));
+    await uploaded.recall(buckets, instance);
   } catch (err) {
     journal.log("warn", "the last index files were not read", { err });
   }

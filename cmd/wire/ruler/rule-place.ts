@@ -8,7 +8,7 @@ import type { Item, Value } from "../../../core/config/value.ts";
 import { parseGoDuration } from "../../../core/golang/duration.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import type { RuleFiles } from "../../../core/ports/rules.ts";
-import { PrefixedStore } from "../../../core/store/objects/prefixed.ts";
+import { prefixedStore } from "../../../core/store/objects/prefixed.ts";
 import type { Told } from "../storage/remote-opener.ts";
 import { REMOTE_TYPES } from "../storage/remote-types.ts";
 
@@ -87,6 +87,6 @@ function bucket(
       return keys[key] ?? (KEYS.has(own) ? config.value(own) : undefined);
     };
     const { objects } = await opener.bySettings(read, told);
-    return { objects: prefix === "" ? objects : new PrefixedStore(objects, `${prefix}/`) };
+    return { objects: prefix === "" ? objects : prefixedStore(objects, `${prefix}/`) };
   };
 }

@@ -11,7 +11,7 @@ import {
   type GcsOptions,
   readGcsSettings,
 } from "../../../core/remote/gcs-settings.ts";
-import { PrefixedStore } from "../../../core/store/objects/prefixed.ts";
+import { prefixedStore } from "../../../core/store/objects/prefixed.ts";
 import { bucketAddress } from "./bucket-address.ts";
 import type { RemoteOpener, Told } from "./remote-opener.ts";
 import { remoteWorld } from "./remote-world.ts";
@@ -23,7 +23,7 @@ export const GCS: RemoteOpener = {
     const { bucket, prefix, parameters } = bucketAddress(address, ["endpoint"]);
     const options = { bucket_name: bucket, endpoint: parameters.get("endpoint") ?? "" };
     const store = await openGcs(options, process.env);
-    const objects = prefix === "" ? store : new PrefixedStore(store, prefix);
+    const objects = prefixedStore(store, prefix);
     const name = `gs://${bucket}/${prefix}`;
     return { objects, form: "plain", name, remote: name };
   },

@@ -1,5 +1,5 @@
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
-import type { KeyForm } from "../../../core/store/chunks/chunk-namings.ts";
+import type { KeyForm } from "../../../core/store/chunks/chunks.ts";
 
 /** A bucket that was opened, and what is known of where it lies. */
 export interface OpenedStore {

@@ -16,7 +16,7 @@ import type { IndexKeeping } from "../../../core/store/index/index-files.ts";
 import { IndexSync, type ReadyDays } from "../../../core/store/index/index-sync.ts";
 import { LISTING_MS } from "../../../core/store/index/listings.ts";
 import type { Buckets } from "../../../core/store/objects/buckets.ts";
-import { PrefixedStore } from "../../../core/store/objects/prefixed.ts";
+import { prefixedStore } from "../../../core/store/objects/prefixed.ts";
 import { sharesRings } from "../cluster/rings.ts";
 import { memoryLimit } from "../memory.ts";
 import { runtime } from "../runtime.ts";
@@ -150,7 +150,7 @@ function cacheFolder(
   // Two stores may have tables of one name; Loki tells their folders apart in the same way.
   const [first] = [...(store.periods ?? [])];
   const day = new Date(first?.fromMs ?? 0).toISOString().slice(0, 10);
-  return new PrefixedStore(folder, `${first?.objectStore ?? "store"}_${day}/`);
+  return prefixedStore(folder, `${first?.objectStore ?? "store"}_${day}/`);
 }
 
 /** The default shrinks in a small process, and on a local disk, where the page cache has the chunks. */

@@ -43,13 +43,10 @@ export function boundQuery(
   limits: Limits,
   now: bigint,
 ): QueryBounds | undefined {
-  let { start } = bounds;
   const { end } = bounds;
   const oldest = oldestOf(limits, now);
-  if (oldest !== undefined) {
-    if (end < oldest) return undefined;
-    if (start < oldest) start = oldest;
-  }
+  if (oldest !== undefined && end < oldest) return undefined;
+  const start = oldest !== undefined && bounds.start < oldest ? oldest : bounds.start;
   checkLength(end - start, limits, { atFrontend: true });
   return { start, end };
 }

@@ -17,19 +17,18 @@ import { checkLength, hashOf, kindOf, oldestOf } from "./frontend-limits.ts";
 /** Throws when the query's selectors or its text are not for this tenant. */
 export function checkText(expr: Expr, text: string, limits: Limits, tags = ""): void {
   checkMatchers(expr, limits);
-  const sent = tags
-    .toLowerCase()
-    .split(",")
-    .map((pair) =>
-      pair
-        .split("=")
-        .map((part) => part.trim())
-        .join("="),
-    );
-  const rules = limits.blockedQueries.filter((rule) =>
-    (rule.tags ?? []).every((tag) => sent.includes(tag)),
-  );
-  checkBlocked(expr, text, rules);
+  const pairs = tags.toLowerCase().split(",");
+  const sent = pairs.map((pair) => pair.replace(/[^=]+/g, (part) => part.trim()));
+  for (const rule of limits.blockedQueries) {
+    if (rule.tags?.some((tag) => !sent.includes(tag))) continue;
+    if (rule.types.length > 0 && !rule.types.includes(kindOf(expr))) continue;
+    if (matchesText(rule, text)) throw new BadRequest("query blocked by policy");
+  }
+}
+
+function matchesText({ pattern, regex, hash }: BlockedQuery, text: string): boolean {
+  if (hash !== 0) return hash === hashOf(text);
+  return regex ? compileRegex(pattern).test(text) : pattern === text;
 }
 
 export function checkMatchers(expr: Expr, { maxStreamsMatchersPerQuery: most }: Limits): void {
@@ -40,20 +39,6 @@ export function checkMatchers(expr: Expr, { maxStreamsMatchersPerQuery: most }: 
         `max streams matchers per query exceeded, matchers-count > limit (${length} > ${most})`,
       );
     }
-  }
-}
-
-function checkBlocked(expr: Expr, text: string, blocked: readonly BlockedQuery[]): void {
-  const kind = kindOf(expr);
-  for (const { pattern, regex, types, hash } of blocked) {
-    if (types.length > 0 && !types.includes(kind)) continue;
-    const matches =
-      hash !== 0
-        ? hash === hashOf(text)
-        : regex
-          ? compileRegex(pattern).test(text)
-          : pattern === text;
-    if (matches) throw new BadRequest("query blocked by policy");
   }
 }
 

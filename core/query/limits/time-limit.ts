@@ -1,6 +1,7 @@
 /** The time that one query may take, `query_timeout`, counted by the clock and told in Loki's words. */
 
 import { deriveSignal } from "../../concurrency/scheduler.ts";
+import { unlessAborted } from "../../concurrency/unless-aborted.ts";
 import { LimitExceeded } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
 
@@ -30,7 +31,9 @@ export class TimeLimit {
       });
     }
     try {
-      return await Promise.race([work(), aborted(this.signal, done.signal)]);
+      const result = await unlessAborted(this.signal, work());
+      this.signal.throwIfAborted();
+      return result as T;
     } catch (error) {
       if (this.#outer.aborted || !this.#over.signal.aborted) throw error;
       throw new LimitExceeded(
@@ -60,12 +63,4 @@ export class TimeLimit {
       if (!this.signal.aborted) await closed;
     }
   }
-}
-
-/** Rejects when the signal is aborted, unless the work is done before. */
-function aborted(signal: AbortSignal, done: AbortSignal): Promise<never> {
-  return new Promise((_, reject) => {
-    if (signal.aborted) reject(signal.reason);
-    signal.addEventListener("abort", () => reject(signal.reason), { once: true, signal: done });
-  });
 }

@@ -5,34 +5,50 @@ import { numbersByValue } from "../../labels/stream-numbers.ts";
 import { LimitExceeded } from "../../model/errors.ts";
 import type { Label, Labels } from "../../model/labels.ts";
 import type { Limits } from "../../model/limits.ts";
-import type { MatrixSeries, QueryResult } from "../../model/result.ts";
+import { getOrInsert } from "../../model/maps.ts";
+import type { QueryResult } from "../../model/result.ts";
+import { DAY_MS } from "../../model/schema.ts";
 import { msOf, nsOf } from "../../model/time.ts";
 import type { StreamVolume } from "../../ports/log-source.ts";
 import type { VolumeRequest } from "../../ports/query-service.ts";
-import { type AskedTime, byDay, MS } from "./whole-days.ts";
 
-/** What of a label set counts; its order stays. */
-type Narrow = (labels: Labels) => Labels;
-
-/** A label set with the bytes of the streams that have it, narrowed when that is wanted: of many sums few are. */
-class Sum {
-  bytes = 0;
-  readonly #whole: Labels;
-  readonly #narrow: Narrow;
-  #labels: Labels | undefined;
-
-  constructor(whole: Labels, narrow: Narrow) {
-    this.#whole = whole;
-    this.#narrow = narrow;
-  }
-
-  labels(): Labels {
-    this.#labels ??= this.#narrow(this.#whole);
-    return this.#labels;
-  }
+interface Sum {
+  readonly labels: Labels;
+  bytes: number;
 }
 
-type Ask = (asked: AskedTime) => Promise<readonly StreamVolume[]>;
+/** Both ends are part of it, Unix nanoseconds. */
+export interface VolumeRange {
+  readonly start: bigint;
+  readonly end: bigint;
+  /** As `Select.wholeKb`. */
+  readonly wholeKb?: boolean;
+}
+
+/** Longer times are asked for at one go: Loki refuses them unless its limits are raised. */
+const DAYS_MAX = 32;
+const DAY_NS = nsOf(DAY_MS);
+/** An index counts in milliseconds: with less between them, two times that follow one another would share one. */
+const MS = nsOf(1);
+
+/**
+ * Sizes over several days are summed day by day, as in Loki, which counts a stream and a chunk that
+ * crosses midnight once for each day, in whole KiB. Within a day they are as exact as the chunks allow.
+ */
+export function byDay({ start, end }: VolumeRange): readonly VolumeRange[] {
+  const midnightAfter = (time: bigint) => (time / DAY_NS + 1n) * DAY_NS;
+  if (start < 0n || end < midnightAfter(start) || end - start > nsOf(DAYS_MAX * DAY_MS)) {
+    return [{ start, end }];
+  }
+  const days: VolumeRange[] = [];
+  for (let from = start; from <= end; from = midnightAfter(from)) {
+    const next = midnightAfter(from);
+    days.push({ start: from, end: end < next ? end : next - MS, wholeKb: true });
+  }
+  return days;
+}
+
+type Ask = (asked: VolumeRange) => Promise<readonly StreamVolume[]>;
 
 /**
  * Steps from this on are reckoned in Loki's whole KiB, so that both give the same numbers; in shorter ones
@@ -57,23 +73,18 @@ export async function volumeAnswer(
     const timeMs = msOf(end);
     return {
       kind: "vector",
-      samples: found.map((sum) => ({ labels: sum.labels(), timeMs, value: Math.round(sum.bytes) })),
+      samples: found.map((sum) => ({ labels: sum.labels, timeMs, value: Math.round(sum.bytes) })),
     };
   }
-  const series = new Map<
-    string,
-    { labels: Labels; times: number[]; values: number[] } & MatrixSeries
-  >();
+  const series = new Map<string, { labels: Labels; times: number[]; values: number[] }>();
   const step = nsOf(stepMs);
   const wholeKb = stepMs >= LONG_STEP_MS;
   for (let at = start, next = start; at < end; at = next) {
     next = (at / step + 1n) * step;
     const through = next < end ? next - MS : end;
     for (const sum of rank(await ask({ start: at, end: through, wholeKb }), request, limits)) {
-      const labels = sum.labels();
-      const name = printLabels(labels);
-      let points = series.get(name);
-      if (points === undefined) series.set(name, (points = { labels, times: [], values: [] }));
+      const empty = () => ({ labels: sum.labels, times: [], values: [] });
+      const points = getOrInsert(series, printLabels(sum.labels), empty);
       points.times.push(msOf(request.atStepEnd ? through : at));
       points.values.push(Math.round(sum.bytes));
     }
@@ -116,124 +127,65 @@ function largest(found: readonly Sum[], count: number): Sum[] {
 
 /** Largest first. */
 function compareSums(a: Sum, b: Sum): number {
-  return b.bytes - a.bytes || comparePrinted(a.labels(), b.labels());
+  return b.bytes - a.bytes || comparePrinted(a.labels, b.labels);
 }
 
-/** Each label by itself, of the streams that have all that were asked for. */
+/** Sums by label name, over the streams that have all target labels. */
 function byLabel(volumes: readonly StreamVolume[], { targetLabels }: VolumeRequest): Sum[] {
-  const wanted = new Set(targetLabels);
   const sums = new Map<string, Sum>();
-  /** The sum that was added to last at each place of a label set: mostly the next set has the same names. */
-  const recent: ({ name: string; sum: Sum } | undefined)[] = [];
   for (const { stream, bytes } of volumes) {
-    if (!hasAll(stream.labels, wanted)) continue;
-    for (let at = 0; at < stream.labels.length; at++) {
-      const name = stream.labels[at]![0];
-      let last = recent[at];
-      if (last?.name !== name) {
-        let sum = sums.get(name);
-        if (sum === undefined) sums.set(name, (sum = new Sum([[name, ""]], whole)));
-        recent[at] = last = { name, sum };
-      }
-      last.sum.bytes += bytes;
+    if (!hasAll(stream.labels, targetLabels)) continue;
+    for (const label of stream.labels) {
+      const sum = sums.get(label[0]);
+      if (sum === undefined) sums.set(label[0], { labels: [[label[0], ""]], bytes });
+      else sum.bytes += bytes;
     }
   }
-  return [...sums].flatMap(([name, sum]) => (wanted.size === 0 || wanted.has(name) ? [sum] : []));
+  const names = targetLabels.length > 0 ? new Set(targetLabels) : sums.keys();
+  return [...names].flatMap((name) => sums.get(name) ?? []);
 }
 
-function hasAll(labels: Labels, wanted: ReadonlySet<string>): boolean {
-  if (wanted.size === 0) return true;
-  let count = 0;
-  for (const [name] of labels) if (wanted.has(name)) count++;
-  return count === wanted.size;
+function hasAll(labels: Labels, names: readonly string[]): boolean {
+  return names.every((name) => labels.some((label) => label[0] === name));
 }
 
-/** The labels of each stream, narrowed to those asked for; a stream that lacks one of those does not count. */
-function bySet(
-  volumes: readonly StreamVolume[],
-  { targetLabels, matchers }: VolumeRequest,
-  seriesMax: number,
-): Sum[] {
+/** Sums by the target labels, which a stream must all have, or else by those of the matchers. */
+function bySet(volumes: readonly StreamVolume[], request: VolumeRequest, seriesMax: number): Sum[] {
+  const { targetLabels, matchers } = request;
   const wanted = new Set(targetLabels.length > 0 ? targetLabels : matchers.map(({ name }) => name));
-  const isWanted = ([name]: Label) => wanted.size === 0 || wanted.has(name);
-  const narrow = (labels: Labels) => labels.filter(isWanted);
-  const [only] = wanted;
-  if (only !== undefined && wanted.size === 1) {
-    return byValue(volumes, only, seriesMax);
-  }
-  const numbers = new SetNumbers();
-  const byNumber: (Sum | undefined)[] = [];
+  const isWanted = (label: Label) => wanted.size === 0 || wanted.has(label[0]);
+  // Fast path: the values of a single label keep their numbers between queries.
+  const values = wanted.size === 1 ? numbersByValue(volumes, [...wanted][0]!) : undefined;
+  const numberSet = setNumbering(isWanted);
+  const groups = new Array<Sum | undefined>(values?.sets.length ?? 0);
   const sums: Sum[] = [];
-  const targets = new Set(targetLabels);
-  for (const { stream, bytes } of volumes) {
-    if (!hasAll(stream.labels, targets)) continue;
-    let set = NO_LABELS;
-    for (const label of stream.labels) if (isWanted(label)) set = numbers.with(set, label);
-    if (set === NO_LABELS) continue;
-    let sum = byNumber[set];
-    if (sum === undefined) {
-      byNumber[set] = sum = new Sum(stream.labels, narrow);
-      sums.push(sum);
-      // Here, too: nobody needs the rest of what will be refused.
+  volumes.forEach(({ stream, bytes }, at) => {
+    const number = values?.numbers[at] ?? numberSet(stream.labels);
+    if (number < 0) return;
+    if (groups[number] === undefined) {
+      groups[number] = { labels: stream.labels.filter(isWanted), bytes: 0 };
+      if (hasAll(stream.labels, targetLabels)) sums.push(groups[number]);
+      // Checked early, to spare the rest of a request that will be refused.
       checkCount(sums, seriesMax);
     }
-    sum.bytes += bytes;
-  }
+    groups[number].bytes += bytes;
+  });
   return sums;
 }
 
-/** The same where one label alone is asked for. */
-function byValue(volumes: readonly StreamVolume[], name: string, seriesMax: number): Sum[] {
-  const { numbers, sets } = numbersByValue(volumes, name);
-  const byNumber = new Array<Sum | undefined>(sets.length);
-  const sums: Sum[] = [];
-  for (let at = 0; at < volumes.length; at++) {
-    const number = numbers[at]!;
-    if (number < 0) continue;
-    let sum = byNumber[number];
-    if (sum === undefined) {
-      // Not out of `sets`, which are in the order of whoever was asked first, far apart for others.
-      const own = volumes[at]!.stream.labels.find((label) => label[0] === name)!;
-      byNumber[number] = sum = new Sum([own], whole);
-      sums.push(sum);
-      checkCount(sums, seriesMax);
-    }
-    sum.bytes += volumes[at]!.bytes;
-  }
-  return sums;
-}
-
-function whole(labels: Labels): Labels {
-  return labels;
-}
-
-/** The number of the set that has no labels. */
-const NO_LABELS = 0;
-/** More labels than there can be: a set and a label are one number below 2^53. */
+/** More labels than there can be, so that a set and a label make one number below 2^53. */
 const LABELS_MAX = 2 ** 26;
 
-/** Numbers for label sets, label by label: a key of text for each stream would cost more than its sum. */
-class SetNumbers {
-  #sets = NO_LABELS;
-  #labels = 0;
-  readonly #byName = new Map<string, Map<string, number>>();
-  readonly #alone: (number | undefined)[] = [];
-  readonly #longer = new Map<number, number>();
-
-  /** The set with one more label, whose name comes after those it has. */
-  with(set: number, [name, value]: Label): number {
-    let byValue = this.#byName.get(name);
-    if (byValue === undefined) this.#byName.set(name, (byValue = new Map()));
-    let label = byValue.get(value);
-    if (label === undefined) byValue.set(value, (label = this.#labels++));
-    if (set === NO_LABELS) {
-      const alone = this.#alone[label] ?? ++this.#sets;
-      this.#alone[label] = alone;
-      return alone;
-    }
-    const key = set * LABELS_MAX + label;
-    let longer = this.#longer.get(key);
-    if (longer === undefined) this.#longer.set(key, (longer = ++this.#sets));
-    return longer;
-  }
+/** Numbers the wanted part of label sets, -1 if it is empty. A text key would cost more than the sum. */
+function setNumbering(isWanted: (label: Label) => boolean): (labels: Labels) => number {
+  const names = new Map<string, Map<string, number>>();
+  const sets = new Map<number, number>();
+  let labelCount = 0;
+  const extend = (set: number, label: Label) => {
+    if (!isWanted(label)) return set;
+    const values = getOrInsert(names, label[0], () => new Map());
+    const number = getOrInsert(values, label[1], () => labelCount++);
+    return getOrInsert(sets, set * LABELS_MAX + number, () => sets.size);
+  };
+  return (labels) => labels.reduce(extend, -1);
 }

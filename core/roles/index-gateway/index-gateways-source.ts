@@ -14,8 +14,7 @@ import type { LogSource, Select, StreamSpans, StreamVolume } from "../../ports/l
 import { ask } from "../../rpc/call.ts";
 import { INDEX_GATEWAY } from "../../rpc/methods.ts";
 import type { PeerPool } from "../../rpc/peer-pool.ts";
-import { streamOfChunks } from "../../store/chunks/chunk-labels.ts";
-import { refOf } from "../../store/chunks/named-chunks.ts";
+import { refOf, streamOfChunks } from "../../store/chunks/named-chunks.ts";
 import type { Buckets } from "../../store/objects/buckets.ts";
 import { askOneOf } from "../ask-one-of.ts";
 import { boundsOf, indexedSelectorOf, selectorOf } from "../asked-of-peers.ts";

@@ -14,7 +14,7 @@ import { Querier } from "../../query/service.ts";
 import { PUSHER } from "../../rpc/methods.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
 import { Bucket } from "../../store/bucket.ts";
-import { NamedChunks } from "../../store/chunks/named-chunks.ts";
+import { withNamedChunks } from "../../store/chunks/named-chunks.ts";
 import { UploadedChunks } from "../../store/index/uploaded-chunks.ts";
 import { Buckets } from "../../store/objects/buckets.ts";
 import { SCHEMA_V13, TestIngesters } from "../testing/ingesters.ts";
@@ -57,7 +57,7 @@ async function given(indexSeenMs: number, { within = false } = {}) {
   };
   const buckets = within ? all[0]! : bucketsOf("querier", clock);
   const names = (select: Select) => source.chunkNames(select);
-  const store = new NamedChunks({ buckets, index: buckets.source, names });
+  const store = withNamedChunks({ buckets, index: buckets.source, names });
   const querier = new Querier({
     ...{ sources: [source, store], limits: { of: () => limits }, clock, search: portableSearch },
   });

@@ -1,18 +1,37 @@
-/** Stored chunks by key: read under every form of their name, written under the one that Loki would use there. */
+/**
+ * Stored chunks by key. They are written under the name that Loki would use here, and read under every
+ * name: a bucket that was copied between a disk and S3 keeps the names that it had.
+ */
 
 import { shared } from "../../bytes/copy.ts";
 import { type CacheRegion, MemoryCache } from "../../cache/cache.ts";
 import { readTable } from "../../chunk/decode.ts";
+import { chunkKey, filesystemKey, hasFolders } from "../../chunk/keys.ts";
 import { type ChunkObject, openObject } from "../../chunk/object.ts";
 import { Away, Corrupt } from "../../model/errors.ts";
-import type { Schema, SchemaVersion } from "../../model/schema.ts";
+import { getOrInsert } from "../../model/maps.ts";
+import { periodAt, type Schema, type SchemaVersion } from "../../model/schema.ts";
 import type { ScanStats } from "../../model/stats.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { GetOptions, ObjectStore } from "../../ports/object-store.ts";
 import { hasLegacySkipFiles, legacySkipKey } from "../segments/legacy-skip-files.ts";
 import type { ChunkPlace, StoredChunk } from "../sink.ts";
 import { unreadable } from "../unreadable.ts";
-import { ChunkNamings, type KeyForm, objectName } from "./chunk-namings.ts";
+
+/** How keys become object names: as Loki's filesystem client does it, or as they are. */
+export type KeyForm = "filesystem" | "plain";
+
+interface Naming {
+  readonly schema: SchemaVersion;
+  readonly form: KeyForm;
+}
+
+const NAMINGS: readonly Naming[] = [
+  { schema: "v12", form: "filesystem" },
+  { schema: "v12", form: "plain" },
+  { schema: "v11", form: "filesystem" },
+  { schema: "v11", form: "plain" },
+];
 
 export interface ChunkStoreOptions {
   readonly objects: ObjectStore;
@@ -29,6 +48,7 @@ export interface ChunkStoreOptions {
 const MISSES = 16;
 /** Deleted chunks whose names are looked for. */
 const PROBES = 16;
+const PROBE: GetOptions = { range: { offset: 0, size: 4 } };
 /** Smaller chunks are copied to a thread faster than shared memory is allocated. Uncompressed KiB. */
 const SHARED_MIN_KB = 512;
 /** The key, labels and object headers of a cached chunk. */
@@ -40,8 +60,9 @@ export class ChunkStore {
   readonly #options: ChunkStoreOptions;
   readonly #sizes: CacheRegion<number>;
   readonly #cache: CacheRegion<ChunkObject>;
-  readonly #namings: ChunkNamings;
-  /** How many chunks were deleted with a look at every name, and whether one had another than its own. */
+  /** By native schema: the namings to try, the last successful one first. */
+  readonly #orders = new Map<SchemaVersion, readonly Naming[]>();
+  /** How many chunks were deleted, and whether one had another name than its native one. */
   #probes = 0;
   #isForeign = false;
   /** Chunks that were looked for again in vain since one was found so. */
@@ -51,7 +72,6 @@ export class ChunkStore {
 
   constructor(options: ChunkStoreOptions) {
     this.#options = options;
-    this.#namings = new ChunkNamings(options);
     const { memory = new MemoryCache() } = options;
     this.#sizes = memory.region("chunk_sizes", { maxBytes: SIZE_CACHE_BYTES });
     this.#cache = memory.region("chunks", { maxBytes: options.cacheBytes ?? 0 });
@@ -62,16 +82,18 @@ export class ChunkStore {
     return new ChunkStore({ ...this.#options, objects, cacheBytes: 0 });
   }
 
-  async put({ tenant, fingerprint, ref, object }: StoredChunk): Promise<void> {
+  async put(chunk: StoredChunk): Promise<void> {
+    const { tenant, object } = chunk;
     const { objects, meter } = this.#options;
-    await objects.put(objectName({ tenant, fingerprint, ref }, this.#namings.native(ref)), object);
+    await objects.put(objectName(chunk, this.#native(chunk)), object);
     meter?.count("loki_chunk_store_stored_chunks_total", 1, { user: tenant });
     meter?.count("loki_chunk_store_stored_chunk_bytes_total", object.length, { user: tenant });
   }
 
-  /** For messages. */
+  /** For messages. Without a schema it has the form under which other chunks were found. */
   keyOf(place: ChunkPlace): string {
-    return this.#namings.keyOf(place);
+    const { schema } = this.#options.schema ? this.#native(place) : this.#namings(place)[0]!;
+    return chunkKey(schema, place.tenant, place.fingerprint, place.ref);
   }
 
   /**
@@ -117,37 +139,26 @@ export class ChunkStore {
   }
 
   /** The object, or a part of it; undefined when there is no such object. */
-  async part(
-    place: ChunkPlace,
-    range: GetOptions["range"],
-    signal?: AbortSignal,
-  ): Promise<Uint8Array | undefined> {
-    return await this.#read(place, { ...(range && { range }), ...(signal && { signal }) });
+  part(place: ChunkPlace, range: GetOptions["range"], signal?: AbortSignal) {
+    return this.#read(place, { ...(range && { range }), ...(signal && { signal }) });
   }
 
-  async #fetch(
-    place: ChunkPlace,
-    signal?: AbortSignal,
-    stats?: ScanStats,
-  ): Promise<ChunkObject | undefined> {
-    const count = (status: string) =>
-      this.#options.meter?.count("loki_store_chunks_downloaded_total", 1, { status });
+  async #fetch(place: ChunkPlace, signal?: AbortSignal, stats?: ScanStats) {
+    const { meter } = this.#options;
+    const isShared = place.ref.kb >= SHARED_MIN_KB;
+    let chunk: ChunkObject | undefined;
     try {
-      const isShared = place.ref.kb >= SHARED_MIN_KB;
       const bytes = await this.#read(place, { shared: isShared, ...(signal && { signal }) }, stats);
-      if (bytes !== undefined) {
-        if (stats !== undefined) stats.chunkRequestBytes += bytes.length;
-        const source = { source: "store" };
-        this.#options.meter?.observe("loki_chunk_fetcher_fetched_size_bytes", bytes.length, source);
-      }
-      // One that stays is copied once, and not for each part of each query that has a block of it.
-      const chunk =
-        bytes && openAs(place, isShared && this.#cache.maxBytes > 0 ? shared(bytes) : bytes);
-      count(chunk === undefined ? "failure" : "success");
+      if (bytes === undefined) return undefined;
+      if (stats !== undefined) stats.chunkRequestBytes += bytes.length;
+      meter?.observe("loki_chunk_fetcher_fetched_size_bytes", bytes.length, { source: "store" });
+      // A cached chunk is copied to shared memory once, not for each task that reads it.
+      chunk = openAs(place, isShared && this.#cache.maxBytes > 0 ? shared(bytes) : bytes);
       return chunk;
-    } catch (error) {
-      if (!signal?.aborted) count("failure");
-      throw error;
+    } finally {
+      const status = chunk ? "success" : "failure";
+      if (chunk || !signal?.aborted)
+        meter?.count("loki_store_chunks_downloaded_total", 1, { status });
     }
   }
 
@@ -156,50 +167,47 @@ export class ChunkStore {
    * Loki would use, so have the others, and one request is enough.
    */
   async remove(place: ChunkPlace): Promise<void> {
-    this.#cache.delete(cacheKeyOf(place));
-    await this.#removeLegacySkipFile(place);
-    const native = this.#namings.native(place.ref);
-    if (this.#probes >= PROBES && !this.#isForeign) {
-      await this.#options.objects.delete(objectName(place, native));
-      return;
-    }
-    this.#probes++;
-    for (const naming of this.#namings.all(place.ref)) {
-      const name = objectName(place, naming);
-      const range = { offset: 0, size: 4 };
-      if ((await this.#options.objects.get(name, { range })) === undefined) continue;
-      if (name !== objectName(place, native)) this.#isForeign = true;
-      await this.#options.objects.delete(name);
-    }
-  }
-
-  async #removeLegacySkipFile(place: ChunkPlace): Promise<void> {
     const { objects } = this.#options;
+    this.#cache.delete(cacheKeyOf(place));
     this.#hasLegacySkipFiles ??= hasLegacySkipFiles(objects).catch(() => true);
     if (await this.#hasLegacySkipFiles) await objects.delete(legacySkipKey(place));
+    const native = objectName(place, this.#native(place));
+    if (this.#probes++ >= PROBES && !this.#isForeign) return await objects.delete(native);
+    for (const naming of this.#namings(place)) {
+      const name = objectName(place, naming);
+      if (!(await objects.get(name, PROBE))) continue;
+      if (name !== native) this.#isForeign = true;
+      await objects.delete(name);
+    }
   }
 
   /** The schema whose keys the chunk is found under; undefined when it is not there. */
   async namingOf(place: ChunkPlace): Promise<SchemaVersion | undefined> {
-    for (const naming of this.#namings.all(place.ref)) {
-      const range = { offset: 0, size: 4 };
-      if ((await this.#options.objects.get(objectName(place, naming), { range })) !== undefined)
-        return naming.schema;
+    for (const naming of this.#namings(place)) {
+      if (await this.#options.objects.get(objectName(place, naming), PROBE)) return naming.schema;
     }
     return undefined;
   }
 
-  async #read(
-    place: ChunkPlace,
-    options: GetOptions,
-    stats?: ScanStats,
-  ): Promise<Uint8Array | undefined> {
-    const namings = this.#namings.all(place.ref);
+  /** The naming that Loki would use here; without a schema, its newest. */
+  #native({ ref }: ChunkPlace): Naming {
+    const { schema = [], form } = this.#options;
+    return { schema: periodAt(schema, ref.fromMs)?.schema ?? "v13", form };
+  }
+
+  #namings(place: ChunkPlace): readonly Naming[] {
+    const native = this.#native(place);
+    return getOrInsert(this.#orders, native.schema, () => moveToFront(native, NAMINGS));
+  }
+
+  async #read(place: ChunkPlace, options: GetOptions, stats?: ScanStats) {
+    const namings = this.#namings(place);
     for (const naming of namings) {
       if (stats !== undefined) stats.chunkRequests++;
       const bytes = await this.#options.objects.get(objectName(place, naming), options);
       if (bytes === undefined) continue;
-      if (naming !== namings[0]) this.#namings.worked(place.ref, naming);
+      if (naming !== namings[0])
+        this.#orders.set(this.#native(place).schema, moveToFront(naming, namings));
       return bytes;
     }
     // An index names it, so it was there: a store whose copies lag may have it in a moment.
@@ -210,6 +218,17 @@ export class ChunkStore {
     if (bytes !== undefined) this.#misses = 0;
     return bytes;
   }
+}
+
+function moveToFront(first: Naming, namings: readonly Naming[]): Naming[] {
+  const differs = ({ schema, form }: Naming) =>
+    form !== first.form || hasFolders(schema) !== hasFolders(first.schema);
+  return [first, ...namings.filter(differs)];
+}
+
+function objectName({ tenant, fingerprint, ref }: ChunkPlace, { schema, form }: Naming): string {
+  const key = chunkKey(schema, tenant, fingerprint, ref);
+  return form === "filesystem" ? filesystemKey(key) : key;
 }
 
 function cacheKeyOf({ tenant, fingerprint, ref }: ChunkPlace): string {

@@ -2,89 +2,74 @@
  * A store with the chunks that its index does not name yet, or not to this process: ingesters know their names. Loki's
  * ingesters forget a chunk's lines once it is stored, long before others see it in an index.
  */
-import { type ChunkName, parseChunkKey } from "../../chunk/keys.ts";
+import { parseChunkKey } from "../../chunk/keys.ts";
 import type { StreamId } from "../../model/block.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
-import type { LogSource, Select, StreamSpans, StreamVolume } from "../../ports/log-source.ts";
+import { groupBy } from "../../model/maps.ts";
+import { addWarning } from "../../model/stats.ts";
+import type { LogSource, Select, StreamSpans } from "../../ports/log-source.ts";
 import type { Buckets } from "../objects/buckets.ts";
-import { streamOfChunks } from "./chunk-labels.ts";
+import { type ChunkIdentity, chunkId } from "../segments/keys.ts";
+import { unreadable } from "../unreadable.ts";
 
-/** Keys of chunks that match, more than once where several know them. */
-export type ChunkNames = (select: Select) => Promise<readonly string[]>;
-
-export interface NamedChunksParts {
+interface NamedChunksOptions {
   readonly buckets: Buckets;
-  /** What their index says: theirs, or whoever knows it. */
+  /** The index of the buckets, local or behind a gateway. */
   readonly index: LogSource;
-  readonly names: ChunkNames;
+  /** The keys of matching chunks, possibly with duplicates. */
+  readonly names: (select: Select) => Promise<readonly string[]>;
 }
 
-export class NamedChunks implements LogSource {
-  readonly #parts: NamedChunksParts;
-
-  constructor(parts: NamedChunksParts) {
-    this.#parts = parts;
-  }
-
-  async streams(select: Select): Promise<StreamSpans[]> {
-    const { buckets, names: namesOf, index } = this.#parts;
-    const [found, names] = await Promise.all([index.streams(select), namesOf(select)]);
-    if (names.length === 0) return found;
-    const indexed = new Set<string>();
-    const streams = new Map<bigint, StreamId>();
-    for (const { stream, spans } of found) {
-      streams.set(stream.fingerprint, stream);
-      for (const { stored } of spans)
-        if (stored) indexed.add(keyOf(stream.fingerprint, stored.ref));
-    }
-    const unnamed = new Map<bigint, ChunkRef[]>();
-    for (const name of new Set(names)) {
-      const chunk = parseChunkKey(name);
-      if (chunk === undefined || chunk.tenant !== select.tenant) continue;
-      if (indexed.has(keyOf(chunk.fingerprint, chunk))) continue;
-      const ref = refOf(chunk);
-      const known = unnamed.get(chunk.fingerprint);
-      if (known === undefined) unnamed.set(chunk.fingerprint, [ref]);
-      else known.push(ref);
-    }
-    const more = Array.from(unnamed, async ([fingerprint, refs]) => {
+export function withNamedChunks({ buckets, index, names }: NamedChunksOptions): LogSource {
+  async function streams(select: Select): Promise<StreamSpans[]> {
+    const [found, keys] = await Promise.all([index.streams(select), names(select)]);
+    if (keys.length === 0) return found;
+    const named = [...new Set(keys)].flatMap((key) => parseChunkKey(key) ?? []);
+    const own = named.filter(({ tenant }) => tenant === select.tenant);
+    const indexed = groupBy(found, ({ stream }) => stream.fingerprint);
+    const byStream = groupBy(own, ({ fingerprint }) => fingerprint);
+    const more = Array.from(byStream, async ([fingerprint, chunks]) => {
+      const known = indexed.get(fingerprint) ?? [];
+      const stored = known.flatMap(({ spans }) => spans.flatMap((span) => span.stored ?? []));
+      const ids = new Set(stored.map(chunkId));
+      const refs = chunks.map(refOf).filter((ref) => !ids.has(chunkId({ fingerprint, ref })));
+      if (refs.length === 0) return [];
       const stream =
-        streams.get(fingerprint) ?? (await streamOfChunks(buckets, select, { fingerprint, refs }));
-      return stream && { stream, spans: buckets.spans(select, stream, refs) };
+        known.at(-1)?.stream ?? (await streamOfChunks(buckets, select, { fingerprint, refs }));
+      return stream ? [{ stream, spans: buckets.spans(select, stream, refs) }] : [];
     });
-    return [...found, ...(await Promise.all(more)).filter((some) => some !== undefined)];
+    return found.concat((await Promise.all(more)).flat());
   }
 
-  labelNames(select: Select): Promise<string[]> {
-    return this.#parts.index.labelNames(select);
-  }
-
-  labelValues(select: Select, name: string): Promise<string[]> {
-    return this.#parts.index.labelValues(select, name);
-  }
-
-  series(select: Select): Promise<StreamId[]> {
-    return this.#parts.index.series(select);
-  }
-
-  /** An ingester in this process is asked like the others, and counts what no index file names yet. */
-  volume(select: Select): Promise<StreamVolume[]> {
-    return this.#parts.index.volume({ ...select, uploadedOnly: true });
-  }
+  return {
+    streams,
+    labelNames: (select) => index.labelNames(select),
+    labelValues: (select, name) => index.labelValues(select, name),
+    series: (select) => index.series(select),
+    // An ingester in this process is queried like the others, and counts what no index file names.
+    volume: (select) => index.volume({ ...select, uploadedOnly: true }),
+  };
 }
 
-function keyOf(
-  fingerprint: bigint,
-  { fromMs, throughMs, checksum }: Pick<ChunkRef, "fromMs" | "throughMs" | "checksum">,
-): string {
-  return `${fingerprint} ${fromMs} ${throughMs} ${checksum}`;
-}
-
-/** Of its size nothing is known. */
-export function refOf({
-  fromMs,
-  throughMs,
-  checksum,
-}: Omit<ChunkName, "tenant" | "fingerprint">): ChunkRef {
+/** A chunk of unknown size. */
+export function refOf({ fromMs, throughMs, checksum }: ChunkIdentity["ref"]): ChunkRef {
   return { fromMs, throughMs, checksum, kb: 0, entries: 0 };
+}
+
+/** Reads a stream's labels from its chunks. Undefined, with a warning, if none is readable. */
+export async function streamOfChunks(
+  buckets: Buckets,
+  { tenant, signal, stats }: Select,
+  { fingerprint, refs }: { readonly fingerprint: bigint; readonly refs: readonly ChunkRef[] },
+): Promise<StreamId | undefined> {
+  for (const ref of refs) {
+    const chunks = buckets.bucketOf(ref)?.chunks;
+    try {
+      const object = await chunks?.get({ tenant, fingerprint, ref }, signal);
+      if (object !== undefined) return { labels: object.labels, fingerprint };
+    } catch (error) {
+      addWarning(stats, unreadable(error).message);
+    }
+  }
+  return undefined;
 }

@@ -9,7 +9,7 @@ import { ENCODINGS } from "../../ports/codecs.ts";
 import type { Journal } from "../../ports/journal.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
 import { Buckets } from "../objects/buckets.ts";
-import { takeBoltLeftovers } from "./bolt-leftovers.ts";
+import { takeBoltLeftovers } from "./leftovers.ts";
 
 test("index files that were left are uploaded under the names that Loki had for them", async () => {
   const { objects, schema } = await smallBucket({ store: "boltdb-shipper", schema: "v11" });

@@ -3,6 +3,7 @@
  * configuration. Tables name the prefix, index files their kind and version, one chunk the form of the keys.
  */
 import { tableDays, tableNumber, tenantMatcher } from "../../index/table.ts";
+import { getOrInsert } from "../../model/maps.ts";
 import { DAY_MS, type Schema, type SchemaPeriod } from "../../model/schema.ts";
 import { storedTenant } from "../../model/tenant.ts";
 import type { Bucket } from "../bucket.ts";
@@ -38,9 +39,8 @@ export async function discoverSchema(bucket: Bucket): Promise<Schema> {
   const periodOf = async (index: number): Promise<SchemaPeriod | undefined> => {
     const [day, table] = tables[index] ?? [];
     if (day === undefined || table === undefined) return undefined;
-    let period = found.get(index);
-    if (period === undefined) found.set(index, (period = periodOfTable(bucket, table, day)));
-    return (await period) ?? (await periodOf(index + 1));
+    const period = await getOrInsert(found, index, () => periodOfTable(bucket, table, day));
+    return period ?? (await periodOf(index + 1));
   };
   const periods: SchemaPeriod[] = [];
   const add = (period: SchemaPeriod, fromMs: number) => {

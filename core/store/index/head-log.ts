@@ -4,11 +4,13 @@
  */
 import { ByteCursor } from "../../bytes/cursor.ts";
 import { fingerprint } from "../../labels/fingerprint.ts";
-import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { BadRequest, Corrupt } from "../../model/errors.ts";
 import { type Label, type Labels, METRIC_NAME } from "../../model/labels.ts";
-import { literalTenant, type Tenant } from "../../model/tenant.ts";
+import { literalTenant } from "../../model/tenant.ts";
+import type { ObjectStore } from "../../ports/object-store.ts";
 import { readSegment } from "../../wal/segment.ts";
+import { chunkId } from "../segments/keys.ts";
+import type { IndexEntry } from "../sink.ts";
 
 /** First byte of a record. */
 const SERIES = 0;
@@ -17,73 +19,57 @@ const SERIES_WITH_FINGERPRINT = 2;
 /** What Prometheus calls a record of series, inside Loki's. */
 const PROMETHEUS_SERIES = 1;
 
-export interface LoggedChunk {
-  readonly tenant: Tenant;
-  readonly labels: Labels;
-  readonly fingerprint: bigint;
-  readonly ref: ChunkRef;
+interface HeadLog {
+  readonly series: Map<string, Omit<IndexEntry, "ref">>;
+  readonly chunks: Map<string, IndexEntry>;
 }
 
-type Series = Omit<LoggedChunk, "ref">;
-
-export class HeadLog {
-  readonly chunks: LoggedChunk[] = [];
-  /** What could not be read. */
-  readonly damage: string[] = [];
-  readonly #series = new Map<string, Series>();
-  readonly #known = new Set<string>();
-
-  /** Segments of one log come in their order. */
-  async read(name: string, segment: Uint8Array): Promise<void> {
-    const tell = (offset: number, what: string) =>
-      void this.damage.push(`${name} at ${offset}: ${what}`);
-    await readSegment(segment, {
+/** The chunks in the segments of one log, each once. Damaged records are reported and skipped. */
+export async function readHeadLog(
+  folder: ObjectStore,
+  segments: readonly string[],
+  warn: (damage: string) => void,
+): Promise<IndexEntry[]> {
+  const log: HeadLog = { series: new Map(), chunks: new Map() };
+  for (const key of segments) {
+    await readSegment((await folder.get(key)) ?? new Uint8Array(), {
       record: ({ bytes, offset }) => {
         try {
-          this.#take(new ByteCursor(bytes));
+          readRecord(new ByteCursor(bytes), log);
         } catch (error) {
           if (!(error instanceof Corrupt) && !(error instanceof BadRequest)) throw error;
-          tell(offset, error.message);
+          warn(`${key} at ${offset}: ${error.message}`);
         }
       },
-      damage: ({ offset, what }) => tell(offset, what),
+      damage: ({ offset, what }) => warn(`${key} at ${offset}: ${what}`),
     });
   }
+  return [...log.chunks.values()];
+}
 
-  #take(cursor: ByteCursor): void {
-    const type = cursor.u8();
-    const tenant = literalTenant(cursor.string());
-    if (type === CHUNKS) this.#takeChunks(tenant, cursor);
-    else if (type === SERIES || type === SERIES_WITH_FINGERPRINT)
-      this.#takeSeries(tenant, type, cursor);
-    else throw new Corrupt(`unknown record type: ${type}`);
-  }
-
-  #takeSeries(tenant: Tenant, type: number, cursor: ByteCursor): void {
+function readRecord(cursor: ByteCursor, log: HeadLog): void {
+  const type = cursor.u8();
+  const tenant = literalTenant(cursor.string());
+  if (type === CHUNKS) {
+    const series = log.series.get(`${tenant} ${cursor.u64()}`);
+    if (series === undefined) throw new Corrupt("chunks of a series that was not introduced");
+    for (let left = cursor.uvarint(); left > 0; left--) {
+      const [fromMs, throughMs] = [Number(cursor.i64()), Number(cursor.i64())];
+      const [checksum, kb, entries] = [cursor.u32(), cursor.u32(), cursor.u32()];
+      const chunk = { ...series, ref: { fromMs, throughMs, checksum, kb, entries } };
+      log.chunks.set(`${tenant} ${chunkId(chunk)}`, chunk);
+    }
+  } else if (type === SERIES || type === SERIES_WITH_FINGERPRINT) {
     const logged = type === SERIES_WITH_FINGERPRINT ? cursor.u64() : undefined;
     const inner = cursor.u8();
     if (inner !== PROMETHEUS_SERIES) throw new Corrupt(`series record holds type ${inner}`);
     while (cursor.left > 0) {
-      const ref = cursor.u64();
+      const key = `${tenant} ${cursor.u64()}`;
       const labels = readLabels(cursor);
-      const known = { tenant, labels, fingerprint: logged ?? fingerprint(labels) };
-      this.#series.set(`${tenant} ${ref}`, known);
+      log.series.set(key, { tenant, labels, fingerprint: logged ?? fingerprint(labels) });
     }
-  }
-
-  #takeChunks(tenant: Tenant, cursor: ByteCursor): void {
-    const series = this.#series.get(`${tenant} ${cursor.u64()}`);
-    if (series === undefined) throw new Corrupt("chunks of a series that was not introduced");
-    const count = cursor.uvarint();
-    for (let index = 0; index < count; index++) {
-      const [fromMs, throughMs] = [Number(cursor.i64()), Number(cursor.i64())];
-      const [checksum, kb, entries] = [cursor.u32(), cursor.u32(), cursor.u32()];
-      const ref = { fromMs, throughMs, checksum, kb, entries };
-      const key = `${tenant} ${series.fingerprint} ${fromMs} ${throughMs} ${checksum}`;
-      if (this.#known.has(key)) continue;
-      this.#known.add(key);
-      this.chunks.push({ ...series, ref });
-    }
+  } else {
+    throw new Corrupt(`unknown record type: ${type}`);
   }
 }
 

@@ -11,9 +11,11 @@
  */
 import { crc32c } from "../../bytes/crc32c.ts";
 import { Corrupt, Unavailable } from "../../model/errors.ts";
+import { groupBy } from "../../model/maps.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Journal } from "../../ports/journal.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
+import { listKeys } from "../objects/list-keys.ts";
 
 export interface IndexCacheOptions {
   /** The folder, as a store of its own. */
@@ -30,114 +32,78 @@ const SAFE_NAME = /^[\w!*'()+=@,-][\w.!*'()+=@,-]{0,180}$/;
 
 export class IndexCache {
   readonly #options: IndexCacheOptions;
-  /** Names in the folder, by place in the bucket: `index_19658/a.tsdb`. */
-  #names = new Map<string, string>();
-  /** When a table was asked for last. */
+  /** When each table was last queried. */
   readonly #usedMs = new Map<string, number>();
-  #loading: Promise<void> | undefined;
+  #listing: Promise<Map<string, string>> | undefined;
 
   constructor(options: IndexCacheOptions) {
     this.#options = options;
   }
 
-  /** A file as it was put; undefined when it is not here, or not what it was. `place` is `<table>/[<tenant>/]<file>.tsdb`. */
-  async get(place: string): Promise<Uint8Array | undefined> {
-    await this.#load();
-    this.use(place);
-    const name = this.#names.get(place);
+  /** Undefined when the file is absent or damaged. `path` is `<table>/[<tenant>/]<file>.tsdb`. */
+  async get(path: string): Promise<Uint8Array | undefined> {
+    const name = (await this.#names()).get(path);
     if (name === undefined) return undefined;
     const bytes = await this.#forgiving(() => this.#options.folder.get(name));
-    if (bytes !== undefined && checksum(bytes) === name.slice(-8)) return bytes;
+    if (bytes !== undefined && fileName(path, bytes) === name) return bytes;
     const fields = { file: name, bytes: bytes?.length ?? 0 };
     this.#options.journal.log("warn", "cached index file is damaged, fetching it again", fields);
-    await this.#remove(place);
+    await this.remove([path]);
     return undefined;
   }
 
-  /** A table is wanted while its files are asked for, be it that they are in memory. */
-  use(place: string): void {
-    this.#usedMs.set(tableOf(place), this.#options.clock.nowMs());
+  /** Keeps a file's table from expiring, also while the file is served from memory. */
+  use(path: string): void {
+    this.#usedMs.set(tableOf(path), this.#options.clock.nowMs());
   }
 
-  async has(place: string): Promise<boolean> {
-    await this.#load();
-    return this.#names.has(place);
+  async has(path: string): Promise<boolean> {
+    return (await this.#names()).has(path);
   }
 
-  async put(place: string, bytes: Uint8Array): Promise<void> {
-    await this.#load();
-    if (!place.split("/").every((name) => SAFE_NAME.test(name))) return;
-    const name = `${place}.${checksum(bytes)}`;
-    const known = this.#names.get(place);
-    if (known === name) return;
-    const isPut = await this.#forgiving(() => this.#options.folder.put(name, bytes));
-    if (isPut !== true) return;
-    if (known !== undefined) await this.#forgiving(() => this.#options.folder.delete(known));
-    this.#names.set(place, name);
-    this.use(place);
+  async put(path: string, bytes: Uint8Array): Promise<void> {
+    const names = await this.#names();
+    const name = fileName(path, bytes);
+    if (names.get(path) === name || !path.split("/").every((part) => SAFE_NAME.test(part))) return;
+    if (names.has(path)) await this.remove([path]);
+    if (await this.#forgiving(() => this.#options.folder.put(name, bytes))) names.set(path, name);
+    this.use(path);
   }
 
-  /** Tables of which there is something. */
-  async tables(): Promise<ReadonlySet<string>> {
-    await this.#load();
-    return new Set([...this.#names.keys()].map(tableOf));
+  /** The paths of the cached files, by table. */
+  async tables(): Promise<Map<string, string[]>> {
+    return groupBy((await this.#names()).keys(), tableOf);
   }
 
-  /** The tenants whose files of a table are here. */
-  async tenants(table: string): Promise<ReadonlySet<string>> {
-    await this.#load();
-    const parts = [...this.#names.keys()].map((place) => place.split("/"));
-    return new Set(
-      parts.filter(([of, , file]) => of === table && file !== undefined).map(([, name]) => name!),
-    );
-  }
-
-  /** Removes the files of a table that the bucket has no more. Gives how many. */
-  async retain(table: string, places: ReadonlySet<string>): Promise<number> {
-    await this.#load();
-    const gone = [...this.#names.keys()].filter(
-      (place) => tableOf(place) === table && !places.has(place),
-    );
-    for (const place of gone) await this.#remove(place);
-    return gone.length;
-  }
-
-  /** Removes the tables that nobody asked for in a long time. */
-  async expire(): Promise<readonly string[]> {
-    const { clock, journal, ttlMs } = this.#options;
-    const oldestMs = clock.nowMs() - ttlMs;
-    const expired: string[] = [];
-    for (const table of await this.tables()) {
-      if ((this.#usedMs.get(table) ?? 0) > oldestMs) continue;
-      const files = await this.retain(table, new Set());
-      journal.log("info", "cleaned up unused index table", { "table-name": table, files });
-      this.#usedMs.delete(table);
-      expired.push(table);
+  async remove(paths: readonly string[]): Promise<void> {
+    const names = await this.#names();
+    for (const path of paths) {
+      const name = names.get(path);
+      names.delete(path);
+      if (name !== undefined) await this.#forgiving(() => this.#options.folder.delete(name));
     }
-    return expired;
   }
 
-  #load(): Promise<void> {
-    this.#loading ??= this.#list();
-    return this.#loading;
+  /** Removes the tables that have not been queried for `ttlMs`. */
+  async expire(): Promise<void> {
+    const { clock, journal, ttlMs } = this.#options;
+    for (const [table, paths] of await this.tables()) {
+      if ((this.#usedMs.get(table) ?? 0) > clock.nowMs() - ttlMs) continue;
+      this.#usedMs.delete(table);
+      await this.remove(paths);
+      const fields = { "table-name": table, files: paths.length };
+      journal.log("info", "cleaned up unused index table", fields);
+    }
   }
 
-  /** What an earlier process left counts as used now: whether it is wanted will show. */
-  async #list(): Promise<void> {
-    await this.#forgiving(async () => {
-      for await (const { key } of this.#options.folder.list("")) {
-        const place = CACHED.exec(key)?.[1];
-        if (place === undefined) continue;
-        this.#names.set(place, key);
-        this.use(place);
-      }
+  /** File names by path. What an earlier process left counts as used now. */
+  #names(): Promise<Map<string, string>> {
+    const list = () => listKeys(this.#options.folder, "", CACHED);
+    this.#listing ??= this.#forgiving(list).then((names = []) => {
+      for (const name of names) this.use(name);
+      return new Map(names.map((name) => [CACHED.exec(name)![1]!, name]));
     });
-  }
-
-  async #remove(place: string): Promise<void> {
-    const name = this.#names.get(place);
-    this.#names.delete(place);
-    if (name !== undefined) await this.#forgiving(() => this.#options.folder.delete(name));
+    return this.#listing;
   }
 
   /** A full or broken disk costs the cache, not the query. */
@@ -152,10 +118,10 @@ export class IndexCache {
   }
 }
 
-function tableOf(place: string): string {
-  return place.slice(0, place.indexOf("/"));
+function tableOf(path: string): string {
+  return path.slice(0, path.indexOf("/"));
 }
 
-function checksum(bytes: Uint8Array): string {
-  return crc32c(bytes).toString(16).padStart(8, "0");
+function fileName(path: string, bytes: Uint8Array): string {
+  return `${path}.${crc32c(bytes).toString(16).padStart(8, "0")}`;
 }

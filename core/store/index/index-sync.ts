@@ -5,7 +5,7 @@
  */
 
 import { pooled } from "../../concurrency/pooled.ts";
-import { tableNumber } from "../../index/table.ts";
+import { parseIndexKey, tableNumber } from "../../index/table.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Journal } from "../../ports/journal.ts";
@@ -62,9 +62,10 @@ export class IndexSync {
     await counted(meter, "loki_tsdb_shipper_tables_sync_operation_total", async () => {
       const cached = await cache.tables();
       const stored = new Set(await files.tables({ fresh: true }));
-      for (const table of cached) if (!stored.has(table)) await cache.retain(table, new Set());
+      for (const [table, paths] of cached) if (!stored.has(table)) await cache.remove(paths);
       for (const table of stored) {
-        if (this.#mustBeReady(table) || cached.has(table)) await this.#syncTable(table);
+        const paths = cached.get(table) ?? [];
+        if (paths.length > 0 || this.#mustBeReady(table)) await this.#syncTable(table, paths);
       }
       const seconds = (clock.ticksMs() - startMs) / 1000;
       meter.gauge("loki_tsdb_shipper_tables_download_operation_duration_seconds", seconds);
@@ -72,10 +73,10 @@ export class IndexSync {
   }
 
   /** The files of those tenants that asked for the table, or for whom it must be here before they do. */
-  async #syncTable(table: string): Promise<void> {
+  async #syncTable(table: string, cached: readonly string[]): Promise<void> {
     const { files, cache, journal } = this.#options;
     const { folders, keys } = await files.folder(table, { fresh: true });
-    const here = await cache.tenants(table);
+    const here = new Set(cached.map((path) => parseIndexKey("", path)?.tenant));
     const wanted = [...keys];
     for (const tenant of folders) {
       if (!here.has(tenant) && !this.#mustBeReady(table, tenant)) continue;
@@ -90,7 +91,8 @@ export class IndexSync {
         journal.log("error", "downloading an index file failed", { file, err });
       }
     });
-    await cache.retain(table, new Set(wanted.map((key) => files.cachePath(key))));
+    const listed = new Set(wanted.map((key) => files.cachePath(key)));
+    await cache.remove(cached.filter((path) => !listed.has(path)));
   }
 
   /** For the tenant; for anybody when it is left out. */

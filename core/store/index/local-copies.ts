@@ -9,6 +9,7 @@ import { fromUtf8, utf8 } from "../../bytes/text.ts";
 import { xxhash64 } from "../../bytes/xxhash64.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
+import { listKeys } from "../objects/list-keys.ts";
 import { SEEN_MS } from "./uploaded-chunks.ts";
 
 const RECEIPTS = "lokits/uploaded/";
@@ -31,14 +32,12 @@ export async function isUploadedCopy(folder: ObjectStore, key: string): Promise<
 }
 
 export async function expireCopies(folder: ObjectStore, clock: Clock): Promise<void> {
-  const receipts = [];
-  for await (const listed of folder.list(RECEIPTS)) receipts.push(listed);
-  for (const listed of receipts) {
-    const key = listed.key.slice(RECEIPTS.length);
+  for (const listed of await listKeys(folder, RECEIPTS)) {
+    const key = listed.slice(RECEIPTS.length);
     const receipt = await readReceipt(folder, key);
     if (receipt && receipt.uploadedMs + SEEN_MS > clock.nowMs()) continue;
     if (await isUploadedCopy(folder, key)) await folder.delete(key);
-    await folder.delete(listed.key);
+    await folder.delete(listed);
   }
 }
 

@@ -13,7 +13,6 @@ import { MemoryObjectStore } from "../../sim/store.ts";
 import { Bucket } from "../bucket.ts";
 import { Buckets } from "../objects/buckets.ts";
 import type { StoredChunk } from "../sink.ts";
-import { recentlyIndexed } from "./recent-index.ts";
 import { UploadedChunks } from "./uploaded-chunks.ts";
 
 test("an ingester that comes back names what it uploaded in the last minutes", async () => {
@@ -44,9 +43,7 @@ test("an ingester that comes back names what it uploaded in the last minutes", a
   await stores(other, "other");
 
   const again = started("ingester-1");
-  await again.uploaded.recall((sinceMs) =>
-    recentlyIndexed(again.buckets, { instance: "ingester-1", sinceMs }),
-  );
+  await again.uploaded.recall(again.buckets, "ingester-1");
   const namesOf = ({ uploaded }: ReturnType<typeof started>, app: string) => {
     const matchers = [{ name: "app", op: "=", value: app } as const];
     return uploaded.names({ tenant: SINGLE_TENANT, matchers, from: 0n, through: 2n ** 62n });

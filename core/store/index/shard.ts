@@ -9,18 +9,12 @@ import type { StreamId } from "../../model/block.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { isBolt, periodAt, type Schema } from "../../model/schema.ts";
 import { msOf } from "../../model/time.ts";
-import type { LogSource, Select, StreamSpans, StreamVolume } from "../../ports/log-source.ts";
-
-/** First and last fingerprint. */
-export interface Shard {
-  readonly min: bigint;
-  readonly max: bigint;
-}
+import type { LogSource } from "../../ports/log-source.ts";
 
 const FINGERPRINTS = 2n ** 64n;
 
-/** Throws BadRequest for what is neither. */
-export function parseShard(text: string): Shard {
+/** The first and last fingerprint. Throws BadRequest for an unknown form. */
+export function parseShard(text: string): { min: bigint; max: bigint } {
   const [, number, count] = NUMBERED.exec(text) ?? [];
   if (count !== undefined && BigInt(number!) < BigInt(count)) {
     const width = FINGERPRINTS / BigInt(count);
@@ -49,9 +43,7 @@ export function resolveShards(
   return shards.map((text) => (NUMBERED.test(text) ? BY_SERIES_ID + text : text));
 }
 
-type StreamTest = (stream: StreamId) => boolean;
-
-function compileShard(text: string): StreamTest {
+function compileShard(text: string): (stream: StreamId) => boolean {
   if (!text.startsWith(BY_SERIES_ID)) {
     const { min, max } = parseShard(text);
     return ({ fingerprint }) => fingerprint >= min && fingerprint <= max;
@@ -63,45 +55,18 @@ function compileShard(text: string): StreamTest {
 }
 
 /** Those streams of a source that are in one of the shards; all where there are none. */
-export function inShards(source: LogSource, texts: readonly string[]): LogSource {
-  return texts.length === 0 ? source : new ShardedSource(source, texts);
-}
-
-class ShardedSource implements LogSource {
-  readonly #source: LogSource;
-  readonly #texts: readonly string[];
-  readonly #shards: readonly StreamTest[];
-
-  constructor(source: LogSource, texts: readonly string[]) {
-    this.#source = source;
-    this.#texts = texts;
-    this.#shards = texts.map(compileShard);
-  }
-
-  async streams(select: Select): Promise<StreamSpans[]> {
-    const wants = (stream: StreamId) => this.#has(stream);
-    const found = await this.#source.streams({ ...select, wants, shards: this.#texts });
-    return found.filter(({ stream }) => wants(stream));
-  }
-
-  /** Names and values are not divided: nobody asks for parts of them. */
-  labelNames(select: Select): Promise<string[]> {
-    return this.#source.labelNames(select);
-  }
-
-  labelValues(select: Select, name: string): Promise<string[]> {
-    return this.#source.labelValues(select, name);
-  }
-
-  async series(select: Select): Promise<StreamId[]> {
-    return (await this.#source.series(select)).filter((stream) => this.#has(stream));
-  }
-
-  async volume(select: Select): Promise<StreamVolume[]> {
-    return (await this.#source.volume(select)).filter(({ stream }) => this.#has(stream));
-  }
-
-  #has(stream: StreamId): boolean {
-    return this.#shards.some((contains) => contains(stream));
-  }
+export function inShards(source: LogSource, shards: readonly string[]): LogSource {
+  if (shards.length === 0) return source;
+  const tests = shards.map(compileShard);
+  const wants = (stream: StreamId) => tests.some((contains) => contains(stream));
+  const isWanted = ({ stream }: { stream: StreamId }) => wants(stream);
+  return {
+    streams: async (select) =>
+      (await source.streams({ ...select, wants, shards })).filter(isWanted),
+    series: async (select) => (await source.series(select)).filter(wants),
+    volume: async (select) => (await source.volume(select)).filter(isWanted),
+    // Requests for label names and values are never sharded.
+    labelNames: (select) => source.labelNames(select),
+    labelValues: (select, name) => source.labelValues(select, name),
+  };
 }

@@ -1,15 +1,14 @@
-/**
- * Index files out of a bucket, of whichever kind they are: what comes is always the index that core/index reads. Whoever
- * asks for series, chunks or labels need not know which kind a table has.
- */
+/** Converts between the index files of a bucket, tsdb or boltdb-shipper, and the format that core/index reads. */
+
 import type { Pieces } from "../../boltdb/page-runs.ts";
 import { readBoltIndex } from "../../boltdb/read-index.ts";
+import { type BoltTable, writeBoltIndex } from "../../boltdb/write-index.ts";
 import { gunzipPieces } from "../../compress/deflate.ts";
 import { INDEX_SIZE_MAX } from "../../index/layout.ts";
 import { IndexReader } from "../../index/reader.ts";
 import { GZIP_SUFFIX, isBoltKey } from "../../index/table.ts";
 import { Corrupt } from "../../model/errors.ts";
-import type { SchemaVersion } from "../../model/schema.ts";
+import { isBolt, type SchemaVersion } from "../../model/schema.ts";
 import { type Codecs, ENCODINGS } from "../../ports/codecs.ts";
 import type { CallOptions, ObjectStore } from "../../ports/object-store.ts";
 
@@ -72,12 +71,25 @@ export async function openIndexFile(
   }
 }
 
+/** A file in the form in which its table stores it. */
+export async function packIndex(
+  bytes: Uint8Array,
+  table: BoltTable,
+  codecs: Codecs,
+): Promise<Uint8Array> {
+  if (!isBolt(table.table.period)) return await codecs.compress(ENCODINGS.gzip, bytes);
+  const gzip = codecs.gzip();
+  await writeBoltIndex(IndexReader.open(bytes), table, (piece) => gzip.write(piece));
+  return await gzip.finish();
+}
+
 /** Puts the key before what is wrong with the file; other errors go on as they are. */
 export function named(key: string, error: unknown): unknown {
   if (!(error instanceof Corrupt)) return error;
   return new Corrupt(`index file ${key}: ${error.message}`, { cause: error });
 }
 
+/** A large file is streamed in ranges, once for each pass of the reader. */
 async function fetchBolt(
   { key, tenant }: StoredIndexPlace,
   { objects, codecs }: StoredIndexParts,
@@ -87,37 +99,19 @@ async function fetchBolt(
     objects.get(key, { ...call, range: { offset, size: PORTION_BYTES } });
   const stored = await portion(0);
   if (stored === undefined) return undefined;
-  const isWhole = stored.length < PORTION_BYTES;
-  const packed: Pieces = isWhole ? () => [stored] : () => portions(stored, portion);
-  const { bytes, schema } = await readBoltIndex(
-    await unpacked(key, { packed, isWhole, stored }, codecs),
-    tenant,
-  );
-  return { bytes, stored, schema };
-}
-
-async function* portions(
-  first: Uint8Array,
-  portion: (offset: number) => Promise<Uint8Array | undefined>,
-): AsyncGenerator<Uint8Array> {
-  let offset = 0;
-  for (let piece: Uint8Array | undefined = first; piece !== undefined; ) {
-    yield piece;
-    offset += piece.length;
-    if (piece.length < PORTION_BYTES) return;
-    piece = await portion(offset);
+  async function* portions() {
+    for (let piece = stored, offset = 0; piece !== undefined; piece = await portion(offset)) {
+      yield piece;
+      if (piece.length < PORTION_BYTES) return;
+      offset += piece.length;
+    }
   }
-}
-
-async function unpacked(
-  key: string,
-  { packed, isWhole, stored }: { packed: Pieces; isWhole: boolean; stored: Uint8Array },
-  codecs: Codecs,
-): Promise<Pieces> {
-  if (!key.endsWith(GZIP_SUFFIX)) return packed;
-  if (!isWhole || unpackedSize(stored) > WHOLE_BYTES) return () => gunzipPieces(packed());
-  const bytes = await codecs.decompress(ENCODINGS.gzip, stored, { sizeMax: WHOLE_BYTES });
-  return () => [bytes];
+  const read = async (pieces: Pieces) => ({ ...(await readBoltIndex(pieces, tenant)), stored });
+  if (!key.endsWith(GZIP_SUFFIX)) return await read(portions);
+  const isLarge = stored.length >= PORTION_BYTES || unpackedSize(stored) > WHOLE_BYTES;
+  if (isLarge) return await read(() => gunzipPieces(portions()));
+  const whole = await codecs.decompress(ENCODINGS.gzip, stored, { sizeMax: WHOLE_BYTES });
+  return await read(() => [whole]);
 }
 
 /** What the last bytes of a gzip file say. */

@@ -5,7 +5,7 @@ import { DAY_MS, type Schema, type SchemaPeriod } from "../../model/schema.ts";
 import { newScanStats } from "../../model/stats.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { nsOf } from "../../model/time.ts";
-import { describeUnread, UnreadSource, unreadPeriods, writtenSchema } from "./unread-periods.ts";
+import { describeUnread, unreadPeriods, unreadSource, writtenSchema } from "./unread-periods.ts";
 
 /** The first days of these months of 2024. */
 const [JANUARY, FEBRUARY, MARCH] = [0, 1, 2].map((month) => Date.UTC(2024, month)) as [
@@ -56,7 +56,7 @@ test("a period of boltdb-shipper is written as it is, and knows where earlier re
 });
 
 test("only a question that reaches back is told", async () => {
-  const source = new UnreadSource(unreadPeriods(SCHEMA));
+  const source = unreadSource(unreadPeriods(SCHEMA));
   const told = async (fromMs: number, throughMs: number) => {
     const stats = newScanStats();
     const [from, through] = [nsOf(fromMs), nsOf(throughMs)];

@@ -1,7 +1,7 @@
 /**
  * Periods of a schema whose index lokits cannot read: those before a move to tsdb. Their tables and chunks stay as
  * they are. Whoever asks for their time is told that lines may be missing, as for a damaged object; a reader of such
- * an index takes the place of `UnreadSource`.
+ * an index takes the place of `unreadSource`.
  */
 import type { Schema, SchemaPeriod } from "../../model/schema.ts";
 import { addWarning } from "../../model/stats.ts";
@@ -67,28 +67,15 @@ function dayOf(ms: number): string {
   return new Date(ms).toISOString().slice(0, 10);
 }
 
-/** Has nothing, and says so to whoever asks for the time of such a period. */
-export class UnreadSource implements LogSource {
-  readonly #periods: readonly UnreadPeriod[];
-
-  constructor(periods: readonly UnreadPeriod[]) {
-    this.#periods = periods;
-  }
-
-  streams = (select: Select) => this.#nothing(select);
-  labelNames = (select: Select) => this.#nothing(select);
-  labelValues = (select: Select) => this.#nothing(select);
-  series = (select: Select) => this.#nothing(select);
-  volume = (select: Select) => this.#nothing(select);
-
-  async #nothing({ from, through, stats }: Select): Promise<never[]> {
-    if (stats === undefined) return [];
-    const [fromMs, throughMs] = [msOf(from), msOf(through)];
-    for (const period of this.#periods) {
-      if (fromMs < period.endMs && throughMs > period.fromMs) {
+/** An empty source that warns the queries which overlap such a period. */
+export function unreadSource(periods: readonly UnreadPeriod[]): LogSource {
+  const warn = async ({ from, through, stats }: Select) => {
+    for (const period of periods) {
+      if (msOf(from) < period.endMs && msOf(through) > period.fromMs) {
         addWarning(stats, describeUnread(period));
       }
     }
     return [];
-  }
+  };
+  return { streams: warn, labelNames: warn, labelValues: warn, series: warn, volume: warn };
 }

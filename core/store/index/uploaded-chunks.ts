@@ -3,16 +3,19 @@
  * ingesters for the names of such chunks and read them from the store.
  */
 import { chunkKey } from "../../chunk/keys.ts";
-import { printLabels } from "../../labels/labels.ts";
+import type { SeriesRefs } from "../../index/reader.ts";
+import { parseFileName, TENANT_LABEL, withoutTenant } from "../../index/table.ts";
+import { labelValue, printLabels } from "../../labels/labels.ts";
 import { compileMatcher, matchesAll } from "../../labels/matcher.ts";
-import type { StreamId } from "../../model/block.ts";
-import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { type Labels, METRIC_NAME } from "../../model/labels.ts";
+import { getOrInsert, groupBy } from "../../model/maps.ts";
 import { periodAt, type Schema } from "../../model/schema.ts";
+import { storedTenant } from "../../model/tenant.ts";
 import { msOf } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Select, StreamVolume } from "../../ports/log-source.ts";
-import type { ChunkSink, StoredChunk } from "../sink.ts";
+import type { Buckets } from "../objects/buckets.ts";
+import type { ChunkSink, IndexEntry, StoredChunk } from "../sink.ts";
 import { weigh } from "./weigh.ts";
 
 export interface UploadedParts {
@@ -20,25 +23,22 @@ export interface UploadedParts {
   readonly schema: Schema;
 }
 
-type Stored = Omit<StoredChunk, "object">;
-
-/** What index files of the last `ms` name that an earlier process of the same instance left. */
-export type Recall = (sinceMs: number) => AsyncIterable<readonly Stored[]>;
-
 interface Upload {
-  readonly chunks: readonly Stored[];
+  readonly chunks: readonly IndexEntry[];
   /** Undefined while it is on its way. */
   doneMs: number | undefined;
 }
 
 /** Loki's queriers and index gateways may need so long: an index cache of 5 minutes, and three tries of as much. */
 export const SEEN_MS = 20 * 60_000;
+/** How many of the newest tables are recalled: few lines arrive more days late. */
+const RECALLED_TABLES = 8;
 
 /** A sink that knows what went through it. */
 export class UploadedChunks implements ChunkSink {
   readonly #sink: ChunkSink;
   readonly #parts: UploadedParts;
-  #waiting: Stored[] = [];
+  #waiting: IndexEntry[] = [];
   #uploads: Upload[] = [];
 
   constructor(sink: ChunkSink, parts: UploadedParts) {
@@ -69,10 +69,28 @@ export class UploadedChunks implements ChunkSink {
     upload.doneMs = clock.nowMs();
   }
 
-  /** Takes up what an earlier process knew: others may not see its last index files yet. */
-  async recall(recent: Recall): Promise<void> {
+  /**
+   * Reads the last index files of this instance's previous process, which others may not see yet.
+   * `instance` is the name in index files without the time at which its process began.
+   */
+  async recall(buckets: Buckets, instance: string): Promise<void> {
     const doneMs = this.#parts.clock.nowMs();
-    for await (const chunks of recent(doneMs - SEEN_MS)) this.#uploads.push({ chunks, doneMs });
+    const sinceMs = doneMs - SEEN_MS;
+    const node = instance.replace(/[^\w.-]/g, "_");
+    const isOwn = (key: string) => {
+      const name = parseFileName(key.slice(key.lastIndexOf("/") + 1));
+      if (name === undefined || name.kind === "compacted" || name.timeMs < sinceMs) return false;
+      return name.node.replace(/-\d+$/, "") === node;
+    };
+    for (const { files } of buckets.all) {
+      const tables = await files.tables({ fresh: true });
+      for (const table of tables.slice(0, RECALLED_TABLES)) {
+        const { keys } = await files.folder(table, { fresh: true });
+        for await (const [, { reader }] of files.readable(keys.filter(isOwn))) {
+          this.#uploads.push({ chunks: [...indexEntries(reader.wholeSeries())], doneMs });
+        }
+      }
+    }
   }
 
   /** Keys of those that match and have a part in the time asked for. */
@@ -85,16 +103,15 @@ export class UploadedChunks implements ChunkSink {
   /** The same chunks by stream, with the sizes that the index has for them. */
   volumes(select: Select): StreamVolume[] {
     const window = { fromMs: msOf(select.from), throughMs: msOf(select.through), wholeKb: true };
-    const streams = new Map<string, { stream: StreamId; refs: ChunkRef[] }>();
-    for (const { labels, fingerprint, ref } of this.#matching(select)) {
-      const key = printLabels(labels);
-      if (!streams.has(key)) streams.set(key, { stream: { labels, fingerprint }, refs: [] });
-      streams.get(key)!.refs.push(ref);
-    }
-    return Array.from(streams.values(), ({ stream, refs }) => ({ stream, ...weigh(refs, window) }));
+    const streams = groupBy(this.#matching(select), ({ labels }) => printLabels(labels));
+    return Array.from(streams.values(), (chunks) => {
+      const { labels, fingerprint } = chunks[0]!;
+      const refs = chunks.map(({ ref }) => ref);
+      return { stream: { labels, fingerprint }, ...weigh(refs, window) };
+    });
   }
 
-  *#matching({ tenant, matchers, from, through }: Select): Generator<Stored> {
+  *#matching({ tenant, matchers, from, through }: Select): Generator<IndexEntry> {
     const compiled = matchers.filter(({ name }) => name !== METRIC_NAME).map(compileMatcher);
     const [fromMs, throughMs] = [msOf(from), msOf(through)];
     const tested = new Map<Labels, boolean>();
@@ -105,10 +122,17 @@ export class UploadedChunks implements ChunkSink {
       for (const chunk of chunks) {
         const { tenant: owner, ref, labels } = chunk;
         if (owner !== tenant || ref.fromMs > throughMs || ref.throughMs < fromMs) continue;
-        let isWanted = tested.get(labels);
-        if (isWanted === undefined) tested.set(labels, (isWanted = matchesAll(compiled, labels)));
-        if (isWanted) yield chunk;
+        if (getOrInsert(tested, labels, () => matchesAll(compiled, labels))) yield chunk;
       }
     }
+  }
+}
+
+function* indexEntries(series: Iterable<SeriesRefs>): Generator<IndexEntry> {
+  for (const { labels, fingerprint, chunks } of series) {
+    const tenant = storedTenant(labelValue(labels, TENANT_LABEL));
+    if (tenant === undefined) continue;
+    const own = withoutTenant(labels);
+    for (const ref of chunks) yield { tenant, fingerprint, labels: own, ref };
   }
 }

@@ -9,24 +9,22 @@ import type { Schema } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { LogSource, Select, Span } from "../../ports/log-source.ts";
 import type { Bucket } from "../bucket.ts";
-import { type UnreadPeriod, UnreadSource } from "../index/unread-periods.ts";
-import { JoinedSource } from "../joined-source.ts";
+import { type UnreadPeriod, unreadSource } from "../index/unread-periods.ts";
+import { joinSources } from "../joined-source.ts";
 import type { ChunkSink, IndexEntry, StoredChunk } from "../sink.ts";
 
 export class Buckets implements ChunkSink {
   /** At least one; that of the oldest period first. */
   readonly all: readonly Bucket[];
   readonly source: LogSource;
+  readonly schema: Schema | undefined;
 
   constructor(all: readonly Bucket[], unread: readonly UnreadPeriod[] = []) {
     this.all = all;
+    this.schema = all[0]?.schema;
     const sources = all.map(({ source }) => source);
-    if (unread.length > 0) sources.push(new UnreadSource(unread));
-    this.source = sources.length === 1 ? sources[0]! : new JoinedSource(sources);
-  }
-
-  get schema(): Schema | undefined {
-    return this.all[0]!.schema;
+    if (unread.length > 0) sources.push(unreadSource(unread));
+    this.source = joinSources(sources);
   }
 
   /** The first that has a chunk of this time. */

@@ -1,52 +1,25 @@
 /** The part of an object store below a prefix, as a store of its own: its keys are without the prefix. */
 import { assert } from "../../model/errors.ts";
-import type {
-  CallOptions,
-  Folders,
-  GetOptions,
-  ListOptions,
-  ObjectInfo,
-  ObjectStore,
-  PutOptions,
-} from "../../ports/object-store.ts";
+import type { ObjectInfo, ObjectStore } from "../../ports/object-store.ts";
 
-export class PrefixedStore implements ObjectStore {
-  readonly #store: ObjectStore;
-  readonly #prefix: string;
+/** `prefix` is "" or ends in "/". */
+export function prefixedStore(store: ObjectStore, prefix: string): ObjectStore {
+  if (prefix === "") return store;
+  assert(prefix.endsWith("/") && !prefix.startsWith("/"), `prefix ${prefix} is no folder`);
+  const strip = (info: ObjectInfo) => ({ ...info, key: info.key.slice(prefix.length) });
+  return {
+    get: (key, options) => store.get(prefix + key, options),
+    put: (key, bytes, options) => store.put(prefix + key, bytes, options),
+    delete: (key, options) => store.delete(prefix + key, options),
 
-  /** `prefix` ends in "/". */
-  constructor(store: ObjectStore, prefix: string) {
-    assert(prefix.endsWith("/") && !prefix.startsWith("/"), `prefix ${prefix} is no folder`);
-    this.#store = store;
-    this.#prefix = prefix;
-  }
+    async *list(start, { startAfter, ...rest } = {}) {
+      const options = startAfter ? { ...rest, startAfter: prefix + startAfter } : rest;
+      for await (const info of store.list(prefix + start, options)) yield strip(info);
+    },
 
-  get(key: string, options?: GetOptions): Promise<Uint8Array | undefined> {
-    return this.#store.get(this.#prefix + key, options);
-  }
-
-  put(key: string, bytes: Uint8Array, options?: PutOptions): Promise<boolean> {
-    return this.#store.put(this.#prefix + key, bytes, options);
-  }
-
-  async *list(prefix: string, options: ListOptions = {}): AsyncGenerator<ObjectInfo> {
-    const { startAfter, ...rest } = options;
-    const after = startAfter ? { startAfter: this.#prefix + startAfter } : {};
-    for await (const info of this.#store.list(this.#prefix + prefix, { ...rest, ...after })) {
-      yield this.#without(info);
-    }
-  }
-
-  async folders(prefix: string, options?: CallOptions): Promise<Folders> {
-    const { folders, objects } = await this.#store.folders(this.#prefix + prefix, options);
-    return { folders, objects: objects.map((info) => this.#without(info)) };
-  }
-
-  delete(key: string, options?: CallOptions): Promise<void> {
-    return this.#store.delete(this.#prefix + key, options);
-  }
-
-  #without(info: ObjectInfo): ObjectInfo {
-    return { ...info, key: info.key.slice(this.#prefix.length) };
-  }
+    async folders(folder, options) {
+      const { folders, objects } = await store.folders(prefix + folder, options);
+      return { folders, objects: objects.map(strip) };
+    },
+  };
 }
