@@ -13,13 +13,19 @@ import type { Tenant } from "../model/tenant.ts";
 import { nsOf } from "../model/time.ts";
 import type { Cache } from "../ports/cache.ts";
 import type { QueryService, SelectorRequest, Warn } from "../ports/query-service.ts";
+import { allowedRange } from "../query/limits/admission.ts";
 import { volumeAnswer } from "../query/metadata/volume.ts";
-import { windowOf } from "../query/prepare-query.ts";
 import { scopeOf } from "../query/scope.ts";
 import { Generation } from "./generation.ts";
 import { mergedAnswer } from "./merge.ts";
-import type { RequestContext } from "./querier-api.ts";
-import { API, type Params, type QuerierApi, queryString, seconds } from "./querier-api.ts";
+import {
+  API,
+  type Params,
+  type QuerierApi,
+  queryString,
+  type RequestContext,
+  seconds,
+} from "./querier-api.ts";
 import { type JsonAnswer, readAnswer } from "./read-answer.ts";
 import type { CacheOptions, TimeRange } from "./results-cache.ts";
 import { splitRange } from "./time-splits.ts";
@@ -102,7 +108,7 @@ export function metadataService(
   /** Requests each cacheable split by itself, and the rest of the range at once. */
   async function list<T>(endpoint: Endpoint, range: Range, context: RequestContext): Promise<T[]> {
     const scope = tenantScope(context.tenants);
-    const window = windowOf(scope, range, clock.now());
+    const window = allowedRange(range, scope.limits, clock.now());
     if (window === undefined) return [];
     const { start, end } = window;
     const size = nsOf(scope.limits.splitMetadataQueriesByIntervalMs);

@@ -14,19 +14,16 @@ import type {
   QueryRequest,
   QueryService,
 } from "../ports/query-service.ts";
+import { kindOf } from "../query/limits/admission.ts";
 import { checkWhole, readingsOf } from "../query/limits/estimate.ts";
-import { kindOf } from "../query/limits/frontend-limits.ts";
 import { makePlan } from "../query/plan/plan.ts";
 import { type Asked, askedOf, nothingOf } from "../query/prepare-query.ts";
 import { scopeOf } from "../query/scope.ts";
 import { mergedAnswer, mergeLines } from "./merge.ts";
-import type { MetadataOptions } from "./metadata.ts";
-import { metadataService } from "./metadata.ts";
-import type { RequestContext } from "./querier-api.ts";
-import { API, queryParams } from "./querier-api.ts";
+import { type MetadataOptions, metadataService } from "./metadata.ts";
+import { API, queryParams, type RequestContext } from "./querier-api.ts";
 import { readAnswer } from "./read-answer.ts";
-import type { FrontendQuery } from "./sharding.ts";
-import { runSharded } from "./sharding.ts";
+import { type FrontendQuery, runSharded } from "./sharding.ts";
 import { runSplits } from "./time-splits.ts";
 
 export interface FrontendOptions extends MetadataOptions {

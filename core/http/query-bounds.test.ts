@@ -10,7 +10,7 @@ import { Served, START } from "../../fixtures/http/served.ts";
 import { portableSearch } from "../bytes/search.ts";
 import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import type { Limits } from "../model/limits.ts";
-import { hashOf } from "../query/limits/frontend-limits.ts";
+import { hashOf } from "../query/limits/admission.ts";
 import { Querier } from "../query/service.ts";
 import { SimClock, settle } from "../sim/clock.ts";
 import { makeApp } from "./app.ts";

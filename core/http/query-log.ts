@@ -11,7 +11,7 @@ import type { Clock } from "../ports/clock.ts";
 import type { Journal } from "../ports/journal.ts";
 import type { Meter } from "../ports/meter.ts";
 import type { QueryAnswer, QueryKind, QueryRequest, QueryService } from "../ports/query-service.ts";
-import { hashOf } from "../query/limits/frontend-limits.ts";
+import { hashOf } from "../query/limits/admission.ts";
 import { entriesOf } from "./encode-json.ts";
 import { answerOf, causeOf } from "./errors.ts";
 

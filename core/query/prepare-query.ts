@@ -6,12 +6,7 @@ import type { Limits } from "../model/limits.ts";
 import type { QueryResult } from "../model/result.ts";
 import { NS_PER_MS } from "../model/time.ts";
 import type { QueryRequest } from "../ports/query-service.ts";
-import {
-  boundQuery,
-  checkEnabled,
-  checkQuery,
-  type QueryBounds,
-} from "./limits/frontend-limits.ts";
+import { allowedRange, checkQuery } from "./limits/admission.ts";
 import type { QueryParams } from "./plan/params.ts";
 import type { Scope } from "./scope.ts";
 
@@ -40,20 +35,9 @@ export function askedOf(
   const expr = parseQuery(request.query, { approxTopk });
   const params = paramsOf(request, limits);
   checkQuery(expr, params, { ...limits, maxEntriesLimitPerQuery: entriesMax });
-  const window = windowOf(scope, params, now);
+  const window = allowedRange(params, scope.limits, now);
   const outside = window === undefined;
   return { expr, params: { ...params, ...(window ?? NOTHING) }, scope, outside };
-}
-
-/** What of the time asked for may be looked at; undefined when nothing of it. */
-export function windowOf(
-  { limits }: Scope,
-  bounds: QueryBounds,
-  now: bigint,
-): QueryBounds | undefined {
-  const bound = boundQuery(bounds, limits, now);
-  checkEnabled(limits);
-  return bound;
 }
 
 /** What a query gives that may not look at anything. */

@@ -31,18 +31,25 @@ import { answerOf, collectPage } from "./answer.ts";
 import { parseCursor, printCursor } from "./cursor.ts";
 import { runPlan } from "./execute.ts";
 import { explainQuery } from "./explain.ts";
+import {
+  allowedRange,
+  checkEnabled,
+  checkMatchers,
+  checkQuery,
+  checkText,
+  kindOf,
+  planWithin,
+} from "./limits/admission.ts";
 import { checkBytesRead, readingsOf } from "./limits/estimate.ts";
-import { checkEnabled, checkQuery, kindOf } from "./limits/frontend-limits.ts";
-import { checkMatchers, checkText, planWithin } from "./limits/querier-limits.ts";
 import { TimeLimit } from "./limits/time-limit.ts";
-import { type MetadataQueries, metadataQueries } from "./metadata/index-answers.ts";
+import { type MetadataQueries, metadataQueries } from "./metadata/queries.ts";
 import { lineContext } from "./operators/context-of-line.ts";
 import { checkAround } from "./operators/context-of-matches.ts";
 import { checkCursor, LogQuery } from "./operators/log-query.ts";
 import { linesMemory } from "./operators/ordered-rows.ts";
 import type { QueryParams } from "./plan/params.ts";
 import { logPlan } from "./plan/plan.ts";
-import { type Asked, askedOf, nothingOf, windowOf } from "./prepare-query.ts";
+import { type Asked, askedOf, nothingOf } from "./prepare-query.ts";
 import type { QueryContext } from "./runtime/context.ts";
 import { type Scope, type ScopeParts, scopeOf } from "./scope.ts";
 import { type Follow, tail } from "./tail.ts";
@@ -153,7 +160,9 @@ export class Querier implements QueryService {
     const scope = scopeOf([tenant], this.#parts);
     checkMatchers(expr, scope.limits);
     const history = async (from: bigint, end: bigint): Promise<QueryResult> => {
-      const { start } = windowOf(scope, { start: from, end }, clock.now()) ?? { start: end };
+      const { start } = allowedRange({ start: from, end }, scope.limits, clock.now()) ?? {
+        start: end,
+      };
       const params: QueryParams = {
         start,
         end,

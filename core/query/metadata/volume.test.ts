@@ -30,8 +30,8 @@ const volumes = fc.array(volume, { maxLength: 40 });
 const names = fc.uniqueArray(name, { maxLength: 3 });
 const limit = fc.integer({ min: 1, max: 12 });
 
-test("by set: the sums of what is left of each set when only the labels asked for are kept", () => {
-  fc.assert(
+test("by set: the sums of what is left of each set when only the labels asked for are kept", async () => {
+  await fc.assert(
     fc.asyncProperty(volumes, names, limit, async (all, targetLabels, limit) => {
       const sums = new Map<string, number>();
       for (const { stream, bytes } of all.filter(({ stream }) => hasAll(stream, targetLabels))) {
@@ -47,8 +47,8 @@ test("by set: the sums of what is left of each set when only the labels asked fo
   );
 });
 
-test("by label: the sums of all streams that have a name", () => {
-  fc.assert(
+test("by label: the sums of all streams that have a name", async () => {
+  await fc.assert(
     fc.asyncProperty(volumes, names, limit, async (all, targetLabels, limit) => {
       const sums = new Map<string, number>();
       for (const { stream, bytes } of all.filter(({ stream }) => hasAll(stream, targetLabels))) {

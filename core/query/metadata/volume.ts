@@ -92,15 +92,6 @@ export async function volumeAnswer(
   return { kind: "matrix", series: [...series.values()] };
 }
 
-function rank(volumes: readonly StreamVolume[], request: VolumeRequest, limits: Limits): Sum[] {
-  const found =
-    request.aggregateBy === "labels"
-      ? byLabel(volumes, request)
-      : bySet(volumes, request, limits.volumeMaxSeries);
-  checkCount(found, limits.volumeMaxSeries);
-  return largest(found, request.limit);
-}
-
 /** 0 is no limit. */
 function checkCount(found: readonly Sum[], seriesMax: number): void {
   if (seriesMax <= 0 || found.length <= seriesMax) return;
@@ -111,8 +102,12 @@ function checkCount(found: readonly Sum[], seriesMax: number): void {
   );
 }
 
-/** The first of all sums in their order: what cannot be among them any more is not sorted. */
-function largest(found: readonly Sum[], count: number): Sum[] {
+/** The largest sums, in order. Those that can no longer be among them are not sorted. */
+function rank(volumes: readonly StreamVolume[], request: VolumeRequest, limits: Limits): Sum[] {
+  const { aggregateBy, limit: count } = request;
+  const group = aggregateBy === "labels" ? byLabel : bySet;
+  const found = group(volumes, request, limits.volumeMaxSeries);
+  checkCount(found, limits.volumeMaxSeries);
   const first: Sum[] = [];
   let last: Sum | undefined;
   for (const sum of found) {

@@ -113,10 +113,9 @@ export class IndexFiles {
     }
   }
 
-  /** What the entries of a file of the older index look like; undefined when it is gone or of another kind. */
+  /** The schema of a boltdb-shipper file's entries; undefined when it is gone or a tsdb file. */
   async boltSchemaOf(key: string): Promise<SchemaVersion | undefined> {
-    if (!isBoltKey(key)) return undefined;
-    return (await fetchStoredIndex({ key }, this.#options))?.schema;
+    return isBoltKey(key) ? (await fetchStoredIndex({ key }, this.#options))?.schema : undefined;
   }
 
   /** Writes an index file and makes it known. `packed` is what the bucket gets of it, when that is not the same compressed. */

@@ -25,8 +25,8 @@ export interface UploadedParts {
 
 interface Upload {
   readonly chunks: readonly IndexEntry[];
-  /** Undefined while it is on its way. */
-  doneMs: number | undefined;
+  /** Infinite while it is in progress. */
+  doneMs: number;
 }
 
 /** Loki's queriers and index gateways may need so long: an index cache of 5 minutes, and three tries of as much. */
@@ -53,11 +53,11 @@ export class UploadedChunks implements ChunkSink {
   }
 
   async uploadIndex(): Promise<void> {
-    const upload: Upload = { chunks: this.#waiting, doneMs: undefined };
+    const upload: Upload = { chunks: this.#waiting, doneMs: Infinity };
     this.#waiting = [];
     const { clock } = this.#parts;
     const seen = clock.nowMs() - SEEN_MS;
-    this.#uploads = this.#uploads.filter(({ doneMs = seen }) => doneMs >= seen);
+    this.#uploads = this.#uploads.filter(({ doneMs }) => doneMs >= seen);
     if (upload.chunks.length > 0) this.#uploads.push(upload);
     try {
       await this.#sink.uploadIndex();
@@ -116,7 +116,7 @@ export class UploadedChunks implements ChunkSink {
     const [fromMs, throughMs] = [msOf(from), msOf(through)];
     const tested = new Map<Labels, boolean>();
     const seenMs = this.#parts.clock.nowMs() - SEEN_MS;
-    for (const { chunks, doneMs = seenMs } of this.#uploads) {
+    for (const { chunks, doneMs } of this.#uploads) {
       // The compactor may have replaced these chunks; naming them would bring deleted lines back.
       if (doneMs < seenMs) continue;
       for (const chunk of chunks) {

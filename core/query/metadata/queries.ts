@@ -9,8 +9,8 @@ import type { Clock } from "../../ports/clock.ts";
 import type { QueryService, SeriesRequest } from "../../ports/query-service.ts";
 import { resolveShards } from "../../store/index/shard.ts";
 import { answerOf } from "../answer.ts";
+import { allowedRange } from "../limits/admission.ts";
 import { totalVolume } from "../limits/estimate.ts";
-import { windowOf } from "../prepare-query.ts";
 import { type ScopeParts, scopeOf } from "../scope.ts";
 import { byDay, type VolumeRange, volumeAnswer } from "./volume.ts";
 
@@ -27,7 +27,7 @@ export function metadataQueries(parts: ScopeParts & { readonly clock: Clock }): 
   /** Undefined when the whole range is beyond the tenants' lookback. */
   function prepare(tenants: readonly Tenant[], request: MetadataRequest, signal: AbortSignal) {
     const scope = scopeOf(tenants, parts, resolveShards(request.shards, schema, request.start));
-    const window = windowOf(scope, request, clock.now());
+    const window = allowedRange(request, scope.limits, clock.now());
     if (window === undefined) return undefined;
     const { source, tenant, limits } = scope;
     const stats = newScanStats();
