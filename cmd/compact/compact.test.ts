@@ -1,7 +1,7 @@
 /** `lokits compact` from outside: what it says, what it changes, its exit codes. */
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
-import { readdir, writeFile } from "node:fs/promises";
+import { readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { inFolder, lokits } from "../testing/process.ts";
@@ -100,5 +100,22 @@ test("compact wants a bucket, and leaves it to another compactor that is at work
     const { code, stderr } = await lokits(["compact", "--store", store], { cwd });
     assert.equal(code, 3);
     assert.match(stderr, /another compactor, someone, is at work until/);
+  });
+});
+
+test("a failure to update index segments is reported and exits with 1", async () => {
+  await inFolder(async (cwd) => {
+    const store = `file://${cwd}/bucket`;
+    await writeFile(join(cwd, "lines.txt"), "one line\n");
+    await lokits(["ingest", "lines.txt", "--store", store, "--label", "app=a"], { cwd });
+    // A file in place of the folder makes every write of a segment fail.
+    const folder = join(cwd, "bucket/lokits/segments/fake");
+    await rm(folder, { recursive: true });
+    await writeFile(folder, "");
+    const { code, stdout } = await lokits(["compact", "--store", store, "--output", "jsonl"], {
+      cwd,
+    });
+    assert.equal(code, 1);
+    assert.equal(JSON.parse(stdout).failures.length, 1);
   });
 });

@@ -12,8 +12,11 @@ export interface ReportOptions {
   readonly sizeBytes: number;
 }
 
-export function tableFailures({ compaction, retention, joined }: PassReport) {
-  return [compaction, retention, joined].flatMap((step) => step?.failures ?? []);
+/** A table that cannot be compacted cannot be indexed either, and is listed once. */
+export function tableFailures({ compaction, retention, joined, segments }: PassReport) {
+  const earlier = [compaction, retention, joined].flatMap((step) => step?.failures ?? []);
+  const tables = new Set(earlier.map(({ table }) => table));
+  return [...earlier, ...segments.failures.filter(({ table }) => !tables.has(table))];
 }
 
 /** The pass changed nothing, and nothing needs the operator's attention. */
