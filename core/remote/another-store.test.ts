@@ -2,10 +2,13 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
-import { makeShelfStore } from "../../fixtures/shelf/store.ts";
+import { makeShelfStore, ShelfWire } from "../../fixtures/shelf/store.ts";
 import { objectStoreContract } from "../ports/object-store.contract.ts";
 import { SimClock } from "../sim/clock.ts";
 import { Random } from "../sim/random.ts";
+
+import { RemoteFailure } from "./failure.ts";
+import { openRemote } from "./open.ts";
 
 const SETTINGS = {
   buckets: ["one", "two"],
@@ -25,6 +28,15 @@ test("an object above 8 MiB goes in parts there too", async () => {
     await store.get("big", { range: { offset: 8 << 20, size: 9 } }),
     bytes.slice(8 << 20, (8 << 20) + 9),
   );
+});
+
+test("a service without multipart uploads gets a large object in one request", async () => {
+  const wire = new ShelfWire();
+  wire.beginParts = () => Promise.reject(new RemoteFailure("NotImplemented", 501));
+  const store = openRemote(wire, SETTINGS, { clock: new SimClock(), random: new Random(1) });
+  const bytes = new Uint8Array(9 << 20).fill(7);
+  assert.equal(await store.put("big", bytes), true);
+  assert.equal((await store.get("big"))?.length, bytes.length);
 });
 
 test("what is general in core/remote knows nothing of S3's settings", () => {

@@ -146,7 +146,12 @@ export class Writer {
     };
     if (bytes.length > PART_SIZE) {
       const how = { ifAbsent: ifAbsent === "refused", metadata: { [WRITE_ID]: id } };
-      return await putParts({ wire, caller, integrity, isOurs, ask }, place, bytes, how, signal);
+      try {
+        return await putParts({ wire, caller, integrity, isOurs, ask }, place, bytes, how, signal);
+      } catch (error) {
+        // Not every S3-compatible service has multipart uploads, and a single request takes up to 5 GB.
+        if (!(error instanceof RemoteFailure) || error.status !== 501) throw error;
+      }
     }
     return await this.#sendWhole(write, ask, isOurs);
   }
