@@ -72,11 +72,12 @@ function usualRows(
   tail: RowTail,
 ): number {
   const { lanes, starts, ends } = columns;
-  const size = view.byteLength;
+  // With an offset that the JIT has seen as a double, it never optimizes reads of a DataView.
+  const size = view.byteLength | 0;
   const hasTail = tail !== "none";
   const isSized = tail === "sized-pairs";
   let row = from;
-  for (let at = cursor.at; at + HEAD_SIZE <= size && row < starts.length; ) {
+  for (let at = cursor.at | 0; at + HEAD_SIZE <= size && row < starts.length; ) {
     const first = view.getInt32(at, true);
     const second = view.getInt32(at + 4, true);
     const third = view.getInt32(at + 8, true);
@@ -145,7 +146,9 @@ class Pairs {
     // The size is of use to those who skip. Loki does not look at it either.
     if (tail === "sized-pairs") cursor.uvarint();
     const count = cursor.uvarint();
-    if (count > 0) this.#readPairs(cursor, count);
+    // A pair takes two bytes at least.
+    if (2 * count > cursor.left) throw new Corrupt(`${count} pairs in ${cursor.left} bytes`);
+    if (count > 0) this.#readPairs(cursor, count | 0);
     if (this.#firsts !== undefined) this.#firsts[row + 1] = this.#count;
   }
 
@@ -164,8 +167,6 @@ class Pairs {
   }
 
   #readPairs(cursor: ByteCursor, count: number): void {
-    // A pair takes two bytes at least.
-    if (2 * count > cursor.left) throw new Corrupt(`${count} pairs in ${cursor.left} bytes`);
     this.#firsts ??= new Uint32Array(this.#rowsMax + 1);
     const size = 2 * (this.#count + count);
     if (size > this.#pairs.length) {
@@ -175,10 +176,16 @@ class Pairs {
     }
     const { bytes, end } = cursor;
     const pairs = this.#pairs;
+    let offset = cursor.at | 0;
     for (let at = 2 * this.#count; at < size; at++) {
-      const isShort = cursor.at < end && bytes[cursor.at]! < 0x80;
-      pairs[at] = isShort ? bytes[cursor.at++]! : readIndex(cursor);
+      if (offset < end && bytes[offset]! < 0x80) pairs[at] = bytes[offset++]!;
+      else {
+        cursor.at = offset;
+        pairs[at] = readIndex(cursor);
+        offset = cursor.at | 0;
+      }
     }
+    cursor.at = offset;
     this.#count += count;
   }
 }

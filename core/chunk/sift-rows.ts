@@ -5,7 +5,6 @@
 import { copyBytes, viewOf } from "../bytes/copy.ts";
 import { Corrupt } from "../model/errors.ts";
 import type { RowTail } from "./rows.ts";
-import { EMPTY_TAIL, HEAD_SIZE, isUsual, lineSize, lineStart } from "./usual-row.ts";
 
 /** The bytes of a block, and the most rows that they hold. */
 export interface RowBytes {
@@ -23,28 +22,28 @@ export interface Sieve {
 
 /** Some may have it in their time or across their end. Undefined when they are too many, or damaged: who splits them says how. */
 export function siftRows(text: Uint8Array, { find, rowsMax, tail }: Sieve): RowBytes | undefined {
-  const view = viewOf(text);
   const bounds: number[] = [];
   for (let hit = find(0), end = 0; hit >= 0; hit = find(end)) {
-    end = passRows(view, end, hit, tail);
+    let start = end;
+    while (end <= hit) end = rowEnd(text, (start = end), tail);
     if (end > text.length || bounds.length >= 2 * rowsMax) return undefined;
-    bounds.push(rowStart, end);
+    bounds.push(start, end);
   }
-  return copyRanges(view, bounds);
+  return copyRanges(viewOf(text), bounds);
 }
 
 /** The rows at these stored positions, ascending. The others are skipped without being parsed. */
 export function takeRows(text: Uint8Array, positions: readonly number[], tail: RowTail): RowBytes {
-  const view = viewOf(text);
   const bounds: number[] = [];
   let row = 0;
   let end = 0;
   for (const position of positions) {
-    for (; row <= position && end < text.length; row++) end = passRows(view, end, end, tail);
+    let start = end;
+    for (; row <= position && end < text.length; row++) end = rowEnd(text, (start = end), tail);
     if (row <= position || end > text.length) throw new Corrupt(`block has no row ${position}`);
-    bounds.push(rowStart, end);
+    bounds.push(start, end);
   }
-  return copyRanges(view, bounds);
+  return copyRanges(viewOf(text), bounds);
 }
 
 function copyRanges(view: DataView, bounds: readonly number[]): RowBytes {
@@ -60,60 +59,29 @@ function copyRanges(view: DataView, bounds: readonly number[]): RowBytes {
   return { text: kept, rows: bounds.length / 2 };
 }
 
-/** Scratch: where the row begins that was passed last, and the number that was read last. */
-let rowStart = 0;
-let number = 0;
-
-/** Beyond the end of every text. */
-const CUT = 0x7fffffff;
-
-/** From the start of a row to the end of that in which `hit` lies. */
-function passRows(view: DataView, from: number, hit: number, tail: RowTail): number {
-  const size = view.byteLength;
-  const hasTail = tail !== "none";
-  const isSized = tail === "sized-pairs";
-  let at = from;
-  let start = from;
-  while (at <= hit) {
-    start = at;
-    at = passLine(view, at, size);
-    if (isSized && at <= size - 2 && view.getUint16(at) === EMPTY_TAIL) at += 2;
-    else if (hasTail) at = passPairs(view, isSized ? passNumber(view, at) : at);
-  }
-  rowStart = start;
-  return at;
+/** Where the row that starts at `start` ends. Past the end of the text if the row is truncated. */
+function rowEnd(text: Uint8Array, start: number, tail: RowTail): number {
+  const size = skipVarints(text, start, 1);
+  const lineEnd = skipVarints(text, size, 1) + readCount(text, size);
+  if (tail === "none") return lineEnd;
+  const count = skipVarints(text, lineEnd, tail === "sized-pairs" ? 1 : 0);
+  return skipVarints(text, count, 1 + 2 * readCount(text, count));
 }
 
-function passLine(view: DataView, at: number, size: number): number {
-  if (at + HEAD_SIZE <= size) {
-    const third = view.getInt32(at + 8, true);
-    if (isUsual(view.getInt32(at, true), view.getInt32(at + 4, true), third))
-      return lineStart(at, third) + lineSize(third);
-  }
-  const start = passNumber(view, passNumber(view, at));
-  return Math.min(CUT, start + number) | 0;
+/** Each varint ends with its only byte below 0x80. */
+function skipVarints(text: Uint8Array, start: number, count: number): number {
+  let at = start;
+  for (; count > 0 && at < text.length; at++) count += (text[at]! >> 7) - 1;
+  return at + count;
 }
 
-function passPairs(view: DataView, from: number): number {
-  let at = passNumber(view, from);
-  const size = view.byteLength;
-  if (2 * number > size - at) return CUT;
-  // Each varint ends with its only byte below 0x80.
-  for (let left = (2 * number) | 0; left > 0; at++) {
-    if (at === size) return CUT;
-    left -= 1 - (view.getUint8(at) >> 7);
+/** A varint, in 32-bit arithmetic. One that no block can hold reads as the size of the text. */
+function readCount(text: Uint8Array, start: number): number {
+  for (let at = start, shift = 0, value = 0; at < text.length; at++, shift += 7) {
+    const bits = text[at]! & 0x7f;
+    if (bits !== 0 && shift >= Math.clz32(bits)) break;
+    value |= bits << shift;
+    if (text[at]! < 0x80) return value;
   }
-  return at;
-}
-
-/** A varint has ten bytes at most. */
-function passNumber(view: DataView, from: number): number {
-  const end = Math.min(view.byteLength, from + 10);
-  number = 0;
-  for (let at = from, scale = 1; at < end; scale *= 128) {
-    const byte = view.getUint8(at++);
-    number += (byte & 0x7f) * scale;
-    if (byte < 0x80) return at;
-  }
-  return CUT;
+  return text.length;
 }

@@ -10,7 +10,7 @@ const EXPONENT_FORM_FROM = 6;
 export function formatFloat(value: number): string {
   // Fast path: between these bounds JavaScript writes the same digits without an exponent.
   const size = Math.abs(value);
-  if (size >= 1e-6 && size < 1e21) return String(value);
+  if (size >= 1e-6 && size < 1e21) return (value | 0) === value ? `${value | 0}` : `${value}`;
   const special = specialText(value);
   if (special !== undefined) return special;
   const { sign, digits, exponent } = shortestDigits(value);

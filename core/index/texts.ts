@@ -35,7 +35,8 @@ export class TextRegion {
   text(from: number, to: number): string {
     this.#whole ??= this.#decode();
     if (this.#whole === "") return DECODER.decode(this.#bytes.subarray(from, to));
-    return this.#whole.slice(from - this.#start, to - this.#start);
+    // Offsets that the JIT has seen as doubles would keep it from optimizing the call.
+    return this.#whole.slice((from - this.#start) | 0, (to - this.#start) | 0);
   }
 
   /**
