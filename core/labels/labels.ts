@@ -27,7 +27,7 @@ export function printLabels(labels: Labels): string {
 /** Equal for equal sets and for no others, and quicker made than their text. */
 export function labelsKey(labels: Labels): string {
   let key = "";
-  for (const [name, value] of labels) key += `${name}=${value.length}:${value}`;
+  for (const label of labels) key += `${label[0]}=${label[1].length}:${label[1]}`;
   return key;
 }
 

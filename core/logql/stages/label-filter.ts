@@ -124,7 +124,7 @@ class QuantityTest implements LabelTest {
 
 type QuantityFilter = Extract<LabelFilter, { kind: "number" | "duration" | "bytes" }>;
 
-function threshold(filter: QuantityFilter): number {
+export function threshold(filter: QuantityFilter): number {
   if (filter.kind === "number") return filter.value;
   if (filter.kind === "bytes") return Number(filter.value);
   // The very sum that goDurationSeconds makes, so that equal durations are equal numbers.

@@ -10,14 +10,17 @@ import { METADATA, PARSED, STREAM } from "./added-labels.ts";
 export class LabelSet {
   /** Sorted by name; values may be empty. */
   readonly labels: Labels;
+  /** The sets of one pipeline are numbered from 0. */
+  readonly id: number;
   /** By label, where it came from: in the first row that had these labels, unless rows are told apart by it. */
   readonly #categories: Uint8Array;
   #key: string | undefined;
   #metadata: Labels | undefined;
   #parsed: Labels | undefined;
 
-  constructor(labels: Labels, categories: Uint8Array) {
+  constructor(labels: Labels, categories: Uint8Array, id = 0) {
     this.labels = labels;
+    this.id = id;
     this.#categories = categories;
   }
 
@@ -53,7 +56,8 @@ export class LabelSet {
     if (own === labels) return true;
     if (own.length !== labels.length) return false;
     for (let index = 0; index < own.length; index++) {
-      const [a, b] = [own[index]!, labels[index]!];
+      const a = own[index]!;
+      const b = labels[index]!;
       if (a !== b && (a[1] !== b[1] || a[0] !== b[0])) return false;
       if (categories !== undefined && this.#categories[index] !== categories[index]) return false;
     }
@@ -71,6 +75,7 @@ export class LabelSets {
   readonly #bytesMax: number;
   readonly #categorize: boolean;
   #bytes = 0;
+  #count = 0;
 
   constructor(options: { bytesMax: number; categorize: boolean }) {
     this.#bytesMax = options.bytesMax;
@@ -84,7 +89,7 @@ export class LabelSets {
     const known = bucket?.find((set) => set.equals(labels, apart));
     if (known !== undefined) return known;
     this.#hold(labels);
-    const set = new LabelSet(labels, categories);
+    const set = new LabelSet(labels, categories, this.#count++);
     if (bucket === undefined) this.#buckets.set(hash, [set]);
     else bucket.push(set);
     return set;
@@ -92,7 +97,7 @@ export class LabelSets {
 
   #hold(labels: Labels): void {
     this.#bytes += SET_BYTES;
-    for (const [, value] of labels) this.#bytes += LABEL_BYTES + 2 * value.length;
+    for (const label of labels) this.#bytes += LABEL_BYTES + 2 * label[1].length;
     if (this.#bytes > this.#bytesMax) {
       throw new LimitExceeded(
         "max_query_memory_bytes",

@@ -1,7 +1,6 @@
 /** Adds the samples of a column batch to range aggregations. */
 
 import { lowerBound } from "../../../bytes/lower-bound.ts";
-import type { LabelSet } from "../../../logql/stages/label-set.ts";
 import { msCeilOf, NS_PER_MS } from "../../../model/time.ts";
 import type { Codes, Timestamps } from "../../../ports/chunk-index.ts";
 import type { MetricConsumer } from "../../plan/physical.ts";
@@ -18,63 +17,54 @@ export interface SampleBatch extends BatchResult {
   readonly lengths: Codes | undefined;
 }
 
-/** Samples as parallel arrays. */
-interface SampleColumns {
-  count: number;
-  readonly series: Int32Array;
-  readonly offsets: Uint32Array;
-  readonly values: Float64Array;
-  readonly panes: Int32Array;
+/** A range aggregation, with its edges in milliseconds and its accumulators by `LabelSet.id`. */
+interface Target {
+  readonly leaf: LeafRun;
+  readonly edgesMs: Float64Array;
+  readonly accumulators: (Accumulator | undefined)[];
 }
 
-/** Sums are first taken in a table of series by pane, if that has at most so many cells per sample. */
-const CELLS_PER_SAMPLE = 2;
+/** Counts are first taken in a table of tuple by pane, if that has at most so many cells per row. */
+const CELLS_PER_ROW = 4;
 
 export class ColumnAggregator {
   /** Milliseconds that contain a window's edge. The index cannot place their rows. */
   readonly ambiguousMs: number[] = [];
-  readonly #leaves: readonly { readonly leaf: LeafRun; readonly edgesMs: Float64Array }[];
-  /** The consumer's range: (afterMs, lastMs]. */
-  readonly #afterMs: number;
-  readonly #lastMs: number;
-  #samples = allocate(0);
+  readonly #leaves: readonly Target[];
+  #panes = new Int32Array(0);
 
   constructor(consumer: MetricConsumer, leaves: readonly LeafRun[]) {
-    this.#afterMs = this.#edgeMs(consumer.from - 1n);
-    this.#lastMs = this.#edgeMs(consumer.through - 1n);
     this.#leaves = consumer.leaves.map((index) => {
       const leaf = leaves[index]!;
       const { edges, scale, baseTime } = leaf.panes;
       const unit = BigInt(scale.unit);
       const edgesMs = edges.map((edge) => this.#edgeMs(baseTime + BigInt(Math.floor(edge)) * unit));
-      return { leaf, edgesMs };
+      return { leaf, edgesMs, accumulators: [] };
     });
   }
 
   /** Returns the number of samples. */
   add(batch: SampleBatch): number {
-    const { baseMs } = batch.timestamps;
-    const numbers = new Map<LabelSet, number>();
-    const sets: LabelSet[] = [];
-    const seriesByTuple = new Int32Array(batch.outcomes.length).fill(-1);
-    batch.outcomes.forEach((outcome, tuple) => {
+    const { rows, outcomes } = batch;
+    if (this.#panes.length < rows.length) this.#panes = new Int32Array(2 * rows.length);
+    const isSample = new Uint8Array(outcomes.length);
+    let isCount = batch.lengths === undefined;
+    outcomes.forEach((outcome, tuple) => {
       if (typeof outcome !== "object") return;
-      let number = numbers.get(outcome.series);
-      if (number === undefined)
-        numbers.set(outcome.series, (number = sets.push(outcome.series) - 1));
-      seriesByTuple[tuple] = number;
+      isSample[tuple] = 1;
+      isCount &&= outcome.value === 1 && outcome.source === undefined;
     });
-    if (this.#samples.series.length < batch.rows.length)
-      this.#samples = allocate(Math.ceil(1.25 * batch.rows.length));
-    const samples = this.#samples;
-    gather(batch, seriesByTuple, samples, this.#afterMs - baseMs, this.#lastMs - baseMs);
-    if (samples.count === 0) return 0;
-    for (const { leaf, edgesMs } of this.#leaves) {
-      const { first, width } = assignPanes(samples, edgesMs, baseMs);
-      const isDense = leaf.addsUp && sets.length * width <= CELLS_PER_SAMPLE * samples.count;
-      addEach(isDense ? sumByPane(samples, sets.length, first, width) : samples, sets, leaf);
+    let samples = 0;
+    for (const target of this.#leaves) {
+      const { first, last, count } = assignPanes(batch, isSample, target.edgesMs, this.#panes);
+      if (count === 0) continue;
+      const width = last - first + 1;
+      samples = Math.max(samples, count);
+      if (isCount && target.leaf.addsUp && outcomes.length * width <= CELLS_PER_ROW * count)
+        addCounts(countByPane(batch, this.#panes, first, width), first, width, batch, target);
+      else addRows(batch, this.#panes, target);
     }
-    return samples.count;
+    return samples;
   }
 
   #edgeMs(time: bigint): number {
@@ -84,93 +74,76 @@ export class ColumnAggregator {
   }
 }
 
-function allocate(size: number): SampleColumns {
-  return {
-    count: 0,
-    series: new Int32Array(size),
-    offsets: new Uint32Array(size),
-    values: new Float64Array(size),
-    panes: new Int32Array(size),
-  };
-}
-
-function gather(
-  { rows, tuples, outcomes, excluded, timestamps, lengths }: SampleBatch,
-  seriesByTuple: Int32Array,
-  out: SampleColumns,
-  after: number,
-  last: number,
-): void {
-  const { series, offsets, values } = out;
-  const times = timestamps.offsets;
-  let count = 0;
-  for (let at = 0; at < rows.length; at++) {
-    const row = rows[at]!;
-    const tuple = tuples[at]!;
-    const offset = times[row]!;
-    if (seriesByTuple[tuple]! < 0 || excluded[at] !== 0 || offset <= after || offset > last)
-      continue;
-    const { value, source } = outcomes[tuple] as Sample;
-    series[count] = seriesByTuple[tuple]!;
-    offsets[count] = offset;
-    if (lengths !== undefined) values[count++] = lengths[row]!;
-    else values[count++] = source === undefined ? value : source.numbers![source.codes[row]!]!;
-  }
-  out.count = count;
-}
-
-/** Fills `panes`, and returns the range that they cover. */
+/** Fills `panes` by position, with 0 for a row that is no sample or is outside all edges. */
 function assignPanes(
-  { count, offsets, panes }: SampleColumns,
+  { rows, tuples, excluded, timestamps: { baseMs, offsets } }: SampleBatch,
+  isSample: Uint8Array,
   edges: Float64Array,
-  baseMs: number,
+  panes: Int32Array,
 ) {
-  let first = edges.length;
-  let last = 0;
-  let pane = 0;
-  let lower = Infinity;
-  let upper = -Infinity;
-  for (let at = 0; at < count; at++) {
-    const ms = baseMs + offsets[at]!;
-    if (ms <= lower || ms > upper) {
-      const isNext = at > 0 && ms > upper && pane + 1 < edges.length && ms <= edges[pane + 1]!;
-      pane = isNext ? pane + 1 : lowerBound(edges, ms, 0, edges.length);
-      lower = pane > 0 ? edges[pane - 1]! : -Infinity;
-      upper = pane < edges.length ? edges[pane]! : Infinity;
-      if (pane < first) first = pane;
-      if (pane > last) last = pane;
-    }
+  const used = { first: edges.length, last: 0, count: 0 };
+  let pane = 1;
+  for (let at = 0; at < rows.length; at++) {
+    panes[at] = 0;
+    if (isSample[tuples[at]!] === 0 || excluded[at] !== 0) continue;
+    const ms = baseMs + offsets[rows[at]!]!;
+    if (ms <= edges[0]! || ms > edges[edges.length - 1]!) continue;
+    if (ms > edges[pane]!) pane++;
+    if (ms <= edges[pane - 1]! || ms > edges[pane]!) pane = lowerBound(edges, ms, 0, edges.length);
+    if (pane < used.first) used.first = pane;
+    if (pane > used.last) used.last = pane;
+    used.count++;
     panes[at] = pane;
   }
-  return { first, width: last - first + 1 };
+  return used;
 }
 
-/** One sample for each series and pane that has any. */
-function sumByPane(samples: SampleColumns, seriesCount: number, first: number, width: number) {
-  const { count, series, panes, values } = samples;
-  const sums = allocate(seriesCount * width);
-  const { values: totals, offsets: isUsed } = sums;
-  for (let at = 0; at < count; at++) {
-    const cell = series[at]! * width + panes[at]! - first;
-    totals[cell]! += values[at]!;
-    isUsed[cell] = 1;
-  }
-  for (let cell = 0; cell < totals.length; cell++) {
-    if (isUsed[cell] === 0) continue;
-    sums.series[sums.count] = Math.floor(cell / width);
-    sums.panes[sums.count] = first + (cell % width);
-    totals[sums.count++] = totals[cell]!;
-  }
-  return sums;
+function countByPane(
+  { tuples, outcomes }: BatchResult,
+  panes: Int32Array,
+  first: number,
+  width: number,
+) {
+  const counts = new Int32Array(outcomes.length * width);
+  for (let at = 0; at < tuples.length; at++)
+    if (panes[at] !== 0) counts[tuples[at]! * width + panes[at]! - first]!++;
+  return counts;
 }
 
-function addEach(samples: SampleColumns, sets: readonly LabelSet[], leaf: LeafRun): void {
-  const { count, series, panes, values } = samples;
-  const { live } = leaf.panes;
-  const accumulators = new Array<Accumulator | undefined>(sets.length).fill(undefined);
-  for (let at = 0; at < count; at++) {
-    if (live[panes[at]!] !== 1) continue;
-    const accumulator = (accumulators[series[at]!] ??= leaf.accumulator(sets[series[at]!]!));
-    accumulator.add(panes[at]!, values[at]!, NO_ORIGIN);
+function addCounts(
+  counts: Int32Array,
+  first: number,
+  width: number,
+  { outcomes }: BatchResult,
+  target: Target,
+) {
+  for (let tuple = 0, cell = 0; tuple < outcomes.length; tuple++) {
+    for (let pane = first; pane < first + width; pane++, cell++)
+      if (counts[cell] !== 0) addSample(target, outcomes[tuple] as Sample, pane, counts[cell]!);
   }
+}
+
+function addRows(
+  { rows, tuples, outcomes, lengths }: SampleBatch,
+  panes: Int32Array,
+  target: Target,
+) {
+  for (let at = 0; at < rows.length; at++) {
+    if (panes[at] === 0) continue;
+    const sample = outcomes[tuples[at]!] as Sample;
+    const { source } = sample;
+    const value = source ? source.numbers![source.codes[rows[at]!]!]! : sample.value;
+    addSample(target, sample, panes[at]!, lengths ? lengths[rows[at]!]! : value);
+  }
+}
+
+function addSample(
+  { leaf, accumulators }: Target,
+  { series }: Sample,
+  pane: number,
+  value: number,
+) {
+  if (leaf.panes.live[pane] !== 1) return;
+  while (accumulators.length <= series.id) accumulators.push(undefined);
+  (accumulators[series.id] ??= leaf.accumulator(series)).add(pane, value, NO_ORIGIN);
 }

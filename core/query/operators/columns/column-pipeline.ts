@@ -4,6 +4,7 @@
  * index cannot serve is left to the text scan.
  */
 
+import { viewOf } from "../../../bytes/copy.ts";
 import { lowerBound } from "../../../bytes/lower-bound.ts";
 import { Pacer } from "../../../concurrency/pacer.ts";
 import { labelsKey } from "../../../labels/labels.ts";
@@ -20,12 +21,19 @@ import type { Unwrap } from "../../../logql/syntax/ast.ts";
 import type { StreamId } from "../../../model/block.ts";
 import { LimitExceeded } from "../../../model/errors.ts";
 import { ABSENT, type Column, FIRST_VALUE, type RowGroup } from "../../../ports/chunk-index.ts";
+import { Interner } from "../../../segment/interner.ts";
 import { hasName, type LabelUsage } from "../../plan/label-usage.ts";
 import { type Consumer, needsText, stageReason } from "../../plan/physical.ts";
 import type { ScanContext } from "../../runtime/context.ts";
 import { compileForColumns } from "../pipeline.ts";
 import { type ColumnParser, columnParser, type FieldReader, type ShapePlan } from "./parsers.ts";
-import { type Dimension, makeDimension, refineTuples, representatives } from "./tuples.ts";
+import {
+  type Dimension,
+  makeDimension,
+  refineTuples,
+  representatives,
+  usedCodes,
+} from "./tuples.ts";
 import { type ClassifiedColumn, classifyColumn } from "./value-classes.ts";
 
 /** Selected rows of a row group. Those of `streams[i]` are `rows[bounds[i], bounds[i + 1])`. */
@@ -60,10 +68,15 @@ const IRREGULAR = "a line has an irregular format";
 const COLUMNS_MAX = 48;
 /** Stages that run between two looks at the clock. */
 const STEPS_PER_CHECK = 1024;
+/** Bounds of what is remembered across batches: one input, and all of them. */
+const INPUT_BYTES_MAX = 256;
+const INPUTS_BYTES_MAX = 2 << 20;
 const NO_TEXT = new Uint8Array(0);
 
 interface ShapeColumn extends Dimension {
   readonly plans: readonly (ShapePlan | undefined)[];
+  /** By code, a number for the plan without its columns, which is the same in all row groups. */
+  readonly signatures: Int32Array;
 }
 
 interface Columns {
@@ -85,8 +98,16 @@ export class ColumnPipeline implements FieldReader {
   readonly #unwrap: UnwrapValue | undefined;
   readonly #unwrapId: number;
   readonly #strings = new ValueCache();
-  readonly #statesByStream = new Map<StreamId, StreamState>();
-  readonly #statesByLabels = new Map<string, StreamState>();
+  /** Streams that differ only in labels which the pipeline ignores share one state. */
+  readonly #states: StreamState[] = [];
+  readonly #stateByStream = new Map<StreamId, number>();
+  readonly #stateByLabels = new Map<string, number>();
+  readonly #signatures = new Map<string, number>();
+  /** The distinct inputs of all batches so far, and their outcomes. */
+  #inputs = new Interner();
+  #outcomes: Outcome[] = [];
+  readonly #input = new Uint8Array(INPUT_BYTES_MAX);
+  readonly #inputView = viewOf(this.#input);
   /** False once a stage needs the text: no later one ever runs. */
   #isReachable = true;
   #canDrop = false;
@@ -124,7 +145,8 @@ export class ColumnPipeline implements FieldReader {
     if (typeof columns === "string")
       return { tuples: new Int32Array(rows.length), outcomes: [columns] };
     const tuples = new Int32Array(rows.length);
-    let count = this.#numberStreams(batch, tuples);
+    const states = batch.streams.map((stream) => this.#stateNumber(stream));
+    let count = numberRuns(states, batch.bounds, tuples);
     const metadata = columns.metadata.map(({ column }) => column);
     for (const dimension of [...columns.shapes, ...metadata, ...columns.fields.values()])
       count = refineTuples(tuples, count, rows, dimension);
@@ -132,8 +154,8 @@ export class ColumnPipeline implements FieldReader {
     const outcomes: Outcome[] = [];
     const stride = Math.ceil(STEPS_PER_CHECK / (1 + this.#machine.steps));
     const evaluate = (at: number) => {
-      const stream = batch.streams[lowerBound(batch.bounds, at + 1, 0, batch.streams.length) - 1]!;
-      outcomes.push(this.#evaluate(columns, rows[at]!, this.#streamState(stream)));
+      const state = states[lowerBound(batch.bounds, at + 1, 0, states.length) - 1]!;
+      outcomes.push(this.#outcome(columns, rows[at]!, state));
     };
     for (let first = 0; first < count; first += stride) {
       await this.#pacer.step();
@@ -215,15 +237,21 @@ export class ColumnPipeline implements FieldReader {
     for (const { codes, size, plan } of await Promise.all(loading)) {
       await this.#pacer.step();
       const plans = new Array<ShapePlan | undefined>(size);
-      const dimension = makeDimension(codes, size, rows, (code) => {
-        plans[code] = plan(code);
-        for (const { id, column } of plans[code]?.fields ?? []) {
+      const used = usedCodes(codes, size, rows);
+      const keys = new Int32Array(size);
+      const signatures = new Int32Array(size);
+      const distinct = new Map<string, number>();
+      for (let code = used.indexOf(1); code >= 0; code = used.indexOf(1, code + 1)) {
+        const own = (plans[code] = plan(code));
+        for (const { id, column } of own?.fields ?? []) {
           const labels = labelsByColumn.get(column) ?? new Set();
           if (column >= 0) labelsByColumn.set(column, labels.add(this.#machine.names.text(id)));
         }
-        return JSON.stringify(plans[code] ?? null);
-      });
-      shapes.push({ ...dimension, plans });
+        const fields = own?.fields.map(({ id, column }) => [id, Math.min(column, 0)]);
+        signatures[code] = numberOf(this.#signatures, JSON.stringify({ ...own, fields }));
+        keys[code] = numberOf(distinct, JSON.stringify(own ?? null));
+      }
+      shapes.push({ ...makeDimension(codes, used, keys), plans, signatures });
     }
     if (labelsByColumn.size > COLUMNS_MAX) return undefined;
     const wanted = [...labelsByColumn];
@@ -236,30 +264,65 @@ export class ColumnPipeline implements FieldReader {
     return { shapes, fields };
   }
 
-  /** Numbers each row by the state of its stream. Returns how many states there are. */
-  #numberStreams({ streams, bounds }: ColumnBatch, numbers: Int32Array): number {
-    const known = new Map<StreamState, number>();
-    streams.forEach((stream, index) => {
-      if (bounds[index] === bounds[index + 1]) return;
-      const state = this.#streamState(stream);
-      if (!known.has(state)) known.set(state, known.size);
-      numbers.fill(known.get(state)!, bounds[index], bounds[index + 1]);
-    });
-    return known.size;
+  #stateNumber(stream: StreamId): number {
+    let number = this.#stateByStream.get(stream);
+    if (number !== undefined) return number;
+    const labels = stream.labels.filter((label) => hasName(this.#demand.usage.required, label[0]));
+    number = numberOf(this.#stateByLabels, labelsKey(labels));
+    this.#states[number] ??= new StreamState(
+      this.#machine,
+      { labels, fingerprint: 0n },
+      this.#projection,
+    );
+    this.#stateByStream.set(stream, number);
+    return number;
   }
 
-  /** Streams that differ only in labels which the pipeline ignores share one state. */
-  #streamState(stream: StreamId): StreamState {
-    let state = this.#statesByStream.get(stream);
-    if (state !== undefined) return state;
-    const labels = stream.labels.filter(([name]) => hasName(this.#demand.usage.required, name));
-    const key = labelsKey(labels);
-    state =
-      this.#statesByLabels.get(key) ??
-      new StreamState(this.#machine, { labels, fingerprint: 0n }, this.#projection);
-    this.#statesByLabels.set(key, state);
-    this.#statesByStream.set(stream, state);
-    return state;
+  /** Row groups have their own dictionaries but mostly the same values, which are evaluated once. */
+  #outcome(columns: Columns, row: number, state: number): Outcome {
+    // An unwrapped sample refers to a column of its own row group.
+    const size = this.#unwrap ? -1 : this.#describe(columns, row, state);
+    if (size < 0) return this.#evaluate(columns, row, this.#states[state]!);
+    if (this.#inputs.bytes.length > INPUTS_BYTES_MAX) {
+      this.#inputs = new Interner();
+      this.#outcomes = [];
+    }
+    const id = this.#inputs.intern(this.#inputView, 0, size, 0);
+    if (id >= this.#outcomes.length)
+      this.#outcomes[id] = this.#evaluate(columns, row, this.#states[state]!);
+    return this.#outcomes[id];
+  }
+
+  /** Writes all that the row's outcome depends on to `#input`. Returns the size, or -1 if it cannot. */
+  #describe({ metadata, shapes, fields }: Columns, row: number, state: number): number {
+    let size = this.#appendNumber(0, state);
+    for (let parser = 0; parser < shapes.length; parser++) {
+      const { codes, plans, signatures } = shapes[parser]!;
+      size = this.#appendNumber(size, signatures[codes[row]!]!);
+      for (const { column } of plans[codes[row]!]?.fields ?? [])
+        if (column >= 0) size = this.#appendValue(size, fields.get(column)!, row);
+    }
+    for (const { name, column } of metadata) {
+      if (column.codes[row] === ABSENT) continue;
+      size = this.#appendValue(this.#appendNumber(size, this.#machine.names.id(name)), column, row);
+    }
+    return size;
+  }
+
+  #appendNumber(size: number, value: number): number {
+    if (size < 0 || size + 4 > INPUT_BYTES_MAX) return -1;
+    this.#inputView.setInt32(size, value, true);
+    return size + 4;
+  }
+
+  #appendValue(size: number, { codes, text, offsets }: Column, row: number): number {
+    const code = codes[row]!;
+    if (size < 0 || code < FIRST_VALUE) return -1;
+    const end = offsets[code + 1]!;
+    if (size + end - offsets[code]! >= INPUT_BYTES_MAX) return -1;
+    this.#input[size++] = end - offsets[code]!;
+    for (let at = offsets[code]!; at < end; at++) this.#input[size++] = text[at]!;
+    return size;
   }
 
   #evaluate(columns: Columns, index: number, stream: StreamState): Outcome {
@@ -303,4 +366,19 @@ export class ColumnPipeline implements FieldReader {
     }
     return true;
   }
+}
+
+/** Numbers keys in the order of their first appearance. */
+function numberOf<Key>(numbers: Map<Key, number>, key: Key): number {
+  if (!numbers.has(key)) numbers.set(key, numbers.size);
+  return numbers.get(key)!;
+}
+
+/** Fills each run of `out` with the number of its key. Returns how many keys there are. */
+function numberRuns(keys: readonly number[], bounds: readonly number[], out: Int32Array): number {
+  const numbers = new Map<number, number>();
+  for (let at = 0; at < keys.length; at++)
+    if (bounds[at]! < bounds[at + 1]!)
+      out.fill(numberOf(numbers, keys[at]!), bounds[at], bounds[at + 1]);
+  return numbers.size;
 }

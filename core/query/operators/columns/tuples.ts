@@ -9,29 +9,21 @@ export interface Dimension {
   readonly size: number;
 }
 
-/** Calls `classify` once for each code among `rows`. Codes with equal keys share a class. */
-export function makeDimension(
-  codes: Codes,
-  codeCount: number,
-  rows: Uint32Array,
-  classify?: (code: number) => number | string,
-): Dimension {
-  const classes = new Int32Array(codeCount);
-  for (let at = 0; at < rows.length; at++) classes[codes[rows[at]!]!] = 1;
-  const known = new Map<number | string, number>();
+/** By code, 1 if one of `rows` has it. */
+export function usedCodes(codes: Codes, codeCount: number, rows: Uint32Array): Uint8Array {
+  const used = new Uint8Array(codeCount);
+  for (let at = 0; at < rows.length; at++) used[codes[rows[at]!]!] = 1;
+  return used;
+}
+
+/** Codes with equal keys share a class, unless the key is negative. Overwrites the keys. */
+export function makeDimension(codes: Codes, used: Uint8Array, keys: Int32Array): Dimension {
+  const classByKey: number[] = [];
   let size = 0;
-  for (let code = 0; code < codeCount; code++) {
-    if (classes[code] === 0) continue;
-    if (classify === undefined) {
-      classes[code] = size++;
-      continue;
-    }
-    const key = classify(code);
-    let found = known.get(key);
-    if (found === undefined) known.set(key, (found = size++));
-    classes[code] = found;
-  }
-  return { codes, classes, size };
+  for (let code = 0; code < used.length; code++)
+    if (used[code] === 1)
+      keys[code] = keys[code]! < 0 ? size++ : (classByKey[keys[code]!] ??= size++);
+  return { codes, classes: keys, size };
 }
 
 /** A direct table is used while it has at most this many cells per row. */

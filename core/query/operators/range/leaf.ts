@@ -144,7 +144,7 @@ export class LeafRun {
 
   /** Creates the series if it is new, so the caller must have a sample in a live pane. */
   accumulator(set: LabelSet): Accumulator {
-    return this.#collected(set).accumulator;
+    return this.#collect(set.key, set.labels).accumulator;
   }
 
   #collected(set: LabelSet): Collected {
