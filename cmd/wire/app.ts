@@ -183,7 +183,7 @@ export async function startApp(settings: AppSettings): Promise<App> {
         ...(memory && ingesterCalls(memory, settings, forQueries)),
         ...(isA("query-frontend") && frontend.it?.handlers),
         ...(serves("query-scheduler") && scheduler.it.handlers()),
-        ...(serves("index-gateway") && serveIndex(buckets.source, { limits, schema })),
+        ...(serves("index-gateway") && serveIndex(buckets.source, schema)),
         ...(isA("compactor") && serveCompactor(deletes.it.requests, deletes.it.isActive)),
         ...(memory && serveFlush(localFlush(memory))),
         ...patterns?.handlers(),

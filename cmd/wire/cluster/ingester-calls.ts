@@ -11,7 +11,6 @@ import type { QueryMemory } from "../../../core/query/runtime/query-memory.ts";
 import type { Follow } from "../../../core/query/tail.ts";
 import { followIngesters } from "../../../core/roles/ingester-client/follow-ingesters.ts";
 import { IngestersSource } from "../../../core/roles/ingester-client/ingesters-source.ts";
-import { IngestersWithin } from "../../../core/roles/ingester-client/ingesters-within.ts";
 import { serveIngester } from "../../../core/roles/ingester-server/ingester-service.ts";
 import type { ReadFrom } from "../../../core/settings/querier-sources.ts";
 import { withNamedChunks } from "../../../core/store/chunks/named-chunks.ts";
@@ -78,14 +77,14 @@ export function sourcesOf(
 ): ReadFrom {
   const store = index;
   const ring = rings.ring("ingester");
-  const asked = new IngestersSource({
+  const all = new IngestersSource({
     ring,
     peers,
     schema,
     clock: runtime.clock,
     release: PLAN_VERSION,
+    withinMs,
   });
-  const all = new IngestersWithin(asked, { withinMs, clock: runtime.clock });
   const named = withNamedChunks({ buckets, index, names: (select) => all.chunkNames(select) });
   if (memory === undefined) return { ingester: all, store, named };
   const own = memory.source;

@@ -1,4 +1,6 @@
 /** The compactor as queriers and frontends of other processes know it. What it said is good for a while. */
+
+import { Memo } from "../../cache/cache.ts";
 import { DeleteFilter } from "../../deletes/filter.ts";
 import type { DeleteFilters } from "../../deletes/filtered-source.ts";
 import type { Tenant } from "../../model/tenant.ts";
@@ -35,7 +37,7 @@ const TENANTS_MAX = 10_000;
 
 export class CompactorClient implements DeleteFilters {
   readonly #parts: CompactorClientParts;
-  readonly #known = new Map<Tenant, { said: Promise<Said>; readonly untilMs: number }>();
+  readonly #known = new Memo<{ said?: Promise<Said>; untilMs: number }>(TENANTS_MAX);
 
   constructor(parts: CompactorClientParts) {
     this.#parts = parts;
@@ -52,33 +54,26 @@ export class CompactorClient implements DeleteFilters {
   /** Changes when deletes make answers void that were kept before. They are moments: of several tenants the latest. */
   async generation(tenants: readonly Tenant[]): Promise<string> {
     const all = await Promise.all(tenants.map((tenant) => this.#said(tenant)));
-    return (
-      all
-        .map(({ generation }) => generation)
-        .sort()
-        .at(-1) ?? ""
-    );
+    return all.reduce((latest, { generation }) => (generation > latest ? generation : latest), "");
   }
 
   /** A compactor that is away or hangs ends no query: what it said last counts. */
   #said(tenant: Tenant): Promise<Said> {
     const { clock, journal } = this.#parts;
-    const last = this.#known.get(tenant);
-    if (last !== undefined && last.untilMs > clock.ticksMs()) return last.said;
+    const entry = this.#known.get(tenant, () => ({ untilMs: 0 }));
+    const last = entry.said;
+    if (last !== undefined && entry.untilMs > clock.ticksMs()) return last;
     const news = this.#ask(tenant).catch(async (err): Promise<Said> => {
       journal.log("warn", "compactor did not answer", { tenant, err });
-      return { ...((await last?.said) ?? NOTHING_HEARD), isStale: true };
+      return { ...((await last) ?? NOTHING_HEARD), isStale: true };
     });
-    const said =
-      last?.said.then((old) =>
-        old.isStale ? Promise.race([news, clock.sleep(PATIENCE_MS).then(() => old)]) : news,
-      ) ?? news;
-    const known = { said, untilMs: clock.ticksMs() + GOOD_MS };
-    void news.then(() => (known.said = news));
-    this.#known.delete(tenant);
-    this.#known.set(tenant, known);
-    if (this.#known.size > TENANTS_MAX) this.#known.delete(this.#known.keys().next().value!);
-    return said;
+    const orStale = (old: Said) =>
+      old.isStale ? Promise.race([news, clock.sleep(PATIENCE_MS).then(() => old)]) : news;
+    entry.said = last?.then(orStale) ?? news;
+    entry.untilMs = clock.ticksMs() + GOOD_MS;
+    // Calls time out before the entry expires, so this replaces no newer result.
+    void news.then(() => (entry.said = news));
+    return entry.said;
   }
 
   /** The generation first: the requests are then no older than it says. */

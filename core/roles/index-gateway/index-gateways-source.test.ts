@@ -52,7 +52,7 @@ async function given({ asLoki = false } = {}) {
   await new Flusher(ingester, stored!).sweep({ force: true });
   const names = ["gateway-0", "gateway-1"];
   for (const name of names) {
-    const handlers = serveIndex(bucketsOf(name, clock).source, { limits });
+    const handlers = serveIndex(bucketsOf(name, clock).source);
     net.listen(name, asLoki ? withoutExtension(handlers) : handlers);
   }
   const buckets = bucketsOf("querier", clock);

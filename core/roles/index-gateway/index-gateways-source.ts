@@ -1,175 +1,133 @@
-/**
- * The store as index gateways know it, for a querier that does not read the index itself: they name the chunks, and those are
- * read here. Loki's and ours are asked alike.
- */
+/** The store through index gateways, ours or Loki's: they list the chunks, which are read here. */
+
+import type { IndexedSeries } from "../../index/series-cache.ts";
 import { sortTexts } from "../../index/texts.ts";
 import { labelsOf } from "../../labels/labels.ts";
 import type { StreamId } from "../../model/block.ts";
-import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Unavailable } from "../../model/errors.ts";
+import { groupBy } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import type { Clock } from "../../ports/clock.ts";
 import type { Journal } from "../../ports/journal.ts";
 import type { LogSource, Select, StreamSpans, StreamVolume } from "../../ports/log-source.ts";
-import { ask } from "../../rpc/call.ts";
 import { INDEX_GATEWAY } from "../../rpc/methods.ts";
-import type { PeerPool } from "../../rpc/peer-pool.ts";
 import { refOf, streamOfChunks } from "../../store/chunks/named-chunks.ts";
 import type { Buckets } from "../../store/objects/buckets.ts";
-import { askOneOf } from "../ask-one-of.ts";
-import { boundsOf, indexedSelectorOf, selectorOf } from "../asked-of-peers.ts";
 import { asTenant } from "../caller.ts";
-import type { AskPeer } from "../ingester-client/ingesters-source.ts";
+import { indexRequest, indexSelector, volumesCall } from "../index-calls.ts";
 import { KnownStreams } from "../ingester-client/known-streams.ts";
-import { volumesOf } from "../peer-volumes.ts";
+import type { Network } from "../quorum.ts";
+import { Quorum } from "../quorum.ts";
 import { decodeStreamChunks } from "./stream-chunks.ts";
 
-export interface IndexGatewaysParts {
-  /** Addresses of those that know a tenant's index, the one to ask first in front. */
+export interface IndexGatewaysOptions extends Network {
+  /** The addresses for a tenant, in the order to try them. */
   readonly gateways: (tenant: Tenant) => readonly string[];
-  readonly peers: PeerPool;
-  /** Where the chunks are. Its own index stands in when no gateway answers. */
+  /** Has the chunks. Its own index is the fallback when no gateway responds. */
   readonly buckets: Buckets;
-  readonly clock: Clock;
   readonly journal: Journal;
 }
 
-/** After so long without an answer the next one is asked as well. */
-const PATIENCE_MS = 2000;
-/** Gateways that did not answer are not waited for during this time. */
-const AWAY_MS = 15_000;
-/** Loki's name for all that is no metric. */
+/** How long gateways are bypassed after all have failed. */
+const BACKOFF_MS = 15_000;
 const metricName = "logs";
 
 export class IndexGatewaysSource implements LogSource {
-  readonly #parts: IndexGatewaysParts;
+  readonly #options: IndexGatewaysOptions;
   readonly #known = new KnownStreams();
-  /** Told once, not with each query. */
-  #areAway = false;
-  #nextTryMs = 0;
+  /** Set during an outage, which is logged once. */
+  #retryAtMs: number | undefined;
   /** Whether the last gateway understood our extension of GetChunkRef. */
   #hasExtension = false;
 
-  constructor(parts: IndexGatewaysParts) {
-    this.#parts = parts;
+  constructor(options: IndexGatewaysOptions) {
+    this.#options = options;
   }
 
   async streams(select: Select): Promise<StreamSpans[]> {
-    const { buckets } = this.#parts;
+    const { buckets } = this.#options;
     const found = await this.#chunkRefs(select, { totals: false });
     if (found === undefined) return await buckets.source.streams(select);
-    const { refs } = found;
-    if (found.streams !== undefined)
-      return decodeStreamChunks(found.streams, this.#known).map(({ stream, chunks }) => ({
-        stream,
-        spans: buckets.spans(select, stream, chunks),
-      }));
-    const streams = new Map(
-      (await this.series(select)).map((stream) => [stream.fingerprint, stream] as const),
-    );
-    const chunks = new Map<bigint, ChunkRef[]>();
-    for (const ref of refs) {
-      const { fingerprint, from: fromMs, through: throughMs, checksum } = ref!;
-      const known = chunks.get(fingerprint);
-      const chunk = refOf({ fromMs, throughMs, checksum });
-      if (known === undefined) chunks.set(fingerprint, [chunk]);
-      else known.push(chunk);
-    }
-    const all = Array.from(chunks, async ([fingerprint, refs]) => {
+    const withSpans = ({ stream, chunks }: IndexedSeries) => ({
+      stream,
+      spans: buckets.spans(select, stream, chunks),
+    });
+    if (found.streams) return decodeStreamChunks(found.streams, this.#known).map(withSpans);
+    const streams = new Map((await this.series(select)).map((it) => [it.fingerprint, it]));
+    const groups = groupBy(found.refs, ({ fingerprint }) => fingerprint);
+    const all = Array.from(groups, async ([fingerprint, sent]) => {
+      const refs = sent.map((it) => refOf({ ...it, fromMs: it.from, throughMs: it.through }));
       const stream =
         streams.get(fingerprint) ?? (await streamOfChunks(buckets, select, { fingerprint, refs }));
-      return stream && { stream, spans: buckets.spans(select, stream, refs) };
+      return stream ? [withSpans({ stream, chunks: refs })] : [];
     });
-    return (await Promise.all(all)).filter((some) => some !== undefined);
+    return (await Promise.all(all)).flat();
   }
 
   async series(select: Select): Promise<StreamId[]> {
-    const request = { ...boundsOf(select), matchers: indexedSelectorOf(select) };
-    const found = await this.#ask(select, (peer, options) =>
-      ask(peer, INDEX_GATEWAY.series, request, options),
+    const request = { ...indexRequest(select), matchers: indexSelector(select) };
+    const found = await this.#call(select, (to) => to.unary(INDEX_GATEWAY.series, request));
+    if (found === undefined) return await this.#options.buckets.source.series(select);
+    return found.series.map(({ labels }) =>
+      this.#known.of(labelsOf(labels.map(({ name, value }) => [name, value] as const))),
     );
-    return found ? this.#streamsOf(found.series) : this.#parts.buckets.source.series(select);
   }
 
   async labelNames(select: Select): Promise<string[]> {
-    // Gateways of 2.9 know the names of all streams only.
+    // Gateways of Loki 2.9 ignore the matchers of this call.
     if (select.matchers.length > 0) {
       const names = new Set<string>();
       for (const { labels } of await this.series(select))
         for (const [name] of labels) names.add(name);
       return sortTexts([...names]);
     }
-    const request = { metricName, ...boundsOf(select), matchers: "{}" };
-    const found = await this.#ask(select, (peer, options) =>
-      ask(peer, INDEX_GATEWAY.labelNames, request, options),
-    );
-    return found ? [...found.values] : this.#parts.buckets.source.labelNames(select);
+    const request = { ...indexRequest(select), metricName };
+    const found = await this.#call(select, (to) => to.unary(INDEX_GATEWAY.labelNames, request));
+    return found ? [...found.values] : this.#options.buckets.source.labelNames(select);
   }
 
   async labelValues(select: Select, labelName: string): Promise<string[]> {
-    const request = { metricName, labelName, ...boundsOf(select), matchers: selectorOf(select) };
-    const found = await this.#ask(select, (peer, options) =>
-      ask(peer, INDEX_GATEWAY.labelValues, request, options),
-    );
-    return found ? [...found.values] : this.#parts.buckets.source.labelValues(select, labelName);
+    const request = { ...indexRequest(select), metricName, labelName };
+    const found = await this.#call(select, (to) => to.unary(INDEX_GATEWAY.labelValues, request));
+    return found ? [...found.values] : this.#options.buckets.source.labelValues(select, labelName);
   }
 
   async volume(select: Select): Promise<StreamVolume[]> {
     const sized = this.#hasExtension ? await this.#chunkRefs(select, { totals: true }) : undefined;
-    if (sized?.volumes !== undefined)
-      return sized.volumes.streams.map(({ labels, chunks, entries, bytes }) => ({
-        stream: this.#known.named(labels),
-        chunks,
-        entries,
-        bytes,
-      }));
+    const totals = sized?.volumes?.streams;
+    if (totals) return totals.map((it) => ({ ...it, stream: this.#known.named(it.labels) }));
     const names = await this.labelNames(select);
     if (names.length === 0) return [];
-    const known = this.#known;
-    const found = await this.#ask(select, (peer, options) =>
-      volumesOf(peer, INDEX_GATEWAY, { select, names, known, options }),
-    );
-    return found ?? this.#parts.buckets.source.volume(select);
+    const call = volumesCall(INDEX_GATEWAY, select, names, this.#known);
+    const found = await this.#call(select, (to) => to.call(call));
+    return found ?? this.#options.buckets.source.volume(select);
   }
 
   async #chunkRefs(select: Select, byStream: { readonly totals: boolean }) {
-    const request = { ...boundsOf(select), matchers: indexedSelectorOf(select), byStream };
-    const found = await this.#ask(select, (peer, options) =>
-      ask(peer, INDEX_GATEWAY.chunkRefs, request, options),
-    );
+    const request = { ...indexRequest(select), matchers: indexSelector(select), byStream };
+    const found = await this.#call(select, (to) => to.unary(INDEX_GATEWAY.chunkRefs, request));
     this.#hasExtension = (found?.streams ?? found?.volumes) !== undefined;
     return found;
   }
 
-  #streamsOf(series: readonly ({ readonly labels: readonly (Pair | undefined)[] } | undefined)[]) {
-    return series.map((each) =>
-      this.#known.of(labelsOf(each!.labels.map((pair) => [pair!.name, pair!.value] as const))),
-    );
-  }
-
-  /** Undefined when none of them answers: a gateway that restarts costs nobody an answer. */
-  async #ask<T>({ tenant, signal }: Select, question: AskPeer<T>): Promise<T | undefined> {
-    const { gateways, peers, clock, journal } = this.#parts;
-    if (this.#areAway && clock.ticksMs() < this.#nextTryMs) return undefined;
-    const asked = (address: string, ending: AbortSignal) =>
-      question(peers.at(address), asTenant(tenant, { signal: ending }));
+  /** Any one gateway is a quorum. Undefined when none responds, so that a restart fails no query. */
+  async #call<T>({ tenant, signal }: Select, call: (gateways: Quorum) => Promise<T[]>) {
+    const { gateways, clock, journal } = this.#options;
+    if (this.#retryAtMs !== undefined && clock.ticksMs() < this.#retryAtMs) return undefined;
     try {
-      const options = { clock, signal, patienceMs: PATIENCE_MS };
-      const answer = await askOneOf(gateways(tenant), asked, options);
-      this.#areAway = false;
-      return answer;
+      const instances = gateways(tenant).map((address) => ({ id: address, address, zone: "" }));
+      if (instances.length === 0) throw new Unavailable("no peer is available");
+      const members = { instances, errorsMax: instances.length - 1 };
+      const quorum = new Quorum(() => members, this.#options, asTenant(tenant, { signal }));
+      quorum.preferred.add(instances[0]!.id);
+      const [response] = await call(quorum);
+      this.#retryAtMs = undefined;
+      return response;
     } catch (err) {
       if (!(err instanceof Unavailable) || signal?.aborted) throw err;
-      if (!this.#areAway)
+      if (this.#retryAtMs === undefined)
         journal.log("warn", "no index gateway answers, the index is read here", { err });
-      this.#areAway = true;
-      this.#nextTryMs = clock.ticksMs() + AWAY_MS;
+      this.#retryAtMs = clock.ticksMs() + BACKOFF_MS;
       return undefined;
     }
   }
-}
-
-interface Pair {
-  readonly name: string;
-  readonly value: string;
 }

@@ -8,7 +8,6 @@ import { fingerprint } from "../../labels/fingerprint.ts";
 import { labelValue, printLabels } from "../../labels/labels.ts";
 import { compileMatcher, matchesAll } from "../../labels/matcher.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
-import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import type { Labels } from "../../model/labels.ts";
 import { msCeilOf, msOf, nsOf } from "../../model/time.ts";
 import type { LogSource, Select, Span } from "../../ports/log-source.ts";
@@ -95,8 +94,7 @@ for (const version of RECORDED) {
   test(`an index gateway of ours answers as one of ${version} did`, async () => {
     const calls = recordedCalls(version);
     const net = new SimRpc({ clock: new SimClock() });
-    const limits = { of: () => DEFAULT_LIMITS };
-    net.listen("gateway", serveIndex(indexOf(calls), { limits }));
+    net.listen("gateway", serveIndex(indexOf(calls)));
     const peer = net.dialer("querier").connect("gateway");
     const asked = new Map<string, number>();
     for (const { path, step, messages, metadata, status, n } of calls) {

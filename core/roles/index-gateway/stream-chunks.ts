@@ -7,7 +7,6 @@ import type { IndexedSeries } from "../../index/series-cache.ts";
 import { printLabels } from "../../labels/labels.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
-import type { StreamSpans } from "../../ports/log-source.ts";
 import type { STREAM_CHUNKS } from "../../rpc/logproto.ts";
 import type { MessageOf } from "../../rpc/message.ts";
 import type { KnownStreams } from "../ingester-client/known-streams.ts";
@@ -20,10 +19,6 @@ type StreamChunks = MessageOf<typeof STREAM_CHUNKS>;
  */
 const STREAM_BYTES = 12;
 const CHUNK_BYTES = 28;
-
-export function storedChunks({ stream, spans }: StreamSpans): IndexedSeries {
-  return { stream, chunks: spans.flatMap(({ stored }) => stored?.ref ?? []) };
-}
 
 export function encodeStreamChunks(series: readonly IndexedSeries[]): StreamChunks {
   const size = series.reduce(

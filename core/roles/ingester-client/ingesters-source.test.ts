@@ -8,14 +8,15 @@ import { decodeProto } from "../../distributor/decode-proto.ts";
 import { elsewhere } from "../../http/testing/kept-lines.ts";
 import { IngesterSource } from "../../ingester/source.ts";
 import { printLabels } from "../../labels/labels.ts";
+import { DAY_MS } from "../../model/schema.ts";
 import { newScanStats } from "../../model/stats.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
+import { nsOf } from "../../model/time.ts";
 import type { LogSource } from "../../ports/log-source.ts";
 import type { QueryRequest } from "../../ports/query-service.ts";
 import { Querier } from "../../query/service.ts";
 import { PUSHER } from "../../rpc/methods.ts";
 import { TestIngesters } from "../testing/ingesters.ts";
-import { IngestersWithin } from "./ingesters-within.ts";
 import { KnownStreams } from "./known-streams.ts";
 
 const START = 1_698_807_600_000_000_000n;
@@ -25,6 +26,7 @@ const signal = new AbortController().signal;
 
 interface Given {
   readonly sliceBytes?: number;
+  readonly withinMs?: number;
   readonly asLoki?: boolean;
   readonly flushedToBolt?: boolean;
   readonly hasMetadata?: boolean;
@@ -205,10 +207,9 @@ test("a member that failed is asked again while another hangs", async () => {
 });
 
 test("ingesters are spared what ended long ago, unless they have lines of that time", async () => {
-  const { ingesters } = await given([[0, 1, 2]]);
+  const { ingesters } = await given([[0, 1, 2]], { withinMs: 3_600_000 });
   const { clock, source } = ingesters;
-  const within = new IngestersWithin(source, { withinMs: 3_600_000, clock });
-  const isFound = async () => (await within.series(ALL)).length > 0;
+  const isFound = async () => (await source.series(ALL)).length > 0;
   assert.ok(await isFound());
   await clock.advance(2 * 3_600_000);
   assert.ok(await isFound(), "they are old, and still in memory");
@@ -239,4 +240,11 @@ test("lines that Loki's ingesters have flushed to boltdb-shipper are fetched, wh
       assert.deepEqual(await answer(cluster), await answer(process));
     }
   }
+});
+
+test("a volume over several days counts each line once", async () => {
+  const { source } = (await given([[0, 1, 2]])).ingesters;
+  const bytes = async (from: bigint) =>
+    (await source.volume({ ...ALL, from })).map((it) => it.bytes);
+  assert.deepEqual(await bytes(START - nsOf(2 * DAY_MS)), await bytes(START - nsOf(60_000)));
 });

@@ -1,194 +1,119 @@
-/**
- * The ingesters of a ring as one source of lines. They are asked by Loki's own calls, so it does not matter whose they
- * are, but for the much that a metric query may read. As many have to answer as have everything among them.
- */
+/** The ingesters of a ring, ours or Loki's, as one source. Every call needs a quorum. */
 
-import { deriveSignal } from "../../concurrency/scheduler.ts";
+import { Memo } from "../../cache/cache.ts";
 import { Semaphore } from "../../concurrency/semaphore.ts";
 import { uniteTexts } from "../../index/texts.ts";
-import { labelsOf } from "../../labels/labels.ts";
+import { printMatchers } from "../../labels/matcher.ts";
 import { distinctStreams, numbersByLabels } from "../../labels/stream-numbers.ts";
 import type { StreamId } from "../../model/block.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Schema } from "../../model/schema.ts";
-import type { Tenant } from "../../model/tenant.ts";
-import { msOf } from "../../model/time.ts";
-import type { Clock } from "../../ports/clock.ts";
+import { msOf, nsOf } from "../../model/time.ts";
 import type { LogSource, Select, StreamSpans, StreamVolume } from "../../ports/log-source.ts";
 import type { Ring } from "../../ports/ring.ts";
-import type { CallOptions, RpcPeer } from "../../ports/rpc.ts";
-import { ask } from "../../rpc/call.ts";
 import { QUERIER } from "../../rpc/methods.ts";
-import type { PeerPool } from "../../rpc/peer-pool.ts";
-import { isUnknownCall } from "../../rpc/status.ts";
-import { indexedSelectorOf, selectorOf } from "../asked-of-peers.ts";
 import { asTenant, MERGING, OUR_QUERIER } from "../caller.ts";
-import { volumesOf } from "../peer-volumes.ts";
-import { SLICE_BYTES, Slices } from "./ingester-slices.ts";
+import { indexSelector, volumesCall } from "../index-calls.ts";
+import type { Network } from "../quorum.ts";
+import { Quorum } from "../quorum.ts";
 import { KnownStreams } from "./known-streams.ts";
-import { type AskMember, askQuorum } from "./quorum.ts";
-import { SnapshotCall } from "./snapshot-call.ts";
-import { type Described, SnapshotReader, withoutSame } from "./snapshot-reader.ts";
+import { listSeries, readStreams } from "./read-streams.ts";
 
-export interface IngestersParts {
+export interface IngestersOptions extends Network {
   readonly ring: Ring;
-  readonly peers: PeerPool;
-  readonly clock: Clock;
   /** tsdb is assumed without it. */
   readonly schema?: Schema;
-  /** What a slice of lines should weigh, all copies together; SLICE_BYTES when left out. */
   readonly sliceBytes?: number;
-  /** Ingesters of this release run the stages of queries over their lines; without it none do. */
+  /** The plan version for pushdown, which is off without one. */
   readonly release?: string | undefined;
+  /** `query_ingesters_within`. Without it, ingesters are always called. */
+  readonly withinMs?: number;
 }
 
-/** One thread takes them apart: more would only wait in memory. */
-const SLICES_AT_ONCE = 3;
-
-/** Asks one ingester. */
-export type AskPeer<T> = (peer: RpcPeer, options: CallOptions) => Promise<T>;
+const SLICE_BYTES = 8 << 20;
+/** One thread decodes them: more would only wait in memory. */
+const CONCURRENT_SLICES = 3;
+/** Long enough for the splits of one query. Old lines that were just pushed stay hidden as long. */
+const PROBE_TTL_MS = 1000;
+const PROBES_MAX = 1000;
 
 export class IngestersSource implements LogSource {
-  readonly #parts: IngestersParts;
+  readonly #options: IngestersOptions;
   readonly #known = new KnownStreams();
-  readonly #places: Semaphore;
+  readonly #permits = new Semaphore(CONCURRENT_SLICES);
+  readonly #probes = new Memo<Promise<boolean>>(PROBES_MAX);
 
-  constructor(parts: IngestersParts) {
-    this.#parts = parts;
-    this.#places = new Semaphore(SLICES_AT_ONCE);
+  constructor(options: IngestersOptions) {
+    this.#options = options;
   }
 
   async streams(select: Select): Promise<StreamSpans[]> {
-    const quick = new Set<string>();
-    const slices = new Slices(select, {
-      known: this.#known,
-      schema: this.#parts.schema ?? [],
-      sliceBytes: this.#parts.sliceBytes ?? SLICE_BYTES,
-      clock: this.#parts.clock,
-      release: this.#parts.release,
-      places: this.#places,
-      ask: (question) => this.#ask(select, question, quick),
-      series: () => this.series(select),
-      remote: () => this.#remoteSpans(select, quick),
-    });
-    return await slices.streams();
+    if (await this.#isFlushed(select)) return [];
+    const { clock, release, schema = [], sliceBytes = SLICE_BYTES } = this.#options;
+    const shared = { clock, release, schema, known: this.#known, permits: this.#permits };
+    return await readStreams({ ...shared, sliceBytes, select, quorum: this.#quorum(select) });
   }
 
-  /** Undefined where one of those that are needed is Loki's, of another release, or fails: then all are asked for their lines. */
-  async #remoteSpans(select: Select, quick: Set<string>): Promise<StreamSpans[] | undefined> {
-    const { release, clock } = this.#parts;
-    const { allowsPushdown, signal, from, through, shards = [] } = select;
-    if (release === undefined || !allowsPushdown || signal === undefined) return undefined;
-    const opening = { release, selector: selectorOf(select), from, through, shards };
-    const failed = new AbortController();
-    const wanted = deriveSignal(signal, failed.signal);
-    const open: AskPeer<Described[]> = (peer, options) =>
-      new SnapshotReader(new SnapshotCall(peer, { ...options, signal: wanted }, clock))
-        .streams(opening, { known: this.#known, signal: options.signal! })
-        .catch((error) => {
-          // To ask it again would be to wait for one that hangs.
-          throw isUnknownCall(error) ? new BadRequest(error.message) : error;
-        });
-    try {
-      return withoutSame(await this.#ask(select, open, quick));
-    } catch (error) {
-      failed.abort(error);
-      signal.throwIfAborted();
-      return undefined;
-    }
+  labelNames(select: Select): Promise<string[]> {
+    return this.labelValues(select);
   }
 
-  async labelNames(select: Select): Promise<string[]> {
-    return await this.#labels(select, { name: "", values: false });
-  }
-
-  async labelValues(select: Select, name: string): Promise<string[]> {
-    return await this.#labels(select, { name, values: true });
+  /** Without a name, the same call lists the names. */
+  async labelValues(select: Select, name?: string): Promise<string[]> {
+    if (await this.#isFlushed(select)) return [];
+    const { matchers, from: start, through: end } = select;
+    const query = matchers.length === 0 ? "" : printMatchers(matchers);
+    const request = { name: name ?? "", values: name !== undefined, start, end, query };
+    const responses = await this.#quorum(select).unary(QUERIER.label, request);
+    return uniteTexts(responses.map(({ values }) => [...values]));
   }
 
   async series(select: Select): Promise<StreamId[]> {
-    const { from: start, through: end } = select;
-    const groups = select.matchers.length === 0 ? [] : [selectorOf(select)];
-    const request = { start, end, groups };
-    const answers = await this.#ask(select, (peer, options) =>
-      ask(peer, QUERIER.series, request, options),
-    );
-    return distinctStreams(
-      answers.map(({ series }) =>
-        series.map((found) => this.#known.of(labelsOf(found?.labels ?? {}))),
-      ),
-    );
+    if (await this.#isFlushed(select)) return [];
+    return distinctStreams(await listSeries(this.#quorum(select), select, this.#known));
   }
 
-  /** Keys of chunks that are stored, and may not be in an index that others have. */
+  /** Keys of stored chunks that may not be in a visible index yet. */
   async chunkNames(select: Select): Promise<string[]> {
-    const { from: start, through: end } = select;
-    const request = { matchers: indexedSelectorOf(select), start, end };
-    const answers = await this.#ask(select, (peer, options) =>
-      ask(peer, QUERIER.chunkIds, request, options),
-    );
-    return answers.flatMap(({ chunkIDs }) => chunkIDs);
+    if (await this.#isFlushed(select)) return [];
+    const request = { matchers: indexSelector(select), start: select.from, end: select.through };
+    const responses = await this.#quorum(select).unary(QUERIER.chunkIds, request);
+    return responses.flatMap(({ chunkIDs }) => chunkIDs);
   }
 
-  /** Whether any of them has a chunk that begins before a moment. Of Loki's, which do not say it, none has. */
-  async hasBefore(tenant: Tenant, moment: bigint): Promise<boolean> {
-    const request = { matchers: "{}", from: 0, through: msOf(moment) };
-    try {
-      const answers = await this.#ask({ tenant }, (peer, options) =>
-        ask(peer, QUERIER.stats, request, options),
-      );
-      return answers.some(({ streams }) => streams > 0);
-    } catch (error) {
-      if (error instanceof BadRequest) return false;
-      // Whoever asks them for lines hears why that fails.
-      return true;
-    }
-  }
-
-  /** Of each stream what the member says that knows most of it: the others have the same lines, or fewer. */
+  /** The largest replica of each stream: the others have the same lines, or fewer. */
   async volume(select: Select): Promise<StreamVolume[]> {
-    const names = await this.#labels(select, { name: "", values: false });
+    const names = await this.labelNames(select);
     if (names.length === 0) return [];
-    const known = this.#known;
-    const answers = await this.#ask(select, (peer, options) =>
-      volumesOf(peer, QUERIER, { select, names, known, options }),
-    );
-    const most: StreamVolume[] = [];
-    numbersByLabels(answers.map((found) => found.map(({ stream }) => stream))).forEach(
-      (numbers, member) => {
-        answers[member]!.forEach((volume, index) => {
-          const known = most[numbers[index]!];
-          if (known === undefined || volume.bytes > known.bytes) most[numbers[index]!] = volume;
-        });
-      },
-    );
-    return most;
+    const call = volumesCall(QUERIER, select, names, this.#known);
+    const volumes = (await this.#quorum(select).call(call)).flat();
+    const largest: StreamVolume[] = [];
+    numbersByLabels([volumes.map(({ stream }) => stream)])[0]!.forEach((number, index) => {
+      if (volumes[index]!.bytes > (largest[number]?.bytes ?? -1)) largest[number] = volumes[index]!;
+    });
+    return largest;
   }
 
-  async #labels(
-    select: Select,
-    asked: { readonly name: string; readonly values: boolean },
-  ): Promise<string[]> {
-    const { matchers, from: start, through: end } = select;
-    const query = matchers.length === 0 ? "" : selectorOf(select);
-    const request = { ...asked, start, end, query };
-    const answers = await this.#ask(select, (peer, options) =>
-      ask(peer, QUERIER.label, request, options),
-    );
-    return uniteTexts(answers.map(({ values }) => [...values]));
+  /** Whether the range ends before `withinMs`, and no ingester holds such old lines. */
+  async #isFlushed({ tenant, through }: Select): Promise<boolean> {
+    const { clock, withinMs = 0 } = this.#options;
+    const edge = clock.now() - nsOf(withinMs);
+    if (withinMs <= 0 || through > edge) return false;
+    const key = `${Math.floor(clock.ticksMs() / PROBE_TTL_MS)} ${tenant}`;
+    return await this.#probes.get(key, async () => {
+      try {
+        const request = { matchers: "{}", from: 0, through: msOf(edge) };
+        const responses = await this.#quorum({ tenant }).unary(QUERIER.stats, request);
+        return responses.every(({ streams }) => streams === 0);
+      } catch (error) {
+        // Loki's ingesters refuse the empty selector. The real call will report other errors.
+        return error instanceof BadRequest;
+      }
+    });
   }
 
-  #ask<T>(
-    { tenant, signal }: Pick<Select, "tenant" | "signal">,
-    question: AskPeer<T>,
-    quick?: Set<string>,
-  ): Promise<T[]> {
-    const { ring, peers, clock } = this.#parts;
-    const member: AskMember<T> = ({ address }, ending) =>
-      question(
-        peers.at(address),
-        asTenant(tenant, { signal: ending, metadata: { [OUR_QUERIER]: MERGING } }),
-      );
-    return askQuorum(ring.everybody("read"), member, { signal, clock, quick });
+  #quorum({ tenant, signal }: Pick<Select, "tenant" | "signal">): Quorum {
+    const call = asTenant(tenant, { signal, metadata: { [OUR_QUERIER]: MERGING } });
+    return new Quorum(() => this.#options.ring.everybody("read"), this.#options, call);
   }
 }

@@ -3,24 +3,22 @@
 import { sortTexts } from "../../index/texts.ts";
 import { exactVolume } from "../../ingester/exact-volume.ts";
 import type { Ingester } from "../../ingester/ingester.ts";
-import { printLabels, toObject } from "../../labels/labels.ts";
+import { toObject } from "../../labels/labels.ts";
 import { distinctStreams } from "../../labels/stream-numbers.ts";
-import { parseSelector } from "../../logql/syntax/parse.ts";
-import type { Matcher } from "../../model/matcher.ts";
-import { nsOf } from "../../model/time.ts";
+import { getOrInsert } from "../../model/maps.ts";
 import type { LogSource, Select } from "../../ports/log-source.ts";
 import type { RpcHandlers, ServedCall } from "../../ports/rpc.ts";
-import { volumeAnswer } from "../../query/metadata/volume.ts";
 import { answering } from "../../rpc/call.ts";
 import { QUERIER } from "../../rpc/methods.ts";
 import { inShards, resolveShards } from "../../store/index/shard.ts";
 import { sumVolumes } from "../../store/joined-source.ts";
-import { isOurQuerier, tenantOfCall } from "../caller.ts";
+import { isOurQuerier } from "../caller.ts";
+import { indexStats, parseIndexRequest, volumeResponse } from "../index-calls.ts";
 import type { MemoryParts } from "./ingester-scope.ts";
 
 export function ingesterIndex(
   ingester: Ingester,
-  { source, store, schema, limits, uploaded }: MemoryParts,
+  { source, store, schema, uploaded }: MemoryParts,
 ): RpcHandlers {
   // Loki's queriers see a new index file minutes later, and expect its content from the ingester until then.
   const withUploaded = (select: Select) =>
@@ -52,42 +50,20 @@ export function ingesterIndex(
     ...answering(QUERIER.detectedLabels, async ({ query, ...bounds }, call) => {
       const values = new Map<string, Set<string>>();
       for (const { labels } of await source.series(selectOf(query, bounds, call))) {
-        for (const [name, value] of labels) {
-          const known = values.get(name);
-          if (known === undefined) values.set(name, new Set([value]));
-          else known.add(value);
-        }
+        for (const [name, value] of labels) getOrInsert(values, name, () => new Set()).add(value);
       }
       const labels = [...values].map(([name, all]) => [name, { values: [...all] }] as const);
       return { labels: Object.fromEntries(labels) };
     }),
-    ...answering(QUERIER.stats, async ({ matchers, from, through }, call) => {
-      const select = selectOf(matchers, { start: nsOf(from), end: nsOf(through) }, call);
-      const volumes = isOurQuerier(call)
-        ? exactVolume(ingester, select, { all: true })
-        : withUploaded(select);
-      const sum = (name: "chunks" | "bytes" | "entries") =>
-        volumes.reduce((total, volume) => total + volume[name], 0);
-      const [chunks, bytes, entries] = [sum("chunks"), sum("bytes"), sum("entries")];
-      return { streams: volumes.length, chunks, bytes, entries };
+    ...answering(QUERIER.stats, async (request, call) => {
+      const select = parseIndexRequest(request, call);
+      if (!isOurQuerier(call)) return indexStats(withUploaded(select));
+      return indexStats(exactVolume(ingester, select, { all: true }));
     }),
     ...answering(QUERIER.volume, async (request, call) => {
-      const { matchers: text, from, through, limit, targetLabels } = request;
-      const select = selectOf(text, { start: nsOf(from), end: nsOf(through) }, call);
-      const aggregateBy = request.aggregateBy === "labels" ? "labels" : "series";
-      const asked = { ...select, start: nsOf(from), end: nsOf(through), aggregateBy } as const;
-      const volume = { ...asked, limit, targetLabels };
-      // How many there may be decides who asks: it puts together what several ingesters say.
-      const own = { ...limits.of(select.tenant), volumeMaxSeries: 0 };
-      const found = await volumeAnswer(volume, own, async () =>
-        isOurQuerier(call) ? exactVolume(ingester, select) : withUploaded(select),
-      );
-      const samples = found.kind === "vector" ? found.samples : [];
-      const volumes = samples.map(({ labels, value }) => ({
-        name: aggregateBy === "labels" ? labels[0]![0] : printLabels(labels),
-        volume: value,
-      }));
-      return { volumes, limit };
+      const select = parseIndexRequest(request, call);
+      const volumes = isOurQuerier(call) ? exactVolume(ingester, select) : withUploaded(select);
+      return volumeResponse(request, select, volumes);
     }),
     ...answering(QUERIER.chunkIds, async ({ matchers, start, end }, call) => ({
       chunkIDs: uploaded?.names(selectOf(matchers, { start, end }, call)) ?? [],
@@ -102,18 +78,7 @@ interface Bounds {
 
 const ANY_TIME: Bounds = { start: -(2n ** 63n), end: 2n ** 63n - 1n };
 
-function selectOf(selector: string, { start = 0n, end = 0n }: Bounds, call: ServedCall): Select {
-  const tenant = tenantOfCall(call);
-  return {
-    tenant,
-    matchers: matchersOf(selector),
-    from: start,
-    through: end,
-    signal: call.signal,
-  };
-}
-
-/** No text, or one without matchers, means every stream. */
-function matchersOf(selector: string): readonly Matcher[] {
-  return selector === "" ? [] : parseSelector(selector);
+function selectOf(matchers: string, { start = 0n, end = 0n }: Bounds, call: ServedCall): Select {
+  const select = parseIndexRequest({ matchers, from: 0, through: 0 }, call);
+  return { ...select, from: start, through: end };
 }

@@ -1,8 +1,7 @@
 /**
- * `Querier/Query` for a querier that puts lines in order itself, as ours do: the same messages, but block by block as memory
- * has them, and without a string being made. Loki's ingesters do not know the wish, and send the same lines one by one.
+ * `Query` for our queriers, which sort and deduplicate lines themselves: the same messages as Loki's,
+ * but block by block and without creating strings.
  */
-
 import { rowsWithin } from "../../chunk/merge.ts";
 import { pickRows } from "../../chunk/sort.ts";
 import { Pacer } from "../../concurrency/pacer.ts";
@@ -10,9 +9,9 @@ import { encodePush } from "../../distributor/encode-proto.ts";
 import { printLabels } from "../../labels/labels.ts";
 import type { LogExpr } from "../../logql/syntax/ast.ts";
 import { parseLogQuery } from "../../logql/syntax/parse.ts";
-import type { Block, StreamBlock } from "../../model/block.ts";
+import type { Block } from "../../model/block.ts";
 import type { PushStream } from "../../model/push.ts";
-import type { LogSource, Select } from "../../ports/log-source.ts";
+import type { BlockHandle, Select, Span } from "../../ports/log-source.ts";
 import type { ServedCall } from "../../ports/rpc.ts";
 import { LinePipeline } from "../../query/operators/pipeline.ts";
 import { decodeMessage } from "../../query/plan/message.ts";
@@ -21,73 +20,75 @@ import type { MessageOf } from "../../rpc/message.ts";
 import { MESSAGE_BYTES } from "../../rpc/snapshot.ts";
 import { tenantOfCall } from "../caller.ts";
 import { AS_PUSHED } from "../ingester-client/sent-streams.ts";
-import { type MemoryParts, scopeOfRequest } from "./ingester-scope.ts";
+import { type MemoryParts, requestScope } from "./ingester-scope.ts";
 
-/** What an entry, and a pair of its metadata, take beside their texts. */
-const [ENTRY_BYTES, PAIR_BYTES] = [20, 6];
+/** The encoding overhead of an entry, and of a metadata name or value. */
+const ENTRY_BYTES = 20;
+const SYMBOL_BYTES = 3;
 
-/** Encoded answers, with all rows that the stages of the query let through. */
-export async function* rowsOf(
+export async function* serveRows(
   request: MessageOf<typeof QUERY_REQUEST>,
   call: ServedCall,
   parts: MemoryParts & { readonly release: string | undefined },
 ): AsyncGenerator<Uint8Array> {
-  const { search, clock } = parts;
-  const { selector, reader } = request;
-  const named = parseLogQuery(selector);
-  const isOurs = reader !== undefined && reader.release === parts.release;
-  const expr = isOurs ? decodeMessage<LogExpr>(reader.log) : named;
-  const pipeline = new LinePipeline(expr, { search, clock, signal: call.signal });
-  const pacer = new Pacer(clock, call.signal);
-  const { start: from = 0n, end: through = 0n } = request;
-  const { source } = scopeOfRequest(request, call, parts);
-  const asked = {
-    tenant: tenantOfCall(call),
-    matchers: named.matchers,
-    from,
-    through,
-    signal: call.signal,
-  };
-  let waiting: PushStream[] = [];
-  let bytes = 0;
-  for await (const { stream, block } of blocksOf(source, asked, pacer)) {
-    const within = rowsWithin(block, from, through);
-    const rows = (await pipeline.run({ stream, block }, within)).rows.slice();
-    const { labels } = stream;
-    for (let first = 0, end = 0; first < rows.length; first = end) {
-      const labelText = printLabels(labels) + AS_PUSHED;
-      bytes += labelText.length;
-      do bytes += sizeOfRow(block, rows[end++]!);
-      while (end < rows.length && bytes < MESSAGE_BYTES);
-      waiting.push({ labels, labelText, rows: pickRows(block, rows.subarray(first, end)) });
-      if (bytes < MESSAGE_BYTES) continue;
-      yield encodePush(waiting);
-      [waiting, bytes] = [[], 0];
-    }
-  }
-  if (waiting.length > 0) yield encodePush(waiting);
-}
-
-async function* blocksOf(
-  source: LogSource,
-  select: Select,
-  pacer: Pacer,
-): AsyncGenerator<StreamBlock> {
+  const { selector, reader, start: from = 0n, end: through = 0n } = request;
+  const { signal } = call;
+  const parsed = parseLogQuery(selector);
+  const hasPlan = reader !== undefined && reader.release === parts.release;
+  const expr = hasPlan ? decodeMessage<LogExpr>(reader.log) : parsed;
+  const pipeline = new LinePipeline(expr, { ...parts, signal });
+  const pacer = new Pacer(parts.clock, signal);
+  const source = requestScope(request, call, parts)(parts.source);
+  const select = { tenant: tenantOfCall(call), matchers: parsed.matchers, from, through, signal };
+  const batch: PushStream[] = [];
+  let batchBytes = 0;
   for (const { stream, spans } of await source.streams(select)) {
-    for (const handle of (await Promise.all(spans.map((span) => span.open()))).flat()) {
-      if (handle.maxTime < select.from || handle.minTime >= select.through) continue;
-      await pacer.step();
-      yield { stream, block: await handle.read() };
+    for await (const { block, range } of readBlocks(spans, select, pacer)) {
+      const passed = await pipeline.run({ stream, block }, range);
+      for (const { rows, bytes } of cutRows(block, passed.rows.slice())) {
+        if (batchBytes > 0 && batchBytes + bytes > MESSAGE_BYTES) {
+          yield encodePush(batch.splice(0));
+          batchBytes = 0;
+        }
+        const labelText = printLabels(stream.labels) + AS_PUSHED;
+        batch.push({ labels: stream.labels, labelText, rows });
+        batchBytes += labelText.length + bytes;
+      }
     }
+  }
+  if (batch.length > 0) yield encodePush(batch);
+}
+
+/** The blocks that overlap a time range, each with its rows in that range. */
+export async function* readBlocks(
+  spans: readonly Span[],
+  { from, through }: Pick<Select, "from" | "through">,
+  pacer: Pacer,
+) {
+  const overlaps = (it: Span | BlockHandle) => it.maxTime >= from && it.minTime < through;
+  const handles = await Promise.all(spans.filter(overlaps).map((span) => span.open()));
+  for (const handle of handles.flat().filter(overlaps)) {
+    await pacer.step();
+    const block = await handle.read();
+    yield { block, range: rowsWithin(block, from, through) };
   }
 }
 
-/** About what it takes of a message. */
-export function sizeOfRow({ starts, ends, metadata }: Block, row: number): number {
+/** Cuts the selected rows into blocks of about one message each. */
+export function* cutRows(block: Block, selection: Uint32Array) {
+  for (let first = 0, end = 0; first < selection.length; first = end) {
+    let bytes = 0;
+    while (end < selection.length && bytes < MESSAGE_BYTES)
+      bytes += rowSize(block, selection[end++]!);
+    yield { rows: pickRows(block, selection.subarray(first, end)), bytes };
+  }
+}
+
+function rowSize({ starts, ends, metadata }: Block, row: number): number {
   let bytes = ENTRY_BYTES + ends[row]! - starts[row]!;
   if (metadata === undefined) return bytes;
   const { symbols, firsts, pairs } = metadata;
   for (let at = 2 * firsts[row]!; at < 2 * firsts[row + 1]!; at++)
-    bytes += PAIR_BYTES / 2 + (symbols[pairs[at]!]?.length ?? 0);
+    bytes += SYMBOL_BYTES + (symbols[pairs[at]!]?.length ?? 0);
   return bytes;
 }

@@ -1,18 +1,18 @@
 /** What a query of another role may look at in this ingester's memory. */
 import { DeleteFilter } from "../../deletes/filter.ts";
 import { FilteredSource } from "../../deletes/filtered-source.ts";
-import type { Limits, LimitsOf } from "../../model/limits.ts";
+import type { LimitsOf } from "../../model/limits.ts";
 import type { Schema } from "../../model/schema.ts";
-import type { Tenant } from "../../model/tenant.ts";
 import { msOf } from "../../model/time.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { LogSource } from "../../ports/log-source.ts";
 import type { ServedCall } from "../../ports/rpc.ts";
-import { SourceScanner } from "../../query/scan/scanner.ts";
+import type { QUERY_REQUEST } from "../../rpc/logproto.ts";
+import type { MessageOf } from "../../rpc/message.ts";
 import { inShards, resolveShards } from "../../store/index/shard.ts";
 import type { UploadedChunks } from "../../store/index/uploaded-chunks.ts";
-import { isOurQuerier, tenantOfCall } from "../caller.ts";
+import { tenantOfCall } from "../caller.ts";
 
 export interface MemoryParts {
   /** What is in memory, each line once. */
@@ -30,50 +30,18 @@ export interface MemoryParts {
   readonly hashesLabels?: (hasPlan: boolean) => boolean;
 }
 
-interface Asked {
-  readonly start?: bigint | undefined;
-  readonly shards: readonly string[];
-  /** Requests that are pending, with their bounds in nanoseconds. */
-  readonly deletes: readonly {
-    readonly selector: string;
-    readonly start: bigint;
-    readonly end: bigint;
-  }[];
-}
+export type ScopedRequest = Pick<MessageOf<typeof QUERY_REQUEST>, "start" | "shards" | "deletes">;
 
-interface MemoryScope {
-  readonly source: LogSource;
-  readonly scanner: SourceScanner;
-  readonly limits: Limits;
-}
-
-export function scopeOfRequest(
-  { shards, deletes, start = 0n }: Asked,
-  call: ServedCall,
-  { source, store, schema, limits, search }: MemoryParts,
-): MemoryScope {
+/** Restricts a source to the shards of a request, and hides the lines of its pending deletes. */
+export function requestScope(request: ScopedRequest, call: ServedCall, parts: MemoryParts) {
   const tenant = tenantOfCall(call);
-  const filter = filterOf(tenant, deletes, search);
-  const restrict = (whole: LogSource) => {
-    const sharded = inShards(whole, resolveShards(shards, schema, start));
-    return filter === undefined
-      ? sharded
-      : new FilteredSource(sharded, { of: async () => filter, problemsOf: async () => [] });
-  };
-  const memory = restrict(source);
-  const sources = store && !isOurQuerier(call) ? [memory, restrict(store)] : [memory];
-  return { source: memory, scanner: new SourceScanner(tenant, sources), limits: limits.of(tenant) };
-}
-
-function filterOf(
-  tenant: Tenant,
-  deletes: Asked["deletes"],
-  search: ByteSearch,
-): DeleteFilter | undefined {
-  if (deletes.length === 0) return undefined;
-  const requests = deletes.map(({ selector: query, start, end }) => {
-    const wish = { id: query, part: 0, createdMs: 0, status: "received" } as const;
-    return { ...wish, tenant, query, startMs: msOf(start), endMs: msOf(end) };
+  const shards = resolveShards(request.shards, parts.schema, request.start ?? 0n);
+  if (request.deletes.length === 0) return (source: LogSource) => inShards(source, shards);
+  const deletes = request.deletes.map(({ selector: query, start, end }) => {
+    const range = { startMs: msOf(start), endMs: msOf(end), createdMs: 0 };
+    return { ...range, tenant, query, id: query, part: 0, status: "received" } as const;
   });
-  return new DeleteFilter(requests, { search });
+  const filter = new DeleteFilter(deletes, { search: parts.search });
+  const filters = { of: async () => filter, problemsOf: async () => [] };
+  return (source: LogSource) => new FilteredSource(inShards(source, shards), filters);
 }

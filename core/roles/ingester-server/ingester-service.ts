@@ -6,12 +6,10 @@ import { answering, conversing, streaming } from "../../rpc/call.ts";
 import { QUERIER, SNAPSHOT, STREAM_DATA } from "../../rpc/methods.ts";
 import { MERGING, OUR_QUERIER, tenantOfCall } from "../caller.ts";
 import { ingesterIndex } from "./ingester-index.ts";
-import { linesOf } from "./ingester-lines.ts";
-import { rowsOf } from "./ingester-rows.ts";
-import { samplesOf } from "./ingester-samples.ts";
+import { serveRows } from "./ingester-rows.ts";
 import type { MemoryParts } from "./ingester-scope.ts";
-import { type SnapshotParts, snapshotOf } from "./ingester-snapshot.ts";
-import { tailOf } from "./ingester-tail.ts";
+import { type SnapshotParts, serveSnapshot } from "./ingester-snapshot.ts";
+import { serveLines, serveSamples, serveTail } from "./loki-queries.ts";
 import { servePusher } from "./pusher.ts";
 
 /** Without `snapshots` it reads no lines for queriers, as Loki's do not. */
@@ -26,15 +24,15 @@ export function serveIngester(
     ...servePusher(ingester),
     ...streaming(QUERIER.query, (request, call) =>
       call.metadata[OUR_QUERIER] === MERGING
-        ? rowsOf(request, call, { ...parts, release: snapshots?.release })
-        : linesOf(request, call, parts),
+        ? serveRows(request, call, { ...parts, release: snapshots?.release })
+        : serveLines(request, call, parts),
     ),
-    ...streaming(QUERIER.samples, (request, call) => samplesOf(request, call, parts)),
+    ...streaming(QUERIER.samples, (request, call) => serveSamples(request, call, parts)),
     ...(snapshots &&
-      conversing(SNAPSHOT, (questions, call) =>
-        snapshotOf(questions, call, { ...parts, ...snapshots }),
+      conversing(SNAPSHOT, (requests, call) =>
+        serveSnapshot(requests, call, { ...parts, ...snapshots }),
       )),
-    ...streaming(QUERIER.tail, (request, call) => tailOf(request, call, { ...parts, follow })),
+    ...streaming(QUERIER.tail, ({ query }, call) => serveTail(query, call, parts, follow)),
     ...answering(QUERIER.tailersCount, async (_, call) => ({
       count: tailers.count(tenantOfCall(call)),
     })),

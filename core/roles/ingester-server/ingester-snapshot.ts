@@ -1,9 +1,7 @@
 /** The call of rpc/snapshot.ts on an ingester: its lines for one metric query, as they were when that began. */
 import { BufferLoan } from "../../bytes/spare.ts";
-import { rowsWithin } from "../../chunk/merge.ts";
-import { pickRows } from "../../chunk/sort.ts";
+import { ascending } from "../../chunk/sort.ts";
 import { Pacer } from "../../concurrency/pacer.ts";
-import { unlessAborted } from "../../concurrency/unless-aborted.ts";
 import { encodePush } from "../../distributor/encode-proto.ts";
 import { printLabels } from "../../labels/labels.ts";
 import { parseLogQuery } from "../../logql/syntax/parse.ts";
@@ -16,15 +14,11 @@ import { aggregateWindows, type PushdownOptions } from "../../query/exchange/pus
 import { BlockDecoder } from "../../query/scan/block-decoder.ts";
 import { inWholeMs, type ScanBounds } from "../../query/scan/scan-order.ts";
 import type { DraftOf, MessageOf } from "../../rpc/message.ts";
-import {
-  ALIVE_MS,
-  MESSAGE_BYTES,
-  type SNAPSHOT_ANSWER,
-  type SNAPSHOT_QUESTION,
-} from "../../rpc/snapshot.ts";
+import { MESSAGE_BYTES, type SNAPSHOT_ANSWER, type SNAPSHOT_QUESTION } from "../../rpc/snapshot.ts";
 import { inShards } from "../../store/index/shard.ts";
 import { tenantOfCall } from "../caller.ts";
-import { sizeOfRow } from "./ingester-rows.ts";
+import { withinKeepalive } from "../keepalive.ts";
+import { cutRows, readBlocks } from "./ingester-rows.ts";
 import type { MemoryParts } from "./ingester-scope.ts";
 import { describeSpans } from "./snapshot-digests.ts";
 
@@ -45,7 +39,7 @@ interface Snapshot extends MemoryParts, SnapshotParts {
   readonly signal: AbortSignal;
 }
 
-export async function* snapshotOf(
+export async function* serveSnapshot(
   questions: AsyncGenerator<Question>,
   call: ServedCall,
   parts: MemoryParts & SnapshotParts,
@@ -72,7 +66,7 @@ export async function* snapshotOf(
         work.length > 0
           ? inPieces(aggregateWindows(work, windows, { ...snapshot, memoryBytesMax }))
           : rowsIn(windows, snapshot);
-      yield* withSignsOfLife(answers, parts.clock);
+      yield* withKeepalives(answers, parts.clock);
       yield { isLast: true };
       windows = [];
     }
@@ -104,44 +98,23 @@ async function* inPieces(collecting: Promise<Uint8Array>): AsyncGenerator<Answer
     yield { result: result.subarray(at, at + MESSAGE_BYTES) };
 }
 
-async function* rowsIn(
-  windows: readonly StreamWindow[],
-  { streams, clock, signal }: Snapshot,
-): AsyncGenerator<Answer> {
+async function* rowsIn(windows: readonly StreamWindow[], { streams, clock, signal }: Snapshot) {
   const pacer = new Pacer(clock, signal);
   for (const [window, { stream, minTime, maxTime }] of windows.entries()) {
-    for (const span of streams[stream]!.spans) {
-      if (span.maxTime < minTime || span.minTime > maxTime) continue;
-      for (const handle of await span.open()) {
-        if (handle.maxTime < minTime || handle.minTime > maxTime) continue;
-        await pacer.step();
-        const block = await handle.read();
-        const all = rowsWithin(block, minTime, maxTime + 1n);
-        for (let first = all.first, end = first; first < all.end; first = end) {
-          for (let bytes = 0; end < all.end && bytes < MESSAGE_BYTES; )
-            bytes += sizeOfRow(block, end++);
-          const rows = pickRows(
-            block,
-            Uint32Array.from({ length: end - first }, (_, at) => first + at),
-          );
-          yield { window, rows: encodePush([{ labels: [], labelText: "{}", rows }]) };
-        }
-      }
+    const bounds = { from: minTime, through: maxTime + 1n };
+    for await (const { block, range } of readBlocks(streams[stream]!.spans, bounds, pacer)) {
+      for (const { rows } of cutRows(block, ascending(range.end).subarray(range.first)))
+        yield { window, rows: encodePush([{ labels: [], labelText: "{}", rows }]) };
     }
   }
 }
 
-/** The same answers, and empty ones while the next is long in coming. */
-async function* withSignsOfLife(
-  answers: AsyncGenerator<Answer>,
-  clock: Clock,
-): AsyncGenerator<Answer> {
-  for (let next = answers.next(); ; ) {
-    const over = new AbortController();
-    void clock.sleep(ALIVE_MS, over.signal).then(() => over.abort());
-    const found = await unlessAborted(over.signal, next).finally(() => over.abort());
-    if (found?.done) return;
-    yield found?.value ?? {};
-    if (found !== undefined) next = answers.next();
+/** Inserts empty responses while the next one is not ready. */
+async function* withKeepalives(responses: AsyncGenerator<Answer>, clock: Clock) {
+  for (let next = responses.next(); ; ) {
+    const ready = await withinKeepalive(next, clock);
+    if (ready?.done) return;
+    yield ready?.value ?? {};
+    if (ready !== undefined) next = responses.next();
   }
 }

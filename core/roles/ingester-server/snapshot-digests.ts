@@ -49,10 +49,8 @@ export async function describeSpans(
       const digests = await digestsWithin(block, digesting);
       if (digests === undefined) continue;
       const bounds = inWholeMs({ low: block.minTime, high: block.maxTime });
-      const [last, next] = [
-        all.at(-1),
-        { ...bounds, bytes: block.bytes, digests: [digests], storedAs },
-      ];
+      const next = { ...bounds, bytes: block.bytes, digests: [digests], storedAs };
+      const last = all.at(-1);
       if (last !== undefined && belongTogether(last, next)) all[all.length - 1] = both(last, next);
       else all.push(next);
     }

@@ -1,5 +1,6 @@
 /** Copies accepted pushes to the pattern ingesters. A push never waits for them or fails because of them. */
 import { encodePush } from "../../distributor/encode-proto.ts";
+import { groupBy } from "../../model/maps.ts";
 import type { PushStream } from "../../model/push.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Meter } from "../../ports/meter.ts";
@@ -47,12 +48,9 @@ export function teePatterns(pusher: Pusher, { ring, peers, meter, timeoutMs }: T
       const members = ring.healthy("write");
       if (members.length === 0) return;
       // Queriers add up all members, so a stream may move between them.
-      const batches = new Map<string, PushStream[]>();
-      for (const stream of streams) {
-        const { address } = members[streamToken(tenant, stream.labelText) % members.length]!;
-        if (!batches.has(address)) batches.set(address, []);
-        batches.get(address)!.push(stream);
-      }
+      const owner = ({ labelText }: PushStream) =>
+        members[streamToken(tenant, labelText) % members.length]!.address;
+      const batches = groupBy(streams, owner);
       for (const [address, batch] of batches) void send(address, tenant, batch);
     },
   };

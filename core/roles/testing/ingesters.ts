@@ -23,8 +23,8 @@ import { SimClock } from "../../sim/clock.ts";
 import { type LinkState, SimRpc } from "../../sim/rpc.ts";
 import type { UploadedChunks } from "../../store/index/uploaded-chunks.ts";
 import { IngestersSource } from "../ingester-client/ingesters-source.ts";
-import { linesOf } from "../ingester-server/ingester-lines.ts";
 import { serveIngester } from "../ingester-server/ingester-service.ts";
+import { serveLines } from "../ingester-server/loki-queries.ts";
 
 export const SCHEMA_V13: Schema = [
   {
@@ -38,6 +38,7 @@ export const RELEASE = "1.2.3";
 export interface TestOptions {
   readonly now?: bigint;
   readonly sliceBytes?: number;
+  readonly withinMs?: number;
   /** They send lines one by one, as Loki's do. */
   readonly asLoki?: boolean;
   /** The querier has a boltdb-shipper schema, and their statistics are zero, as Loki's after a flush. */
@@ -105,6 +106,7 @@ export class TestIngesters {
     const peers = new PeerPool({ dialer, clock, checkMs: 0, checkTimeoutMs: 0 });
     this.source = new IngestersSource({
       ...{ ring: this.ring, peers, clock, release: RELEASE },
+      withinMs: options.withinMs ?? 0,
       ...(options.flushedToBolt && { schema: [{ ...SCHEMA_V13[0]!, store: "boltdb-shipper" }] }),
       ...(sliceBytes !== undefined && { sliceBytes }),
     });
@@ -150,7 +152,7 @@ export class TestIngesters {
       ...answering(HEALTH.check, async () => ({ status: 1 })),
       ...serveIngester(ingester, parts, asLoki ? undefined : snapshots),
       ...(options.flushedToBolt && answering(QUERIER.stats, async () => ({}))),
-      ...(asLoki && streaming(QUERIER.query, (request, call) => linesOf(request, call, parts))),
+      ...(asLoki && streaming(QUERIER.query, (request, call) => serveLines(request, call, parts))),
     });
     return { name, ingester, stored };
   }
