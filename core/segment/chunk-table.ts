@@ -23,6 +23,7 @@ export interface ChunkEntry {
 }
 
 const ENTRY_BYTES = 68;
+const PLACE_COLUMNS = ["group", "ordinal", "firstRow", "rows", "firstBlock", "blocks"] as const;
 
 export class ChunkTable {
   readonly bytes: Uint8Array;
@@ -67,16 +68,7 @@ export class ChunkTable {
       if (place === undefined) continue;
       table.minTime[at] = place.minTime;
       table.maxTime[at] = place.maxTime;
-      for (const name of [
-        "group",
-        "ordinal",
-        "firstRow",
-        "rows",
-        "firstBlock",
-        "blocks",
-      ] as const) {
-        table[name][at] = place[name];
-      }
+      for (const name of PLACE_COLUMNS) table[name][at] = place[name];
     }
     return table;
   }

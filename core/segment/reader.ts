@@ -5,8 +5,8 @@ import type { SegmentChunkRef } from "./chunk-table.ts";
 import { decodeFooter, type Footer, readFooterSize } from "./footer.ts";
 import { GroupReader } from "./group-reader.ts";
 import { IdIndex } from "./id-index.ts";
+import type { SegmentSource } from "./section-reader.ts";
 import { damageError, readExactly, SectionReader } from "./section-reader.ts";
-import type { SegmentSource } from "./source.ts";
 
 const GUESSED_FOOTER_BYTES = 64 << 10;
 
@@ -76,40 +76,43 @@ export class Segment {
 
 /** A query locates thousands of chunks, so whatever allocates is read on demand. */
 class LocatedChunk implements IndexedChunk {
-  readonly group: GroupReader;
-  readonly firstRow: number;
-  readonly rows: number;
-  readonly #footer: Footer;
-  readonly #at: number;
-  #blockRows: Uint32Array | undefined;
+  // Only declared, because field initializers are slow until they are compiled.
+  declare readonly group: GroupReader;
+  declare private readonly footer: Footer;
+  declare private readonly at: number;
 
   constructor(footer: Footer, at: number, group: GroupReader) {
     this.group = group;
-    this.firstRow = footer.chunks.firstRow[at]!;
-    this.rows = footer.chunks.rows[at]!;
-    this.#footer = footer;
-    this.#at = at;
+    this.footer = footer;
+    this.at = at;
+  }
+
+  get firstRow(): number {
+    return this.footer.chunks.firstRow[this.at]!;
+  }
+
+  get rows(): number {
+    return this.footer.chunks.rows[this.at]!;
   }
 
   get blocks(): number {
-    return this.#footer.chunks.blocks[this.#at]!;
+    return this.footer.chunks.blocks[this.at]!;
   }
 
   get blockRows(): ArrayLike<number> {
-    const { chunks, blockRows } = this.#footer;
-    const first = chunks.firstBlock[this.#at]!;
-    return (this.#blockRows ??= blockRows.subarray(first, first + chunks.blocks[this.#at]!));
+    const first = this.footer.chunks.firstBlock[this.at]!;
+    return this.footer.blockRows.subarray(first, first + this.blocks);
   }
 
   get minTime(): bigint {
-    return this.#footer.chunks.minTime[this.#at]!;
+    return this.footer.chunks.minTime[this.at]!;
   }
 
   get maxTime(): bigint {
-    return this.#footer.chunks.maxTime[this.#at]!;
+    return this.footer.chunks.maxTime[this.at]!;
   }
 
   digests(access: IndexAccess): Promise<Digests> {
-    return this.group.digests(this.#footer.chunks.ordinal[this.#at]!, access);
+    return this.group.digests(this.footer.chunks.ordinal[this.at]!, access);
   }
 }

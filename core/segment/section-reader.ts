@@ -1,9 +1,11 @@
 /** Reads the sections of a segment: coalesced into few requests, verified, decoded and cached. */
+
+import type { CacheRegion, Sized } from "../cache/cache.ts";
 import { Corrupt } from "../model/errors.ts";
 import type { IndexAccess } from "../ports/chunk-index.ts";
+import type { Codecs } from "../ports/codecs.ts";
 import { checkSection } from "./footer.ts";
 import { decodeParts } from "./parts.ts";
-import type { SegmentSource } from "./source.ts";
 
 const DEFAULT_MAX_GAP = 32 << 10;
 const MAX_READ_BYTES = 8 << 20;
@@ -11,10 +13,21 @@ const MAX_READ_BYTES = 8 << 20;
 const BATCH_MICROTASKS = 8;
 const CACHE_ENTRY_BYTES = 256;
 
-/** A value and the memory it takes. */
-export interface Sized<T> {
-  readonly value: T;
-  readonly bytes: number;
+export interface SegmentSource {
+  /** Prefix of the segment's cache keys. */
+  readonly id: string;
+  readonly size: number;
+  /** `BuiltSegment.footerSize`. With it, opening takes exactly one read. */
+  readonly footerSize?: number | undefined;
+  /** Several queries may wait for one read, so it must not stop on `access.signal`. */
+  read(offset: number, length: number, access: IndexAccess): Promise<Uint8Array>;
+  readonly codecs: Codecs;
+  /** For decoded sections. */
+  readonly cache?: CacheRegion<unknown>;
+  /** The most unneeded bytes to read between two ranges in order to save a request. */
+  readonly maxGap?: number | undefined;
+  /** Called when a section of an open segment turns out to be damaged or gone. */
+  onDamage?(error: Corrupt): void;
 }
 
 interface Request {
@@ -28,7 +41,6 @@ interface Request {
 export class SectionReader {
   readonly #source: SegmentSource;
   readonly #offsets: Uint32Array;
-  readonly #loading = new Map<string, Promise<unknown>>();
   #batch: Request[] = [];
 
   constructor(source: SegmentSource, offsets: Uint32Array) {
@@ -41,23 +53,14 @@ export class SectionReader {
     if (access.signal?.aborted) return Promise.reject(access.signal.reason);
     const { cache, id } = this.#source;
     const key = `${id}#${name}`;
-    const hit = cache.get(key);
-    if (hit !== undefined) access.stats.segmentCacheHits++;
-    const known = hit ?? this.#loading.get(key);
-    if (known !== undefined) return Promise.resolve(known as T | Promise<T>);
-    const loading = load().then(
-      ({ value, bytes }) => {
-        this.#loading.delete(key);
-        cache.set(key, value, bytes + CACHE_ENTRY_BYTES);
-        return value;
-      },
-      (error) => {
-        this.#loading.delete(key);
-        throw error;
-      },
-    );
-    this.#loading.set(key, loading);
-    return loading;
+    const hit = cache?.get(key) as T | undefined;
+    if (hit !== undefined) {
+      access.stats.segmentCacheHits++;
+      return Promise.resolve(hit);
+    }
+    const entry = () =>
+      load().then(({ value, bytes }) => ({ value, bytes: bytes + CACHE_ENTRY_BYTES }));
+    return cache ? (cache.load(key, entry) as Promise<T>) : load().then(({ value }) => value);
   }
 
   /** A section that is stored uncompressed. */

@@ -1,5 +1,6 @@
 /** Substring search over a row group's terms. */
 import { viewOf } from "../bytes/copy.ts";
+import { lowerBound } from "../bytes/lower-bound.ts";
 import { fromUtf8 } from "../bytes/text.ts";
 import type { IndexAccess, RowMatch, RowSet } from "../ports/chunk-index.ts";
 import { CLASSES, NON_HEX } from "./byte-classes.ts";
@@ -142,11 +143,7 @@ function findLists(dictionary: Dictionary, needle: Uint8Array, ignoreCase: boole
   for (let term = 0, from = 0; term < ends.length; from = ends[term++]!) {
     const at = text.indexOf(wanted, from);
     if (at < 0) break;
-    for (let last = ends.length - 1; term < last; ) {
-      const middle = (term + last) >> 1;
-      if (ends[middle]! <= at) term = middle + 1;
-      else last = middle;
-    }
+    term = lowerBound(ends, at + 1, term, ends.length - 1);
     lists.push(addresses[term]!);
   }
   return lists;

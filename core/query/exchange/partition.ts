@@ -1,24 +1,11 @@
 /** Splits the spans of a metric query into the inputs of independent tasks: by stream, then by time. */
 
-import type { Pacer } from "../../concurrency/pacer.ts";
 import type { StreamId } from "../../model/block.ts";
 import type { ScanStats } from "../../model/stats.ts";
 import type { HeldBlock, Span, SpanData } from "../../ports/log-source.ts";
 import { readOrWarn } from "../../store/open-span.ts";
-import type { SourceSpan } from "../scan/scan-order.ts";
-import {
-  areDisjoint,
-  byLow,
-  clipSpan,
-  inWholeMs,
-  type OrderedSpan,
-  orderSpan,
-  type ScanWindow,
-  StreamTable,
-} from "../scan/scan-order.ts";
+import { clipSpan, type OrderedSpan } from "../scan/scan-order.ts";
 import type { TaskSpan, TaskStream } from "./tasks.ts";
-
-const SPANS_PER_STEP = 2048;
 
 /** Object fetches per partition. */
 const PARTITION_SPANS = 32;
@@ -29,26 +16,6 @@ const IN_MEMORY_SPAN_BYTES = 8 << 10;
 export interface SpansInOrder {
   readonly stream: StreamId;
   readonly spans: readonly OrderedSpan[];
-}
-
-/** Groups spans by stream and cuts them to the window: a frontend asks for minutes of chunks that cover hours. */
-export async function groupByStream(
-  spans: readonly SourceSpan[],
-  window: ScanWindow,
-  pacer: Pacer,
-): Promise<SpansInOrder[]> {
-  const bounds = inWholeMs({ low: window.from, high: window.through - 1n });
-  const table = new StreamTable();
-  const add = (input: SourceSpan) => {
-    const span = orderSpan(input, window);
-    if (span !== undefined) table.get(input.stream).spans.push(...clipSpan(span, bounds));
-  };
-  for (let at = 0; at < spans.length; at += SPANS_PER_STEP) {
-    spans.slice(at, at + SPANS_PER_STEP).forEach(add);
-    await pacer.step();
-  }
-  for (const stream of table.streams) if (!areDisjoint(stream.spans)) stream.spans.sort(byLow);
-  return table.streams;
 }
 
 /** Spans that one task must read together in order to deduplicate them. */

@@ -5,8 +5,6 @@
  */
 import { Pacer } from "../../concurrency/pacer.ts";
 import type { Semaphore } from "../../concurrency/semaphore.ts";
-import type { IndexedChunk } from "../../ports/chunk-index.ts";
-import type { Span } from "../../ports/log-source.ts";
 import {
   inReadingOrder,
   type Partition,
@@ -21,10 +19,10 @@ import { type MetricResult, mergeResult } from "../operators/partial-aggregate.t
 import type { LeafRun } from "../operators/range/leaf.ts";
 import type { MetricScan } from "../plan/physical.ts";
 import type { ScanContext } from "../runtime/context.ts";
-import type { Extent } from "./index-scan.ts";
-import { IndexScan, isIndexFailure, locateChunks, type ScanTarget } from "./index-scan.ts";
+import { IndexScan, isIndexFailure, locateChunks } from "./index-scan.ts";
 import { dropDuplicates, likelyReplicas } from "./replicas.ts";
-import { areDisjoint, byLow, type OrderedSpan } from "./scan-order.ts";
+import type { ScanTarget, SourceSpan } from "./scan-order.ts";
+import { areDisjoint, byLow, inWholeMs, type OrderedSpan, StreamTable } from "./scan-order.ts";
 
 export interface AggregateOptions {
   readonly workers: TaskWorkers;
@@ -44,6 +42,25 @@ const SEMAPHORE_BYPASS_BYTES = 256 << 10;
 const DIGEST_BATCH = 2048;
 /** Where more spans of a stream overlap at once, they are not compared row by row. */
 const OVERLAPS_MAX = 16;
+const SPANS_PER_STEP = 2048;
+
+export async function aggregateSources(
+  inputs: readonly SourceSpan[],
+  plan: MetricScan,
+  leaves: readonly LeafRun[],
+  context: ScanContext,
+  options: AggregateOptions,
+): Promise<void> {
+  const index = new IndexScan(plan.consumers, leaves, context);
+  let streams = index.bypassReason ? await groupByStream(inputs, plan, context) : undefined;
+  // A query that reads all text needs the index only for the digests of replicas.
+  if (streams === undefined || streams.some(({ spans }) => likelyReplicas(spans).length > 0)) {
+    await locateChunks(inputs, context);
+    streams = await groupByStream(inputs, plan, context);
+  }
+  context.stats.streams += streams.length;
+  await aggregateSpans(streams, plan, leaves, context, options, index);
+}
 
 /** Tasks keep running after a failure, until the caller aborts the signal. */
 export async function aggregateSpans(
@@ -52,52 +69,48 @@ export async function aggregateSpans(
   leaves: readonly LeafRun[],
   context: ScanContext,
   options: AggregateOptions,
+  index = new IndexScan(plan.consumers, leaves, context),
 ): Promise<void> {
   const pacer = new Pacer(context.clock, context.signal);
-  const index = new IndexScan(plan.consumers, leaves, context);
-  const needsIndex =
-    index.bypassReason === undefined || all.some(({ spans }) => likelyReplicas(spans).length > 0);
-  const located = needsIndex ? await locate(all, context) : all;
   const pushdown = new Pushdown();
-  const local: (SpansInOrder & { targets: ScanTarget[] })[] = [];
-  for (const distinct of await dropReplicas(located, context, pacer)) {
-    const own = pushdown.take(distinct);
-    local.push({ stream: own.stream, spans: own.spans, targets: scanTargets(own) });
-    if (own !== distinct || local.length % 256 === 0) await pacer.step();
+  const targets: ScanTarget[] = [];
+  const local = await dropReplicas(all, context, pacer);
+  for (let at = 0; at < local.length; at++) {
+    const distinct = local[at]!;
+    addTargets((local[at] = pushdown.take(distinct)), targets);
+    if (local[at] !== distinct || at % 256 === 255) await pacer.step();
   }
   const remote = pushdown.start(plan).map(deferRejection);
-  await index.run(local.flatMap(({ targets }) => targets));
-  const text: SpansInOrder[] = [];
-  for (const { stream, spans, targets } of local) {
-    if (targets.every(({ span }) => span === undefined)) continue;
-    const left = targets.flatMap(({ span }, at) => (span ? [{ ...spans[at]!, span }] : []));
-    text.push({ stream, spans: left });
-  }
+  await index.run(targets);
+  const text = remainingText(local, targets);
   for await (const result of runTasks(text, plan, context, options))
     await mergeResult(result, leaves, context);
   for (const result of remote) await mergeResult(await result, leaves, context);
 }
 
-async function locate(all: readonly SpansInOrder[], context: ScanContext): Promise<SpansInOrder[]> {
-  const flat: Span[] = [];
-  for (const { spans } of all) for (const { span } of spans) flat.push(span);
-  const chunks = await locateChunks(flat, context);
-  let at = 0;
-  return all.map(({ stream, spans: loose }) => {
-    const spans = loose
-      .map((span) => withChunk(span, chunks[at++]))
-      .filter(({ low, high }) => low <= high);
-    return { stream, spans: areDisjoint(spans) ? spans : spans.sort(byLow) };
-  });
-}
-
-/** Loki's index has bounds in milliseconds, by which the chunks of a busy stream all overlap. */
-function withChunk(ordered: OrderedSpan, chunk: IndexedChunk | undefined): OrderedSpan {
-  if (chunk === undefined) return ordered;
-  const { minTime, maxTime } = chunk;
-  const low = ordered.low > minTime ? ordered.low : minTime;
-  const high = ordered.high < maxTime ? ordered.high : maxTime;
-  return { span: ordered.span, age: ordered.age, low, high, chunk };
+/** Spans are clipped to the scan: a frontend asks for minutes of chunks that cover hours. */
+async function groupByStream(
+  inputs: readonly SourceSpan[],
+  { scan: { from, through } }: MetricScan,
+  { clock, signal }: ScanContext,
+): Promise<SpansInOrder[]> {
+  const pacer = new Pacer(clock, signal);
+  const bounds = inWholeMs({ low: from, high: through - 1n });
+  const table = new StreamTable();
+  const add = ({ stream, span, age, chunk }: SourceSpan) => {
+    // Loki's index has bounds in milliseconds, by which the chunks of a busy stream all overlap.
+    const { minTime, maxTime } = chunk ?? span!;
+    if (maxTime < from || minTime >= through) return;
+    const low = minTime > bounds.low ? minTime : bounds.low;
+    const high = maxTime < bounds.high ? maxTime : bounds.high;
+    if (low <= high) table.get(stream).spans.push({ span: span!, age, low, high, chunk });
+  };
+  for (let at = 0; at < inputs.length; at += SPANS_PER_STEP) {
+    inputs.slice(at, at + SPANS_PER_STEP).forEach(add);
+    await pacer.step();
+  }
+  for (const { spans } of table.streams) if (!areDisjoint(spans)) spans.sort(byLow);
+  return table.streams;
 }
 
 async function dropReplicas(
@@ -134,22 +147,41 @@ async function dropReplicas(
 }
 
 /** One target per span, each with the others that overlap it. */
-function scanTargets({ stream, spans }: SpansInOrder): ScanTarget[] {
-  let open: Extent[] = [];
+function addTargets({ stream, spans }: SpansInOrder, targets: ScanTarget[]): void {
+  let open: ScanTarget[] = [];
   let crowdedUntil: bigint | undefined;
-  return spans.map(({ span, chunk, low: minTime, high: maxTime }) => {
-    if (open.length === 1 && open[0]!.maxTime < minTime) open.pop();
-    else open = open.filter((other) => other.maxTime >= minTime);
-    const overlaps = crowdedUntil !== undefined && minTime <= crowdedUntil ? "many" : [...open];
-    const extent: Extent = { chunk, minTime, maxTime, overlaps };
-    const target = { stream, chunk, span, extent };
-    for (const other of open) if (other.overlaps !== "many") other.overlaps.push(extent);
-    if (open.push(extent) <= OVERLAPS_MAX) return target;
-    for (const other of open.splice(0)) {
-      other.overlaps = "many";
-      if (crowdedUntil === undefined || other.maxTime > crowdedUntil) crowdedUntil = other.maxTime;
+  const link = (target: ScanTarget, other: ScanTarget) => {
+    target.overlaps ??= [];
+    if (target.overlaps !== "many") target.overlaps.push(other.extent!);
+  };
+  const mayOverlap = !areDisjoint(spans);
+  for (const extent of spans) {
+    const { span, chunk, low } = extent;
+    const overlaps = crowdedUntil !== undefined && low <= crowdedUntil ? "many" : undefined;
+    const target: ScanTarget = { stream, chunk, span, extent, overlaps };
+    targets.push(target);
+    if (!mayOverlap) continue;
+    open = open.filter((other) => other.extent!.high >= low);
+    for (const other of open) {
+      link(other, target);
+      link(target, other);
     }
-    return target;
+    if (open.push(target) <= OVERLAPS_MAX) continue;
+    for (const other of open.splice(0)) {
+      const { high } = other.extent!;
+      other.overlaps = "many";
+      if (crowdedUntil === undefined || high > crowdedUntil) crowdedUntil = high;
+    }
+  }
+}
+
+/** What the index has left of the streams, whose spans have one target each. */
+function remainingText(streams: readonly SpansInOrder[], targets: readonly ScanTarget[]) {
+  let end = 0;
+  return streams.flatMap(({ stream, spans: all }): SpansInOrder[] => {
+    const left = targets.slice(end, (end += all.length)).filter(({ span }) => span !== undefined);
+    const spans = left.map(({ extent, span }) => ({ ...extent!, span: span! }));
+    return spans.length === 0 ? [] : [{ stream, spans }];
   });
 }
 

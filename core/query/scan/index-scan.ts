@@ -13,8 +13,6 @@ import type { Label } from "../../model/labels.ts";
 import { addTextReason } from "../../model/stats.ts";
 import { msCeilOf, NS_PER_MS } from "../../model/time.ts";
 import type {
-  ChunkIndex,
-  ChunkKey,
   IndexedChunk,
   RowGroup,
   RowMatch,
@@ -23,6 +21,7 @@ import type {
 } from "../../ports/chunk-index.ts";
 import type { RowSelection, Span } from "../../ports/log-source.ts";
 import { deriveSpan } from "../../ports/log-source.ts";
+import { countRows, hasRow, intersect, listRows, newBitmap, union } from "../../segment/row-set.ts";
 import { ColumnAggregator } from "../operators/columns/aggregate.ts";
 import {
   type BatchResult,
@@ -33,25 +32,8 @@ import type { LeafRun } from "../operators/range/leaf.ts";
 import type { Consumer } from "../plan/physical.ts";
 import { and, countSearches, type Predicate, TRUE } from "../plan/predicate.ts";
 import type { ScanContext } from "../runtime/context.ts";
-import { countRows, hasRow, intersection, listRows, matchRows, union } from "./row-sets.ts";
-
-export interface ScanTarget {
-  readonly stream: StreamId;
-  chunk: IndexedChunk | undefined;
-  /** Replaced by what the text scan still has to read; undefined for nothing. */
-  span: Span | undefined;
-  /** Required for aggregation. */
-  readonly extent: Extent | undefined;
-}
-
-/** The rows of a target that count, both ends inclusive. */
-export interface Extent {
-  readonly chunk: IndexedChunk | undefined;
-  readonly minTime: bigint;
-  readonly maxTime: bigint;
-  /** Others that may hold the same entries. */
-  overlaps: Extent[] | "many";
-}
+import { matchRows } from "./match-rows.ts";
+import type { ScanBounds, ScanTarget } from "./scan-order.ts";
 
 type IndexedTarget = ScanTarget & { readonly chunk: IndexedChunk };
 
@@ -97,26 +79,21 @@ export function isIndexFailure(error: unknown): boolean {
   return error instanceof Corrupt || error instanceof Unavailable || error instanceof Away;
 }
 
-/** The index entry of each span, if it has one. */
-export async function locateChunks(
-  spans: readonly Span[],
-  context: ScanContext,
-): Promise<(IndexedChunk | undefined)[]> {
-  const lookups = new Map<ChunkIndex, { keys: ChunkKey[]; positions: number[] }>();
-  spans.forEach(({ stored }, at) => {
-    if (stored?.index === undefined) return;
-    let lookup = lookups.get(stored.index);
-    if (lookup === undefined) lookups.set(stored.index, (lookup = { keys: [], positions: [] }));
-    lookup.keys.push(stored);
-    lookup.positions.push(at);
-  });
-  const chunks = new Array<IndexedChunk | undefined>(spans.length);
-  for (const [index, { keys, positions }] of lookups) {
-    const found = await index.locate(keys, context);
-    if (keys.length === spans.length) return found;
-    for (let at = 0; at < keys.length; at++) chunks[positions[at]!] = found[at];
+/** Sets the index entry of each target that has one. */
+export async function locateChunks(targets: readonly ScanTarget[], context: ScanContext) {
+  for (let rest = targets; rest.length > 0; ) {
+    const index = rest[0]!.span!.stored?.index;
+    const isOwn = (target: ScanTarget) => target.span!.stored?.index === index;
+    const own = rest.filter(isOwn);
+    rest = own.length === rest.length ? [] : rest.filter((target) => !isOwn(target));
+    const found = await index?.locate(
+      own.map(({ span }) => span!.stored!),
+      context,
+    );
+    found?.forEach((chunk, at) => {
+      own[at]!.chunk = chunk;
+    });
   }
-  return chunks;
 }
 
 export class IndexScan {
@@ -233,13 +210,13 @@ export class IndexScan {
         matchRows(linePredicate, group, context),
         matchRows(labelPredicates[at]!, group, context),
       ]);
-      const possible = intersection([line.possible, labels.possible]);
+      const possible = intersect(line.possible, labels.possible);
       return { possible, certain: line.certain === line.possible ? possible : line.certain };
     });
     const matches = await Promise.all(matching).catch((error) => this.#fallBack(all, error));
     if (matches === undefined) return undefined;
     await this.#pacer.step();
-    const possible = union(matches.map((match) => match.possible));
+    const possible = matches.map((match) => match.possible).reduce(union);
     let count = 0;
     const targets = all.filter((target) => {
       const { firstRow, rows } = target.chunk;
@@ -263,9 +240,7 @@ export class IndexScan {
     await this.#pacer.step();
     const batch = selectRows(candidates, timestamps);
     const { rows } = batch;
-    const isPlain = this.#ambiguousMs.length === 0 && targets.every(isUncontested);
-    const marks =
-      timestamps && !isPlain ? await this.#markRows(targets, batch, timestamps) : undefined;
+    const marks = timestamps && (await this.#markRows(targets, batch, timestamps));
     const results = await Promise.all(this.#pipelines.map((pipeline) => pipeline.run(batch)));
     return () => {
       const text = new TextRows(batch);
@@ -302,8 +277,10 @@ export class IndexScan {
     const edges = this.#ambiguousMs;
     const isEdge = (ms: number) => edges[lowerBound(edges, ms, 0, edges.length)] === ms;
     let marks: Uint8Array | undefined;
-    for (const [index, { chunk, span, extent }] of targets.entries()) {
-      const { minTime, maxTime, overlaps } = extent!;
+    for (const [index, target] of targets.entries()) {
+      if (edges.length === 0 && isUncontested(target)) continue;
+      const { chunk, span, extent, overlaps = [] } = target;
+      const { low: minTime, high: maxTime } = extent!;
       const mark = (
         value: number,
         fromMs: number,
@@ -334,7 +311,7 @@ export class IndexScan {
       // Duplicates share a timestamp. Both copies are marked, and the text scan keeps one.
       for (const other of overlaps) {
         const times = await other.chunk?.group.timestamps(this.#context);
-        mark(OVERLAP, msCeilOf(other.minTime), msCeilOf(other.maxTime), (ms) => {
+        mark(OVERLAP, msCeilOf(other.low), msCeilOf(other.high), (ms) => {
           const same = times && rowsBetween(other.chunk!, times, ms, ms);
           return same === undefined || same.first < same.end;
         });
@@ -364,7 +341,7 @@ export class IndexScan {
       at = next;
     }
     // A bit per row: the selections of all chunks exist before the first of them is read.
-    const selected = new Int32Array((target.chunk.rows + 31) >> 5);
+    const selected = newBitmap(target.chunk.rows);
     for (const row of rows) selected[(row - firstRow) >> 5]! |= 1 << ((row - firstRow) & 31);
     const work = DECOMPRESSION_SHARE * decodedRows + (1 - DECOMPRESSION_SHARE) * rows.length;
     target.span = withSelection(target.span!, selected, blockRows, work / target.chunk.rows);
@@ -413,13 +390,12 @@ class TextRows {
   }
 }
 
-function isPartial({ minTime, maxTime }: Extent, chunk: IndexedChunk): boolean {
-  return minTime > chunk.minTime || maxTime < chunk.maxTime;
+function isPartial({ low, high }: ScanBounds, chunk: IndexedChunk): boolean {
+  return low > chunk.minTime || high < chunk.maxTime;
 }
 
-function isUncontested({ span, extent, chunk }: IndexedTarget): boolean {
-  if (extent === undefined || extent.overlaps === "many") return false;
-  return extent.overlaps.length === 0 && !span!.hasDeletes && !isPartial(extent, chunk);
+function isUncontested({ span, extent, overlaps, chunk }: IndexedTarget): boolean {
+  return overlaps === undefined && !span!.hasDeletes && !isPartial(extent!, chunk);
 }
 
 /** Without timestamps, rows outside a target's time range stay selected. */
@@ -430,7 +406,7 @@ function selectRows(candidates: Candidates, timestamps: Timestamps | undefined):
   for (const { chunk, extent } of targets) {
     const { first, end } =
       timestamps && extent && isPartial(extent, chunk)
-        ? rowsBetween(chunk, timestamps, msCeilOf(extent.minTime), msCeilOf(extent.maxTime))
+        ? rowsBetween(chunk, timestamps, msCeilOf(extent.low), msCeilOf(extent.high))
         : { first: chunk.firstRow, end: chunk.firstRow + chunk.rows };
     bounds.push(listRows(possible, first, end, rows, bounds.at(-1)!));
   }

@@ -12,7 +12,6 @@ import { msCeilOf, msOf, nsOf } from "../../model/time.ts";
 import type { IndexedChunk } from "../../ports/chunk-index.ts";
 import type { BlockHandle, Span, StreamSpans } from "../../ports/log-source.ts";
 import { handleOf } from "../../store/open-span.ts";
-import type { ScanTarget } from "./index-scan.ts";
 
 export interface ScanBounds {
   readonly low: bigint;
@@ -24,7 +23,7 @@ export interface OrderedSpan extends ScanBounds {
   /** Rank by age, oldest first. Entries with equal timestamps keep their arrival order. */
   readonly age: number;
   /** Its entry in the index, once that has been looked up. */
-  readonly chunk?: IndexedChunk;
+  readonly chunk?: IndexedChunk | undefined;
 }
 
 export interface OrderedHandle extends ScanBounds {
@@ -54,6 +53,17 @@ export interface ScanWindow {
   readonly direction: "forward" | "backward";
 }
 
+/** A span on its way through the index. */
+export interface ScanTarget {
+  readonly stream: StreamId;
+  chunk: IndexedChunk | undefined;
+  /** Replaced by what the text scan still has to read; undefined for nothing. */
+  span: Span | undefined;
+  /** For aggregation: the rows that count, and other spans that may hold the same entries. */
+  readonly extent?: OrderedSpan | undefined;
+  overlaps?: OrderedSpan[] | "many" | undefined;
+}
+
 /** A span as a source returned it. */
 export interface SourceSpan extends ScanTarget {
   readonly age: number;
@@ -69,7 +79,7 @@ export function listSpans(sources: readonly (readonly StreamSpans[])[]): SourceS
   for (const found of sources.toReversed()) {
     for (const { stream, spans } of found) {
       for (const span of spans) {
-        all.push({ stream, span, age: all.length, chunk: undefined, extent: undefined });
+        all.push({ stream, span, age: all.length, chunk: undefined });
         if (span.storedAs !== undefined) inMemory.add(chunkName(stream, span.storedAs));
       }
     }
@@ -109,12 +119,7 @@ export class StreamTable {
 
 /** Undefined for a span that was pruned or lies outside the window. */
 export function orderSpan({ span, age }: SourceSpan, window: ScanWindow): OrderedSpan | undefined {
-  if (span === undefined) return undefined;
-  const { minTime, maxTime } = span;
-  if (maxTime < window.from || minTime >= window.through) return undefined;
-  return window.direction === "forward"
-    ? { span, age, low: minTime, high: maxTime }
-    : { span, age, low: -maxTime, high: -minTime };
+  return span && isInside(span, window) ? { span, age, ...scanBounds(span, window) } : undefined;
 }
 
 /** Whether each ends before the next begins. */
@@ -127,7 +132,8 @@ export function areDisjoint(spans: readonly ScanBounds[]): boolean {
 export function nextPosition({ spans, next, pending, ready }: StreamProgress): bigint | undefined {
   // The rest of the stream starts no earlier than this block ends.
   if (ready !== undefined) return ready.low;
-  const [opened, unopened] = [pending[0]?.low, spans[next]?.low];
+  const opened = pending[0]?.low;
+  const unopened = spans[next]?.low;
   if (opened === undefined || unopened === undefined) return opened ?? unopened;
   return opened < unopened ? opened : unopened;
 }

@@ -1,13 +1,11 @@
 /** The scan over any set of sources: a bucket, an ingester's memory, remote ingesters. */
 import { BufferLoan } from "../../bytes/spare.ts";
 import { portableCodecs } from "../../compress/table.ts";
-import { Pacer } from "../../concurrency/pacer.ts";
 import { deriveSignal } from "../../concurrency/scheduler.ts";
 import type { StreamBlock } from "../../model/block.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { LogSource, Select } from "../../ports/log-source.ts";
 import { filterInTasks } from "../exchange/filter-tasks.ts";
-import { groupByStream } from "../exchange/partition.ts";
 import { inlineExchange } from "../exchange/run-task.ts";
 import { TASK_BYTES, type TaskWorkers } from "../exchange/tasks.ts";
 import type { LeafRun } from "../operators/range/leaf.ts";
@@ -15,7 +13,7 @@ import { partialPipeline } from "../plan/distribution.ts";
 import { encodeMessage } from "../plan/message.ts";
 import type { MetricScan } from "../plan/physical.ts";
 import type { ScanContext, Scanner, ScanRequest } from "../runtime/context.ts";
-import { type AggregateOptions, aggregateSpans } from "./aggregate-scan.ts";
+import { type AggregateOptions, aggregateSources } from "./aggregate-scan.ts";
 import { IndexScan, locateChunks } from "./index-scan.ts";
 import { type Narrow, readInOrder } from "./ordered-scan.ts";
 import { FETCH_BOUNDS, type FetchBounds } from "./prefetch.ts";
@@ -88,11 +86,8 @@ export class SourceScanner implements Scanner {
       allowsPushdown: context.allowsPushdown ?? false,
     } as const;
     try {
-      const pacer = new Pacer(context.clock, context.signal);
-      const streams = await groupByStream(await this.#select(select, context), select, pacer);
-      context.stats.streams += streams.length;
       const options = { ...this.#options, workers, memoryBytesMax };
-      await aggregateSpans(streams, plan, leaves, context, options);
+      await aggregateSources(await this.#select(select, context), plan, leaves, context, options);
     } finally {
       cancel();
       select.loan.end();
@@ -119,10 +114,7 @@ function cancellable(outer: ScanContext) {
 
 function narrowByIndex(index: IndexScan, context: ScanContext): Narrow {
   return async (targets) => {
-    const spans = index.bypassReason === undefined ? targets.map(({ span }) => span!) : [];
-    (await locateChunks(spans, context)).forEach((chunk, at) => {
-      targets[at]!.chunk = chunk;
-    });
+    if (index.bypassReason === undefined) await locateChunks(targets, context);
     await index.run(targets);
   };
 }

@@ -2,6 +2,7 @@
 import { crc32c } from "../../bytes/crc32c.ts";
 import { utf8 } from "../../bytes/text.ts";
 import { ByteWriter } from "../../bytes/writer.ts";
+import { MemoryCache } from "../../cache/cache.ts";
 import { writeChunk } from "../../chunk/encode.ts";
 import { SymbolTable } from "../../chunk/symbols.ts";
 import { portableCodecs } from "../../compress/table.ts";
@@ -75,7 +76,7 @@ export function memorySource(bytes: Uint8Array, codecs = portableCodecs) {
     id: "test",
     size: bytes.length,
     codecs,
-    cache: new Map<string, unknown>(),
+    cache: new MemoryCache().region<unknown>("segments", { maxBytes: 2 ** 30 }),
     reads,
     damage,
     onDamage: (error: Corrupt) => damage.push(error),

@@ -17,7 +17,6 @@ import { clusterChunks } from "../../segment/cluster.ts";
 import { openSegment } from "../../segment/reader.ts";
 import type { ChunkStore } from "../chunks/chunks.ts";
 import type { ChunkPlace } from "../sink.ts";
-import { NO_CACHE } from "./files.ts";
 import { partitionDay, segmentKey } from "./keys.ts";
 
 /** One segment under construction, possibly on another thread. */
@@ -145,7 +144,7 @@ async function listedChunks(
   context: BuildContext,
 ): Promise<SourceChunk[]> {
   const read = async (offset: number, size: number) => bytes.subarray(offset, offset + size);
-  const source = { id: "new", size: bytes.length, read, codecs: context.codecs, cache: NO_CACHE };
+  const source = { id: "new", size: bytes.length, read, codecs: context.codecs };
   const segment = await openSegment(source, { stats: newScanStats() });
   return added.filter((chunk) => {
     const isListed = segment.lists(chunk.fingerprint, chunk.ref);

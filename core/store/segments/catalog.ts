@@ -10,7 +10,7 @@ import type { Journal } from "../../ports/journal.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { openSegment, type Segment } from "../../segment/reader.ts";
-import type { SegmentSource } from "../../segment/source.ts";
+import type { SegmentSource } from "../../segment/section-reader.ts";
 import { listSegments, SegmentGone, segmentSource } from "./files.ts";
 import {
   DAMAGED_SUFFIX,
@@ -56,14 +56,10 @@ interface Listing {
   readonly listedMs: number;
 }
 
-interface Lookup {
-  readonly keys: readonly ChunkKey[];
-  readonly results: (IndexedChunk | undefined)[];
-  readonly access: IndexAccess;
-}
-
+/** The keys of one partition: their positions among all keys, and their `throughMs`. */
 interface PartitionKeys extends Partition {
   readonly positions: number[];
+  readonly endsMs: number[];
 }
 
 export class SegmentCatalog implements ChunkIndex {
@@ -95,13 +91,37 @@ export class SegmentCatalog implements ChunkIndex {
     signal?.throwIfAborted();
     const results = new Array<IndexedChunk | undefined>(keys.length).fill(undefined);
     if (!enabled) return results;
-    const done = pooled(groupByPartition(keys), CONCURRENT_PARTITIONS, (partition) =>
-      this.#locateInPartition(partition, { keys, results, access }),
-    );
+    let covered = 0;
+    const find = (segment: Segment, file: SegmentFile, { positions, endsMs }: PartitionKeys) => {
+      let found = 0;
+      for (let i = 0; i < positions.length; i++) {
+        const at = positions[i]!;
+        if (!mayCover(file, endsMs[i]!) || results[at] !== undefined) continue;
+        results[at] = segment.find(keys[at]!.fingerprint, keys[at]!.ref);
+        if (results[at] !== undefined) found++;
+      }
+      return found;
+    };
+    const done = pooled(groupByPartition(keys), CONCURRENT_PARTITIONS, async (partition) => {
+      let found = 0;
+      let searched: Listing | undefined;
+      for (const ttlMs of [LISTING_TTL_MS, INCOMPLETE_LISTING_TTL_MS]) {
+        const listing = await this.#list(partitionPrefix(partition), ttlMs, access);
+        if (listing === searched) break;
+        searched = listing;
+        const files = listing.files.filter((file) =>
+          partition.endsMs.some((ms) => mayCover(file, ms)),
+        );
+        const segments = await pooled(files, CONCURRENT_FOOTERS, (it) => this.#open(it, access));
+        for (const [at, segment] of segments.entries())
+          if (segment !== undefined) found += find(segment, files[at]!, partition);
+        if (found === partition.positions.length) break;
+      }
+      covered += found;
+    });
     // Listings and footers are shared between queries, so a cancelled one only stops waiting.
     await (signal ? unlessAborted(signal, done) : done);
     signal?.throwIfAborted();
-    const covered = results.reduce((count, chunk) => count + (chunk ? 1 : 0), 0);
     meter.count("lokits_segment_lookups_total", covered, { result: "covered" });
     meter.count("lokits_segment_lookups_total", keys.length - covered, { result: "uncovered" });
     return results;
@@ -110,42 +130,6 @@ export class SegmentCatalog implements ChunkIndex {
   /** The segments of a partition have changed. */
   invalidate(partition: Partition): void {
     this.#listings.delete(partitionPrefix(partition));
-  }
-
-  async #locateInPartition(partition: PartitionKeys, lookup: Lookup): Promise<void> {
-    const prefix = partitionPrefix(partition);
-    const first = await this.#list(prefix, LISTING_TTL_MS, lookup.access);
-    const uncovered = await this.#search(first.files, partition.positions, lookup);
-    if (uncovered.length === 0) return;
-    const second = await this.#list(prefix, INCOMPLETE_LISTING_TTL_MS, lookup.access);
-    if (second !== first) await this.#search(second.files, uncovered, lookup);
-  }
-
-  /** Returns the positions that no segment covers. */
-  async #search(
-    files: readonly SegmentFile[],
-    positions: readonly number[],
-    { keys, results, access }: Lookup,
-  ): Promise<number[]> {
-    const mayCover = (file: SegmentFile, { ref }: ChunkKey) =>
-      file.firstEndMs <= ref.throughMs && ref.throughMs <= file.lastEndMs;
-    const candidates = files.filter(
-      (file) =>
-        !file.isMarkedDamaged &&
-        !this.#damaged.has(file.key) &&
-        positions.some((at) => mayCover(file, keys[at]!)),
-    );
-    const segments = await pooled(candidates, CONCURRENT_FOOTERS, (file) =>
-      this.#open(file, access),
-    );
-    return positions.filter((at) => {
-      const key = keys[at]!;
-      for (let i = 0; i < candidates.length && results[at] === undefined; i++) {
-        if (mayCover(candidates[i]!, key))
-          results[at] = segments[i]?.find(key.fingerprint, key.ref);
-      }
-      return results[at] === undefined;
-    });
   }
 
   /** While the store fails, the last listing stands in. */
@@ -168,6 +152,7 @@ export class SegmentCatalog implements ChunkIndex {
 
   async #open(file: SegmentFile, { stats, signal }: IndexAccess): Promise<Segment | undefined> {
     signal?.throwIfAborted();
+    if (file.isMarkedDamaged || this.#damaged.has(file.key)) return undefined;
     const cached = this.#footers.get(file.key);
     if (cached !== undefined) return cached;
     return await this.#footers.load(file.key, async () => {
@@ -219,15 +204,22 @@ export class SegmentCatalog implements ChunkIndex {
   }
 }
 
+function mayCover(file: SegmentFile, endMs: number): boolean {
+  return file.firstEndMs <= endMs && endMs <= file.lastEndMs;
+}
+
 function groupByPartition(keys: readonly ChunkKey[]): PartitionKeys[] {
-  const tenants = new Map<string, Map<number, PartitionKeys>>();
+  const partitions = new Map<string, PartitionKeys>();
+  let last: PartitionKeys | undefined;
   keys.forEach(({ tenant, ref }, position) => {
     const day = partitionDay(ref);
-    let days = tenants.get(tenant);
-    if (days === undefined) tenants.set(tenant, (days = new Map()));
-    const partition = days.get(day);
-    if (partition === undefined) days.set(day, { tenant, day, positions: [position] });
-    else partition.positions.push(position);
+    if (last?.day !== day || last.tenant !== tenant) {
+      const name = `${day}/${tenant}`;
+      last = partitions.get(name) ?? { tenant, day, positions: [], endsMs: [] };
+      partitions.set(name, last);
+    }
+    last.positions.push(position);
+    last.endsMs.push(ref.throughMs);
   });
-  return [...tenants.values()].flatMap((days) => [...days.values()]);
+  return [...partitions.values()];
 }

@@ -4,7 +4,7 @@ import { newScanStats } from "../../model/stats.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type { ObjectInfo, ObjectStore } from "../../ports/object-store.ts";
 import { openSegment, type Segment } from "../../segment/reader.ts";
-import type { SectionCache, SegmentSource } from "../../segment/source.ts";
+import type { SegmentSource } from "../../segment/section-reader.ts";
 import { DAMAGED_SUFFIX, parseListing, type SegmentFile } from "./keys.ts";
 
 export interface SegmentStorage {
@@ -25,8 +25,6 @@ export async function listSegments(
   return parseListing(listed);
 }
 
-export const NO_CACHE: SectionCache = { get: () => undefined, set: () => {} };
-
 /** Range reads of a segment, without a cache. */
 export function segmentSource(
   file: SegmentFile,
@@ -37,7 +35,6 @@ export function segmentSource(
     size: file.size,
     footerSize: file.footerSize,
     codecs,
-    cache: NO_CACHE,
     async read(offset, size, { stats }) {
       stats.segmentRequests++;
       const bytes = await objects.get(file.key, {

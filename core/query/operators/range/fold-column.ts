@@ -7,6 +7,7 @@
  *                 middle--^           back = states of 7 and 8 joined
  */
 
+import { lowerBound } from "../../../bytes/lower-bound.ts";
 import type { Points } from "../vector/series.ts";
 import { type Accumulator, grownHeld, type Hold } from "./accumulator.ts";
 import type { Fold, Origin } from "./fold.ts";
@@ -115,14 +116,7 @@ export class FoldColumn implements Accumulator {
     if (count === 0 || numbers[count - 1]! < pane) return count;
     const next = this.#at + 1;
     if (next < count && numbers[next] === pane) return next;
-    let low = 0;
-    let high = count;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if (numbers[middle]! < pane) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return lowerBound(numbers, pane, 0, count);
   }
 
   #insert(at: number, pane: number): void {

@@ -13,12 +13,18 @@ import { inBatches, Points, type Series } from "../vector/series.ts";
 import type { Accumulator, Hold } from "./accumulator.ts";
 import { accumulatorsOf, secondsOf } from "./accumulators.ts";
 import { hashOf } from "./fold.ts";
-import { type Collected, type PackedSeries, packSeries, SeriesReader } from "./packed-series.ts";
+import { type PackedSeries, packSeries, SeriesReader } from "./packed-series.ts";
 import { Panes } from "./panes.ts";
 import { seriesCounter } from "./series-limit.ts";
 
 /** Series that are joined between two looks at the clock. */
 const JOINED_SERIES = 256;
+
+interface Collected {
+  readonly key: string;
+  readonly labels: Labels;
+  readonly accumulator: Accumulator;
+}
 
 export class LeafRun {
   readonly panes: Panes;
@@ -51,9 +57,22 @@ export class LeafRun {
   }
 
   /** Takes samples of a block. Their rows ascend; those outside all windows are passed over. */
-  take(stream: StreamId, block: Block, samples: Samples): void {
-    if (this.addsUp) this.#takeSums(block, samples);
-    else this.#takeEach(stream, block, samples);
+  take(stream: StreamId, block: Block, { count, rows, labels, values }: Samples): void {
+    const lanes = lanesOf(block.times);
+    const panes = this.panes;
+    const origin = { time: 0, hash: this.addsUp ? 0 : hashOf(stream) };
+    let pane = 0;
+    let upper = panes.edges[0]!;
+    for (let index = 0; index < count; index++) {
+      origin.time = panes.scale.at(lanes, rows[index]!);
+      if (origin.time > upper) {
+        pane = panes.from(pane, origin.time);
+        upper = panes.edges[pane] ?? Number.POSITIVE_INFINITY;
+      }
+      if (panes.live[pane] !== 1) continue;
+      const set = labels instanceof LabelSet ? labels : labels[index]!;
+      this.#collected(set).accumulator.add(pane, values[index]!, origin);
+    }
   }
 
   /** All that was collected so far, as plain data: parts may be collected apart and joined. */
@@ -74,72 +93,16 @@ export class LeafRun {
 
   /** The series, each with the steps at which it has samples; in an order that does not depend on blocks. */
   async *series(pacer: Pacer): AsyncGenerator<readonly Series[]> {
-    const all = await sortInTurns([...this.#byKey.keys()], (a, b) => (a < b ? -1 : 1), pacer);
+    const all = await sortInTurns(
+      [...this.#byKey.values()],
+      (a, b) => (a.key < b.key ? -1 : 1),
+      pacer,
+    );
     const points = new Points();
-    const take = (labels: Labels, key: string) => divided(points.take(labels, key), this.#divisor);
-    const seriesOf = (key: string) => {
-      const { labels, accumulator } = this.#byKey.get(key)!;
-      return (
-        accumulator.windows(this.panes, points, pacer)?.then(() => take(labels, key)) ??
-        take(labels, key)
-      );
-    };
+    const take = ({ labels, key }: Collected) => divided(points.take(labels, key), this.#divisor);
+    const seriesOf = (it: Collected) =>
+      it.accumulator.windows(this.panes, points, pacer)?.then(() => take(it)) ?? take(it);
     yield* inBatches(all, seriesOf, pacer);
-  }
-
-  #takeEach(stream: StreamId, block: Block, { count, rows, labels, values }: Samples): void {
-    const lanes = lanesOf(block.times);
-    const panes = this.panes;
-    const origin = { time: 0, hash: hashOf(stream) };
-    const shared = sharedSet(labels);
-    let pane = 0;
-    let upper = panes.edges[0]!;
-    for (let index = 0; index < count; index++) {
-      const row = rows[index]!;
-      origin.time = panes.scale.at(lanes, row);
-      if (origin.time > upper) {
-        pane = panes.from(pane, origin.time);
-        upper = panes.edges[pane] ?? Number.POSITIVE_INFINITY;
-      }
-      if (panes.live[pane] !== 1) continue;
-      const set = shared ?? (labels as readonly LabelSet[])[index]!;
-      this.#collected(set).accumulator.add(pane, values[index]!, origin);
-    }
-  }
-
-  /** Rows of one series mostly come together, and many fall into one pane. */
-  #takeSums(block: Block, { count, rows, labels, values }: Samples): void {
-    const lanes = lanesOf(block.times);
-    const panes = this.panes;
-    const scale = panes.scale;
-    const shared = sharedSet(labels);
-    let pane = 0;
-    let upper = panes.edges[0]!;
-    let runSet: LabelSet | undefined;
-    let runPane = 0;
-    let sum = 0;
-    for (let index = 0; index < count; index++) {
-      const time = scale.at(lanes, rows[index]!);
-      if (time > upper) {
-        pane = panes.from(pane, time);
-        upper = panes.edges[pane] ?? Number.POSITIVE_INFINITY;
-      }
-      const set = shared ?? (labels as readonly LabelSet[])[index]!;
-      if (pane === runPane && set === runSet) {
-        sum += values[index]!;
-        continue;
-      }
-      if (runSet !== undefined) this.addSum(runSet, runPane, sum);
-      runSet = set;
-      runPane = pane;
-      sum = values[index]!;
-    }
-    if (runSet !== undefined) this.addSum(runSet, runPane, sum);
-  }
-
-  /** Adds what samples of one series come to in a pane, for aggregations that add up. */
-  addSum(set: LabelSet, pane: number, sum: number): void {
-    if (this.panes.live[pane] === 1) this.#collected(set).accumulator.add(pane, sum, NO_ORIGIN);
   }
 
   /** Creates the series if it is new, so the caller must have a sample in a live pane. */
@@ -164,7 +127,7 @@ export class LeafRun {
     if (collected === undefined) {
       this.#count?.(key, labels);
       this.#hold(300 + 4 * key.length);
-      collected = { labels, accumulator: this.#newAccumulator() };
+      collected = { key, labels, accumulator: this.#newAccumulator() };
       this.#byKey.set(key, collected);
     }
     return collected;
@@ -175,10 +138,6 @@ function divided(series: Series, divisor: number): Series {
   const { values } = series;
   if (divisor !== 1) for (let at = 0; at < values.length; at++) values[at]! /= divisor;
   return series;
-}
-
-function sharedSet(labels: Samples["labels"]): LabelSet | undefined {
-  return labels instanceof LabelSet ? labels : undefined;
 }
 
 const ADDS_UP: ReadonlySet<Leaf["op"]> = new Set([

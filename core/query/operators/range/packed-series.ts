@@ -25,13 +25,10 @@ export interface PackedSeries {
 const SERIES_WIDTH = 5;
 const LABEL_WIDTH = 3;
 
-export interface Collected {
-  readonly labels: Labels;
-  readonly accumulator: Accumulator;
-}
-
 /** Keys are the labels as they are printed. */
-export function packSeries(all: ReadonlyMap<string, Collected>): PackedSeries {
+export function packSeries(
+  all: ReadonlyMap<string, { labels: Labels; accumulator: Accumulator }>,
+): PackedSeries {
   const texts: string[] = [];
   const names = new Map<string, number>();
   const series = new Uint32Array(SERIES_WIDTH * all.size);

@@ -10,6 +10,8 @@
  *
  * So a sample costs the same however many windows it counts in.
  */
+
+import { lowerBound } from "../../../bytes/lower-bound.ts";
 import { lastStep, type Steps } from "../../plan/steps.ts";
 import { TimeScale } from "./time-scale.ts";
 
@@ -63,15 +65,7 @@ export class Panes {
 
   /** The same when the pane is known not to be before `pane`. */
   from(pane: number, time: number): number {
-    const edges = this.edges;
-    let low = pane;
-    let high = edges.length;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if (edges[middle]! < time) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return lowerBound(this.edges, time, pane, this.edges.length);
   }
 }
 
@@ -81,10 +75,8 @@ function edgesOf(step: number, size: number, count: number): Float64Array {
   let used = 0;
   let [starts, ends] = [0, 0];
   while (ends < count) {
-    const [start, end] = [
-      starts < count ? starts * step : Number.POSITIVE_INFINITY,
-      ends * step + size,
-    ];
+    const start = starts < count ? starts * step : Number.POSITIVE_INFINITY;
+    const end = ends * step + size;
     if (start <= end) starts++;
     if (end <= start) ends++;
     edges[used++] = Math.min(start, end);
