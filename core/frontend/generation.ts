@@ -21,7 +21,7 @@ export class Generation {
   }
 
   /** Loki 2.9 says nothing beside labels and series. */
-  hear({ headers }: HttpResponseMessage): void {
+  observe({ headers }: HttpResponseMessage): void {
     const said = headers.find(({ key }) => key === GENERATION_HEADER);
     if (said !== undefined && (said.values[0] ?? "") !== this.number) this.isAgreed = false;
   }

@@ -7,8 +7,8 @@ import { makeApp } from "../http/app.ts";
 import { msOf } from "../model/time.ts";
 import type { DraftOf } from "../rpc/message.ts";
 import { TYPED_REQUEST, TYPED_RESPONSE } from "../rpc/query-range.ts";
-import { forFrontends } from "./for-frontends.ts";
 import { messageOfResponse, requestOf } from "./http-messages.ts";
+import { forFrontends } from "./loki-responses.ts";
 import { toHttpRequest, toTypedResponse } from "./protobuf.ts";
 
 const ASKED = { query: '{app="auth"}', start: START, end: END };

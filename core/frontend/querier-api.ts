@@ -82,7 +82,7 @@ export class QuerierApi implements PatternSource {
       try {
         const response = await this.#queriers.ask(tenant, request, context.signal);
         if (response.code >= 400) throw responseError(response);
-        context.generation?.hear(response);
+        context.generation?.observe(response);
         return JSON.parse(fromUtf8(response.body));
       } catch (error) {
         if (!(error instanceof Unavailable) || tries >= this.#triesMax) throw error;

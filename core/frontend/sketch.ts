@@ -13,6 +13,7 @@ const PRECISION = 14;
 /** Bits of a hash that an entry begins with. */
 const INDEX_BITS = 25n;
 const SEED = 1337n;
+const TAIL_ROTATIONS = [55n, 26n, 48n, 37n];
 
 const [K0, K1, K2, K3] = [0xd6d018f5n, 0xa2aa033bn, 0x62992fc1n, 0x30bc5b29n] as const;
 
@@ -36,7 +37,7 @@ function entryOf(hash: bigint): number {
 }
 
 /** MetroHash64 with the seed that sketches have. */
-export function metroHash(bytes: Uint8Array): bigint {
+function metroHash(bytes: Uint8Array): bigint {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const word = (at: number) => view.getBigUint64(at, true);
   let at = 0;
@@ -63,23 +64,12 @@ export function metroHash(bytes: Uint8Array): bigint {
     hash = u64(hash + v1);
     at += 16;
   }
-  const add = (value: bigint, bits: bigint) => {
-    hash = u64(hash + value * K3);
-    hash ^= u64(right(hash, bits) * K1);
-  };
-  if (at + 8 <= bytes.length) {
-    add(word(at), 55n);
-    at += 8;
+  for (const [index, size] of [8, 4, 2, 1].entries()) {
+    if (at + size > bytes.length) continue;
+    const tail = bytes.subarray(at, (at += size));
+    hash = u64(hash + tail.reduceRight((value, byte) => (value << 8n) | BigInt(byte), 0n) * K3);
+    hash ^= u64(right(hash, TAIL_ROTATIONS[index]!) * K1);
   }
-  if (at + 4 <= bytes.length) {
-    add(BigInt(view.getUint32(at, true)), 26n);
-    at += 4;
-  }
-  if (at + 2 <= bytes.length) {
-    add(BigInt(view.getUint16(at, true)), 48n);
-    at += 2;
-  }
-  if (at < bytes.length) add(BigInt(bytes[at]!), 37n);
   hash ^= right(hash, 28n);
   hash = u64(hash * K0);
   return hash ^ right(hash, 29n);

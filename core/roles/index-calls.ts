@@ -1,6 +1,6 @@
 /** Both sides of the index calls that ingesters and index gateways have in common. */
 
-import { namedVolumes } from "../frontend/for-frontends.ts";
+import { namedVolumes } from "../frontend/loki-responses.ts";
 import { printMatchers } from "../labels/matcher.ts";
 import { parseSelector } from "../logql/syntax/parse.ts";
 import { DEFAULT_LIMITS } from "../model/default-limits.ts";

@@ -11,7 +11,7 @@ import type { QueryMemory } from "../../../core/query/runtime/query-memory.ts";
 import type { Follow } from "../../../core/query/tail.ts";
 import { followIngesters } from "../../../core/roles/ingester-client/follow-ingesters.ts";
 import { IngestersSource } from "../../../core/roles/ingester-client/ingesters-source.ts";
-import { serveIngester } from "../../../core/roles/ingester-server/ingester-service.ts";
+import { serveIngester } from "../../../core/roles/ingester-server/service.ts";
 import type { ReadFrom } from "../../../core/settings/querier-sources.ts";
 import { withNamedChunks } from "../../../core/store/chunks/named-chunks.ts";
 import type { Buckets } from "../../../core/store/objects/buckets.ts";

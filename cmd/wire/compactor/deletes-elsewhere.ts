@@ -5,8 +5,11 @@ import { FilteredSource } from "../../../core/deletes/filtered-source.ts";
 import type { GenerationOf } from "../../../core/frontend/generation.ts";
 import type { Journal } from "../../../core/ports/journal.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
-import { CompactorClient } from "../../../core/roles/compactor/compactor-client.ts";
-import { compactorByHttp, compactorByRpc } from "../../../core/roles/compactor/compactor-ways.ts";
+import {
+  compactorByHttp,
+  compactorByRpc,
+  compactorClient,
+} from "../../../core/roles/compactor/compactor-client.ts";
 import type { Metrics } from "../../../core/telemetry/metrics.ts";
 import { systemFetch } from "../../common/network.ts";
 import { clusterAuth } from "../auth/cluster-auth.ts";
@@ -16,12 +19,15 @@ import { runtime } from "../runtime.ts";
 import { activeDeletes, bucketRequests, type Deletes } from "./deletes.ts";
 
 /** Undefined where the configuration does not say where the compactor is. */
-async function compactorClient(
+async function openCompactorClient(
   config: Config,
   { journal, signal }: { readonly journal: Journal; readonly signal: AbortSignal },
-): Promise<CompactorClient | undefined> {
-  const way = await wayToCompactor(config, signal);
-  return way && new CompactorClient({ way, clock: runtime.clock, search: runtime.search, journal });
+) {
+  const transport = await wayToCompactor(config, signal);
+  return (
+    transport &&
+    compactorClient({ transport, clock: runtime.clock, search: runtime.search, journal })
+  );
 }
 
 async function wayToCompactor(config: Config, signal: AbortSignal) {
@@ -47,7 +53,7 @@ export async function openDeletesElsewhere(
   if (!config.bool("compactor.retention_enabled")) return { ...none, through: (source) => source };
   const { journal, metrics: meter } = told;
   const filters =
-    (await compactorClient(config, told)) ??
+    (await openCompactorClient(config, told)) ??
     activeDeletes(settings, await bucketRequests(settings, journal), { journal, meter });
   return {
     ...none,
@@ -65,7 +71,7 @@ export async function cacheGeneration(
   const { config } = settings.loaded;
   const { journal } = told;
   if (!config.bool("compactor.retention_enabled")) return undefined;
-  const compactor = await compactorClient(config, told);
+  const compactor = await openCompactorClient(config, told);
   if (compactor !== undefined) return (tenants) => compactor.generation(tenants);
   if (!config.bool("query_range.cache_results")) {
     const caches = ["label", "series", "index_stats", "volume"];

@@ -2,9 +2,9 @@
 
 import { hostname } from "node:os";
 import type { Config } from "../../../core/config/config.ts";
-import { forFrontends } from "../../../core/frontend/for-frontends.ts";
 import { withGeneration } from "../../../core/frontend/generation.ts";
 import type { Fetch } from "../../../core/frontend/http-messages.ts";
+import { forFrontends } from "../../../core/frontend/loki-responses.ts";
 import { httpQueriers, type Queriers } from "../../../core/frontend/queriers.ts";
 import type { LimitsOf } from "../../../core/model/limits.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";

@@ -1,89 +1,128 @@
-/** The compactor as queriers and frontends of other processes know it. What it said is good for a while. */
-
+/** Fetches pending deletes from a compactor, ours or Loki's, over gRPC or HTTP, and caches them briefly. */
 import { Memo } from "../../cache/cache.ts";
 import { DeleteFilter } from "../../deletes/filter.ts";
-import type { DeleteFilters } from "../../deletes/filtered-source.ts";
+import type { Fetch } from "../../frontend/http-messages.ts";
+import type { DeleteRequest } from "../../model/delete-request.ts";
+import { Unavailable } from "../../model/errors.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Journal } from "../../ports/journal.ts";
-import type { CompactorWay } from "./compactor-ways.ts";
+import type { RpcPeer } from "../../ports/rpc.ts";
+import { ask } from "../../rpc/call.ts";
+import { COMPACTOR } from "../../rpc/methods.ts";
+import { asTenant } from "../caller.ts";
+import { pendingDelete } from "./compactor-service.ts";
 
-export interface CompactorClientParts {
-  readonly way: CompactorWay;
+export interface CompactorTransport {
+  deletes(tenant: Tenant): Promise<readonly DeleteRequest[]>;
+  generation(tenant: Tenant): Promise<string>;
+}
+
+export interface CompactorClientOptions {
+  readonly transport: CompactorTransport;
   readonly clock: Clock;
   readonly search: ByteSearch;
   readonly journal: Journal;
 }
 
-interface Said {
+interface State {
   readonly generation: string;
-  readonly filter: DeleteFilter | undefined;
+  readonly filter?: DeleteFilter | undefined;
   readonly problems: readonly string[];
   /** The last call failed. */
   readonly isStale?: boolean;
 }
 
-const NOTHING_HEARD: Said = {
-  ...{ generation: "", filter: undefined },
+const UNKNOWN: State = {
+  generation: "",
   problems: ["the compactor does not answer: lines that are to be deleted may be shown"],
 };
 
-/** A delete request hides its lines after so long at the latest. */
-const GOOD_MS = 15_000;
-/** So long a query waits for a compactor that did not answer the last call. */
-const PATIENCE_MS = 250;
+/** A delete request hides its lines after this time at the latest. */
+const TTL_MS = 15_000;
+const TIMEOUT_MS = 5000;
+/** How long a query waits for a compactor whose last call failed. */
+const STALE_WAIT_MS = 250;
 const TENANTS_MAX = 10_000;
 
-export class CompactorClient implements DeleteFilters {
-  readonly #parts: CompactorClientParts;
-  readonly #known = new Memo<{ said?: Promise<Said>; untilMs: number }>(TENANTS_MAX);
+export function compactorClient(options: CompactorClientOptions) {
+  const { transport, clock, search, journal } = options;
+  const cache = new Memo<{ state?: Promise<State>; untilMs: number }>(TENANTS_MAX);
+  return {
+    of: async (tenant: Tenant) => (await current(tenant)).filter,
+    problemsOf: async (tenant: Tenant) => (await current(tenant)).problems,
+    /** Generations are timestamps, so the latest stands for several tenants. */
+    async generation(tenants: readonly Tenant[]): Promise<string> {
+      const all = await Promise.all(tenants.map(current));
+      return all.reduce((max, { generation }) => (generation > max ? generation : max), "");
+    },
+  };
 
-  constructor(parts: CompactorClientParts) {
-    this.#parts = parts;
+  function current(tenant: Tenant): Promise<State> {
+    const entry = cache.get(tenant, () => ({ untilMs: 0 }));
+    if (entry.state !== undefined && entry.untilMs > clock.ticksMs()) return entry.state;
+    const fresh = refresh(tenant, entry.state);
+    const orStale = (old: State) =>
+      old.isStale ? Promise.race([fresh, clock.sleep(STALE_WAIT_MS).then(() => old)]) : fresh;
+    entry.state = entry.state?.then(orStale) ?? fresh;
+    entry.untilMs = clock.ticksMs() + TTL_MS;
+    // Calls time out before the entry expires, so this replaces no newer state.
+    void fresh.then(() => (entry.state = fresh));
+    return entry.state;
   }
 
-  async of(tenant: Tenant): Promise<DeleteFilter | undefined> {
-    return (await this.#said(tenant)).filter;
-  }
-
-  async problemsOf(tenant: Tenant): Promise<readonly string[]> {
-    return (await this.#said(tenant)).problems;
-  }
-
-  /** Changes when deletes make answers void that were kept before. They are moments: of several tenants the latest. */
-  async generation(tenants: readonly Tenant[]): Promise<string> {
-    const all = await Promise.all(tenants.map((tenant) => this.#said(tenant)));
-    return all.reduce((latest, { generation }) => (generation > latest ? generation : latest), "");
-  }
-
-  /** A compactor that is away or hangs ends no query: what it said last counts. */
-  #said(tenant: Tenant): Promise<Said> {
-    const { clock, journal } = this.#parts;
-    const entry = this.#known.get(tenant, () => ({ untilMs: 0 }));
-    const last = entry.said;
-    if (last !== undefined && entry.untilMs > clock.ticksMs()) return last;
-    const news = this.#ask(tenant).catch(async (err): Promise<Said> => {
+  /** An unavailable compactor fails no query: its last response stays in force. */
+  async function refresh(tenant: Tenant, last: Promise<State> | undefined): Promise<State> {
+    try {
+      // The generation first, so that the requests are no older than it says.
+      const generation = await transport.generation(tenant);
+      const requests = await transport.deletes(tenant);
+      const filter = requests.length === 0 ? undefined : new DeleteFilter(requests, { search });
+      return { generation, filter, problems: filter?.problems ?? [] };
+    } catch (err) {
       journal.log("warn", "compactor did not answer", { tenant, err });
-      return { ...((await last) ?? NOTHING_HEARD), isStale: true };
-    });
-    const orStale = (old: Said) =>
-      old.isStale ? Promise.race([news, clock.sleep(PATIENCE_MS).then(() => old)]) : news;
-    entry.said = last?.then(orStale) ?? news;
-    entry.untilMs = clock.ticksMs() + GOOD_MS;
-    // Calls time out before the entry expires, so this replaces no newer result.
-    void news.then(() => (entry.said = news));
-    return entry.said;
+      return { ...((await last) ?? UNKNOWN), isStale: true };
+    }
   }
+}
 
-  /** The generation first: the requests are then no older than it says. */
-  async #ask(tenant: Tenant): Promise<Said> {
-    const { way, search } = this.#parts;
-    const generation = await way.generation(tenant);
-    const requests = (await way.deletes(tenant)).map(
-      (wish, part) => ({ ...wish, tenant, part, status: "received" }) as const,
-    );
-    const filter = requests.length === 0 ? undefined : new DeleteFilter(requests, { search });
-    return { generation, filter, problems: filter?.problems ?? [] };
-  }
+export function compactorByRpc(peer: RpcPeer): CompactorTransport {
+  const as = (tenant: Tenant) => asTenant(tenant, { timeoutMs: TIMEOUT_MS });
+  return {
+    deletes: async (tenant) => {
+      const found = await ask(peer, COMPACTOR.deletes, { forQuerytimeFiltering: true }, as(tenant));
+      return found.deleteRequests.map((message, part) => pendingDelete(message, part, tenant));
+    },
+    generation: async (tenant) =>
+      (await ask(peer, COMPACTOR.cacheGenerations, {}, as(tenant))).resultsCacheGen,
+  };
+}
+
+/** Times are Unix seconds. */
+type JsonDelete = Record<"request_id" | "query", string> &
+  Record<"start_time" | "end_time" | "created_at", number>;
+
+/** `address` is such as `http://compactor:3100`. */
+export function compactorByHttp(address: string, fetch: Fetch): CompactorTransport {
+  const base = (address.includes("://") ? address : `http://${address}`).replace(/\/$/, "");
+  const get = async (path: string, tenant: Tenant) => {
+    const init = { headers: { "X-Scope-OrgID": tenant }, signal: AbortSignal.timeout(TIMEOUT_MS) };
+    const response = await fetch(new Request(`${base}/loki/api/v1/${path}`, init));
+    const text = await response.text();
+    if (response.ok) return JSON.parse(text);
+    if (text.startsWith("deletion is not available")) return undefined;
+    throw new Unavailable(`the compactor answers ${response.status}: ${text.slice(0, 200).trim()}`);
+  };
+  return {
+    deletes: async (tenant) => {
+      const all: JsonDelete[] = (await get("delete?for_querytime_filtering=true", tenant)) ?? [];
+      const ms = (seconds: number) => Math.round(seconds * 1000);
+      return all.map(({ request_id: id, query, start_time, end_time, created_at }, part) => {
+        const times = { startMs: ms(start_time), endMs: ms(end_time), createdMs: ms(created_at) };
+        return { ...times, tenant, id, part, query, status: "received" };
+      });
+    },
+    generation: async (tenant) => `${(await get("cache/generation_numbers", tenant)) ?? ""}`,
+  };
 }

@@ -1,5 +1,6 @@
 /** What queriers and frontends ask of the compactor: pending deletes, and whether answers from before are void. */
 import type { DeleteRequest } from "../../model/delete-request.ts";
+import type { Tenant } from "../../model/tenant.ts";
 import type { DeleteRequests } from "../../ports/delete-requests.ts";
 import type { RpcHandlers } from "../../ports/rpc.ts";
 import { answering } from "../../rpc/call.ts";
@@ -22,22 +23,15 @@ export function serveCompactor(
   };
 }
 
-export function deleteMessage({
-  id,
-  startMs,
-  endMs,
-  query,
-  status,
-  createdMs,
-  tenant,
-}: DeleteRequest) {
-  return {
-    requestID: id,
-    startTime: startMs,
-    endTime: endMs,
-    query,
-    status,
-    createdAt: createdMs,
-    userID: tenant,
-  };
+export function deleteMessage(request: DeleteRequest) {
+  const { id: requestID, tenant: userID, query, status } = request;
+  const { startMs: startTime, endMs: endTime, createdMs: createdAt } = request;
+  return { requestID, userID, query, status, startTime, endTime, createdAt };
+}
+
+type DeleteMessage = Omit<ReturnType<typeof deleteMessage>, "userID" | "status">;
+
+export function pendingDelete(message: DeleteMessage, part: number, tenant: Tenant): DeleteRequest {
+  const { requestID: id, query, startTime: startMs, endTime: endMs, createdAt } = message;
+  return { tenant, id, part, query, startMs, endMs, createdMs: createdAt, status: "received" };
 }

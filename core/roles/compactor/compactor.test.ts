@@ -10,9 +10,8 @@ import { SILENT } from "../../ports/journal.ts";
 import { COMPACTOR } from "../../rpc/methods.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { SimRpc } from "../../sim/rpc.ts";
-import { CompactorClient } from "./compactor-client.ts";
+import { compactorByHttp, compactorByRpc, compactorClient } from "./compactor-client.ts";
 import { serveCompactor } from "./compactor-service.ts";
-import { compactorByHttp, compactorByRpc } from "./compactor-ways.ts";
 
 function given(requests: readonly DeleteRequest[], generation = "") {
   const clock = new SimClock();
@@ -21,8 +20,8 @@ function given(requests: readonly DeleteRequest[], generation = "") {
   const kept = { list, generation: async () => generation } as unknown as DeleteRequests;
   const listener = net.listen("compactor", serveCompactor(kept));
   const peer = net.dialer("querier").connect("compactor");
-  const client = new CompactorClient({
-    ...{ way: compactorByRpc(peer), clock, search: portableSearch, journal: SILENT },
+  const client = compactorClient({
+    ...{ transport: compactorByRpc(peer), clock, search: portableSearch, journal: SILENT },
   });
   return { peer, client, clock, listener };
 }
@@ -30,13 +29,13 @@ function given(requests: readonly DeleteRequest[], generation = "") {
 for (const version of RECORDED) {
   test(`a compactor of ${version} is understood over HTTP`, async () => {
     const calls = recordedCalls(version);
-    const way = compactorByHttp("compactor:3100", ({ url }) => {
+    const transport = compactorByHttp("compactor:3100", ({ url }) => {
       const call = calls.find(({ path }) => path.startsWith(`GET ${new URL(url).pathname}`));
       return new Response(call!.messages[0]!.bytes.slice());
     });
-    assert.match(await way.generation(literalTenant("fake")), /^1797608\d{12}$/);
+    assert.match(await transport.generation(literalTenant("fake")), /^1797608\d{12}$/);
     assert.deepEqual(
-      (await way.deletes(literalTenant("fake"))).map(({ query, startMs, endMs }) => [
+      (await transport.deletes(literalTenant("fake"))).map(({ query, startMs, endMs }) => [
         query,
         startMs,
         endMs,
@@ -113,11 +112,11 @@ test("what it said counts while it is away", async () => {
 test("a slow compactor is waited for, so that an old generation does not select cached answers", async () => {
   const clock = new SimClock();
   let calls = 0;
-  const way = {
+  const transport = {
     deletes: async () => [],
     generation: () => clock.sleep(1000).then(() => `${++calls}`),
   };
-  const client = new CompactorClient({ way, clock, search: portableSearch, journal: SILENT });
+  const client = compactorClient({ transport, clock, search: portableSearch, journal: SILENT });
   for (const expected of ["1", "2"]) {
     const generation = client.generation([literalTenant("t")]);
     await clock.advance(25_000);

@@ -8,7 +8,7 @@ import type { RpcHandlers, RpcPeer } from "../../ports/rpc.ts";
 import { answering, ask } from "../../rpc/call.ts";
 import { FLUSH_FOR_DELETES } from "../../rpc/methods.ts";
 import { asTenant } from "../caller.ts";
-import { deleteMessage } from "./compactor-service.ts";
+import { deleteMessage, pendingDelete } from "./compactor-service.ts";
 
 /** False when the ingester could not flush; rejects when it cannot be asked. */
 export type FlushForDeletes = (
@@ -66,10 +66,7 @@ export function flushBarrier({
 
 export function remoteFlush(peer: RpcPeer): FlushForDeletes {
   return async (requests, signal) => {
-    const options = asTenant(requests[0]!.tenant, {
-      timeoutMs: CALL_TIMEOUT_MS,
-      ...(signal && { signal }),
-    });
+    const options = asTenant(requests[0]!.tenant, { timeoutMs: CALL_TIMEOUT_MS, signal });
     const deleteRequests = requests.map(deleteMessage);
     return (await ask(peer, FLUSH_FOR_DELETES, { deleteRequests }, options)).flushed;
   };
@@ -77,18 +74,7 @@ export function remoteFlush(peer: RpcPeer): FlushForDeletes {
 
 export function serveFlush(flush: FlushForDeletes): RpcHandlers {
   return answering(FLUSH_FOR_DELETES, async ({ deleteRequests }) => {
-    const requests = deleteRequests.map(
-      (sent, part): DeleteRequest => ({
-        tenant: literalTenant(sent.userID),
-        id: sent.requestID,
-        part,
-        query: sent.query,
-        startMs: sent.startTime,
-        endMs: sent.endTime,
-        createdMs: sent.createdAt,
-        status: "received",
-      }),
-    );
+    const requests = deleteRequests.map((it, i) => pendingDelete(it, i, literalTenant(it.userID)));
     return { flushed: await flush(requests) };
   });
 }

@@ -14,7 +14,6 @@ import { testServices } from "../../../fixtures/http/fakes.ts";
 import { portableSearch } from "../../bytes/search.ts";
 import { fromUtf8 } from "../../bytes/text.ts";
 import { decodeProto } from "../../distributor/decode-proto.ts";
-import { forFrontends } from "../../frontend/for-frontends.ts";
 import { withGeneration } from "../../frontend/generation.ts";
 import {
   type HttpRequestMessage,
@@ -22,6 +21,7 @@ import {
   messageOfResponse,
   requestOf,
 } from "../../frontend/http-messages.ts";
+import { forFrontends } from "../../frontend/loki-responses.ts";
 import { toHttpRequest, toTypedResponse } from "../../frontend/protobuf.ts";
 import { makeApp } from "../../http/app.ts";
 import { DEFAULT_HTTP_SETTINGS } from "../../http/services.ts";

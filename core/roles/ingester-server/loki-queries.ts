@@ -20,8 +20,8 @@ import type { Follow } from "../../query/tail.ts";
 import { DIRECTIONS, type QUERY_REQUEST, type SAMPLE_QUERY_REQUEST } from "../../rpc/logproto.ts";
 import type { MessageOf } from "../../rpc/message.ts";
 import { isOurQuerier, tenantOfCall } from "../caller.ts";
-import type { ScopedRequest } from "./ingester-scope.ts";
-import { type MemoryParts, requestScope } from "./ingester-scope.ts";
+import type { ScopedRequest } from "./scope.ts";
+import { type MemoryParts, requestScope } from "./scope.ts";
 
 /** The batch sizes of Loki's ingesters. */
 const BATCH_ENTRIES = 128;

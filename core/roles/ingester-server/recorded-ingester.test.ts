@@ -20,7 +20,7 @@ import type { RpcFailure } from "../../ports/rpc.ts";
 import { PUSHER, QUERIER, STREAM_DATA } from "../../rpc/methods.ts";
 import { SimClock, settle } from "../../sim/clock.ts";
 import { SimRpc } from "../../sim/rpc.ts";
-import { serveIngester } from "./ingester-service.ts";
+import { serveIngester } from "./service.ts";
 
 const NOW = 1_698_809_420_000_000_000n;
 

@@ -23,20 +23,15 @@ const PATTERNS_PER_MESSAGE = 64;
 export function serveIngesterPatterns(store: PatternStore, clock: Clock): RpcHandlers {
   return streaming(INGESTER_PATTERNS, async function* (message, call) {
     const pacer = new Pacer(clock, call.signal);
-    for (const { stream, sums } of await store.byStream(
-      tenantOfCall(call),
-      parseRequest(message),
-    )) {
+    const streams = await store.byStream(tenantOfCall(call), parseRequest(message));
+    for (const { stream, sums } of streams) {
+      const labels = printLabels(stream.labels);
       const series = Array.from(sums, ({ pattern, level, steps }) => ({
         pattern,
         level,
         samples: Array.from(steps, ([timestamp, value]) => ({ timestamp, value })),
       }));
-      while (series.length > 0)
-        yield {
-          labels: printLabels(stream.labels),
-          series: series.splice(0, PATTERNS_PER_MESSAGE),
-        };
+      while (series.length > 0) yield { labels, series: series.splice(0, PATTERNS_PER_MESSAGE) };
       await pacer.step();
     }
   });

@@ -19,13 +19,16 @@ import { SchedulerClient } from "./scheduler-client.ts";
 
 const signal = new AbortController().signal;
 
-function given(kind: "scheduler" | "frontend", { waitingMax = 100, concurrency = 2 } = {}) {
+function given(
+  kind: "scheduler" | "frontend",
+  { waitingMax = 100, concurrency = 2, queriersMax = 0 } = {},
+) {
   const clock = new SimClock();
   const net = new SimRpc({ clock });
   const pool = (from: string) =>
     new PeerPool({ dialer: net.dialer(from), clock, checkMs: 0, checkTimeoutMs: 0 });
   const common = { clock, random: new Random(1), journal: SILENT, lookupMs: 3000 };
-  const limits = { waitingMax, queriersOf: () => 0 };
+  const limits = { waitingMax, queriersOf: () => queriersMax };
   const scheduler = new Scheduler({ ...common, limits, frontends: pool("scheduler") });
   const ending = new AbortController();
   let queriers: Queriers;
@@ -147,6 +150,25 @@ for (const kind of ["scheduler", "frontend"] as const) {
     work("second", () => new Response("2"));
     await clock.advance(6000);
     assert.equal(await answer, 2);
+  });
+
+  test(`${kind}: a tenant stays on its querier, and moves to an idle one when that leaves`, async () => {
+    const { clock, ask, work } = given(kind, { concurrency: 1, queriersMax: 1 });
+    const used: number[] = [];
+    const workers = [0, 1].map((index) =>
+      work(`querier-${index}`, (request) => {
+        used.push(index);
+        return clock.sleep(3000).then(() => echo(request));
+      }),
+    );
+    await clock.advance(1000);
+    const answers = [ask("/1"), ask("/2")];
+    await clock.advance(1000);
+    assert.equal(used.length, 1);
+    workers[used[0]!]!.stop();
+    for (let round = 0; round < 10; round++) await clock.advance(1000).then(() => setImmediate());
+    assert.deepEqual(used.sort(), [0, 1]);
+    assert.deepEqual((await Promise.all(answers)).map(textOf), ["200 fake /1", "200 fake /2"]);
   });
 
   test(`${kind}: users of one tenant take turns`, async () => {

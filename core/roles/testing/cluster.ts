@@ -37,7 +37,7 @@ import { type LinkState, SimRpc } from "../../sim/rpc.ts";
 import { SIM_SCHEMA } from "../../sim/schema.ts";
 import { IngestersSource } from "../ingester-client/ingesters-source.ts";
 import { remotePusher } from "../ingester-client/push-client.ts";
-import { serveIngester } from "../ingester-server/ingester-service.ts";
+import { serveIngester } from "../ingester-server/service.ts";
 import {
   type Mistake,
   mistakenCodec,

@@ -23,8 +23,8 @@ import { SimClock } from "../../sim/clock.ts";
 import { type LinkState, SimRpc } from "../../sim/rpc.ts";
 import type { UploadedChunks } from "../../store/index/uploaded-chunks.ts";
 import { IngestersSource } from "../ingester-client/ingesters-source.ts";
-import { serveIngester } from "../ingester-server/ingester-service.ts";
 import { serveLines } from "../ingester-server/loki-queries.ts";
+import { serveIngester } from "../ingester-server/service.ts";
 
 export const SCHEMA_V13: Schema = [
   {

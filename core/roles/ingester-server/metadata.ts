@@ -14,7 +14,7 @@ import { inShards, resolveShards } from "../../store/index/shard.ts";
 import { sumVolumes } from "../../store/joined-source.ts";
 import { isOurQuerier } from "../caller.ts";
 import { indexStats, parseIndexRequest, volumeResponse } from "../index-calls.ts";
-import type { MemoryParts } from "./ingester-scope.ts";
+import type { MemoryParts } from "./scope.ts";
 
 export function ingesterIndex(
   ingester: Ingester,

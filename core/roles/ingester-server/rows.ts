@@ -20,7 +20,7 @@ import type { MessageOf } from "../../rpc/message.ts";
 import { MESSAGE_BYTES } from "../../rpc/snapshot.ts";
 import { tenantOfCall } from "../caller.ts";
 import { AS_PUSHED } from "../ingester-client/sent-streams.ts";
-import { type MemoryParts, requestScope } from "./ingester-scope.ts";
+import { type MemoryParts, requestScope } from "./scope.ts";
 
 /** The encoding overhead of an entry, and of a metadata name or value. */
 const ENTRY_BYTES = 20;

@@ -1,8 +1,4 @@
-/**
- * A querier's answers as frontends expect them. Some have another form than the HTTP API gives: frontends put several of
- * them together first. Ours say that they are, and get what the API gives.
- */
-
+/** Converts responses of the HTTP API to the mergeable forms that Loki's frontends expect of a querier. */
 import { printLabels } from "../labels/labels.ts";
 import type { QueryResult } from "../model/result.ts";
 import type { Fetch } from "./http-messages.ts";
@@ -14,7 +10,7 @@ interface DetectedLabels {
   readonly detectedLabels?: readonly { readonly label: string; readonly cardinality: number }[];
 }
 
-/** What answers as the HTTP API does, for frontends of any kind. */
+/** Our own frontends get the responses unchanged. */
 export function forFrontends(fetch: Fetch): Fetch {
   return async (request) => {
     if (request.headers.has(OURS)) return await fetch(request);
@@ -27,7 +23,7 @@ export function forFrontends(fetch: Fetch): Fetch {
       case `${API}/query`:
         return await scalarInSeconds(await fetch(request));
       case `${API}/patterns`: {
-        // Where nobody gathers patterns there are none.
+        // Pattern detection may be off.
         const answer = await fetch(request);
         return answer.status === 404 ? json({ status: "success", data: [] }) : answer;
       }
@@ -45,7 +41,7 @@ async function scalarInSeconds(answer: Response): Promise<Response> {
   return new Response(text, { status: answer.status, headers: answer.headers });
 }
 
-/** The sum of all the time asked for: a frontend asks for each step by itself. */
+/** The totals of the range: a frontend requests each step separately. */
 async function volumes(fetch: Fetch, request: Request): Promise<Response> {
   const url = new URL(request.url);
   url.pathname = `${API}/index/volume`;
@@ -67,7 +63,7 @@ export function namedVolumes(result: QueryResult, aggregateBy: string | null) {
   }));
 }
 
-/** Each with a sketch of its values: how many there are in several answers their counts do not tell. */
+/** Adds a sketch of the values, because cardinalities cannot be merged. */
 async function detectedLabels(fetch: Fetch, request: Request): Promise<Response> {
   const answer = await fetch(request);
   if (!answer.ok) return answer;

@@ -5,18 +5,18 @@ import type { StreamRateSource } from "../../ports/stream-rates.ts";
 import { answering, conversing, streaming } from "../../rpc/call.ts";
 import { QUERIER, SNAPSHOT, STREAM_DATA } from "../../rpc/methods.ts";
 import { MERGING, OUR_QUERIER, tenantOfCall } from "../caller.ts";
-import { ingesterIndex } from "./ingester-index.ts";
-import { serveRows } from "./ingester-rows.ts";
-import type { MemoryParts } from "./ingester-scope.ts";
-import { type SnapshotParts, serveSnapshot } from "./ingester-snapshot.ts";
 import { serveLines, serveSamples, serveTail } from "./loki-queries.ts";
+import { ingesterIndex } from "./metadata.ts";
 import { servePusher } from "./pusher.ts";
+import { serveRows } from "./rows.ts";
+import type { MemoryParts } from "./scope.ts";
+import { type SnapshotOptions, serveSnapshot } from "./snapshot.ts";
 
 /** Without `snapshots` it reads no lines for queriers, as Loki's do not. */
 export function serveIngester(
   ingester: Ingester,
   parts: MemoryParts,
-  snapshots?: SnapshotParts,
+  snapshots?: SnapshotOptions,
 ): RpcHandlers {
   const { tailers } = ingester;
   const follow = tailers.follow.bind(tailers);
