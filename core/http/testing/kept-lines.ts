@@ -42,6 +42,8 @@ export interface Cut {
   readonly targetSize: number;
   /** So many tenths of the lines are flushed before the others come. */
   readonly flushed: number;
+  /** They are flushed in so many steps, each of which writes a segment. */
+  readonly flushes?: number;
   /** Whether what is flushed stays in memory, too, so that both places have it. */
   readonly twice: boolean;
   /** Whether chunks have index segments. */
@@ -101,8 +103,11 @@ export async function querierOf(
   const ingester = new Ingester({ ...parts, settings, meter: UNMETERED });
   const count = Math.floor((given.length * cut.flushed) / 10);
   const first = given.slice(0, count);
-  await push(ingester, first, cut);
-  await new Flusher(ingester, bucket).sweep({ force: true });
+  const step = Math.ceil(count / (cut.flushes ?? 1));
+  for (let at = 0; at < count; at += step) {
+    await push(ingester, first.slice(at, at + step), cut);
+    await new Flusher(ingester, bucket).sweep({ force: true });
+  }
   if (cut.twice) await push(ingester, first, cut);
   const memory = new IngesterSource(ingester);
   await push(ingester, given.slice(count), cut);

@@ -19,7 +19,21 @@ import type { TestEntry } from "../../testing/memory-scanner.ts";
 
 const NAMES = ["a", "a", "a", "b", "b", "a_b", "a_extracted"];
 const RARE_NAMES = ["__error__", "__error_details__", "a_extracted_extracted", "pod"];
-const VALUES = ["1", "2", "3", "4", "", "ask", "ASK", "a\u017f\u212a", "2s", "x y", "1.2.3.4"];
+const VALUES = [
+  "1",
+  "2",
+  "3",
+  "4",
+  "",
+  "ask",
+  "ASK",
+  "a\u017f\u212a",
+  "2s",
+  "x y",
+  "1.2.3.4",
+  "NaN",
+  "2e0",
+];
 const JSON_TOKENS = ["1", "2", "3", "null", "true", "[1]", '"\\u0061sk"', '"\\q"', "nope", "-0"];
 /** Nanoseconds around a window's edge. */
 const JITTER = [0n, 0n, 1n, -1n, 500n, 1_000_000n, 300_000_000n, 700_000_000n];
@@ -75,7 +89,7 @@ class Generator extends Random {
   }
 
   comparison(): string {
-    const test = this.pick([`=${this.value()}`, `!=${this.value()}`, ">1", "<=3"]);
+    const test = this.pick([`=${this.value()}`, `!=${this.value()}`, ">1", "<=3", "==2", ">=2"]);
     const rare = ['=~"ask|1"', '=~"(?i)ask"', '!~"2"', '=~".+"', ">1s", '=ip("1.2.3.4")', '=""'];
     return this.name() + (this.chance(0.3) ? this.pick(rare) : test);
   }
@@ -166,6 +180,7 @@ test("a query gives the same result from index columns as from text", async () =
       blockSize: random.pick([400, 4000]),
       targetSize: random.pick([500, 50_000]),
       flushed: random.pick([10, 10, 7]),
+      flushes: random.pick([1, 3, 5]),
       twice: random.chance(0.1),
       skips: true,
     };
