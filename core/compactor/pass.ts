@@ -15,23 +15,39 @@ import type { Random } from "../ports/clock.ts";
 import type { DeleteRequests } from "../ports/delete-requests.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
 import { hasUnfinishedDeletes } from "./delete-progress.ts";
-import type { DeleteSettings, FlushBarrier } from "./delete-run.ts";
-import { DeleteRun, type FinishedRequest } from "./delete-run.ts";
+import {
+  DeleteRun,
+  type DeleteSettings,
+  type FinishedRequest,
+  type FlushBarrier,
+} from "./delete-run.ts";
 import { isFull } from "./full-store.ts";
 import type { IndexParts } from "./index-set.ts";
-import type { JoinOptions, JoinSettings } from "./join.ts";
-import { type JoinReport, joinCold } from "./join.ts";
+import { type JoinOptions, type JoinReport, type JoinSettings, joinCold } from "./join.ts";
 import { Losses } from "./losses.ts";
 import { deleteOrphanSkipFiles } from "./orphan-skip-files.ts";
-import type { PackSettings } from "./pack.ts";
-import { type PackReport, packCold } from "./pack.ts";
+import { type PackReport, type PackSettings, packCold } from "./pack.ts";
 import { proveUnknown } from "./prove.ts";
-import type { RetentionOptions, RetentionSettings } from "./retention.ts";
-import { applyRetention, type RetentionReport } from "./retention.ts";
-import type { Site, TableChoice } from "./run.ts";
-import { type CompactAllReport, compactAll, sumReports, tablesOf } from "./run.ts";
-import type { MaintenanceOptions } from "./segments.ts";
-import { purgeSegments, SegmentMaintenance, type SegmentReport } from "./segments.ts";
+import {
+  applyRetention,
+  type RetentionOptions,
+  type RetentionReport,
+  type RetentionSettings,
+} from "./retention.ts";
+import {
+  type CompactAllReport,
+  compactAll,
+  type Site,
+  sumReports,
+  type TableChoice,
+  tablesOf,
+} from "./run.ts";
+import {
+  type MaintenanceOptions,
+  purgeSegments,
+  SegmentMaintenance,
+  type SegmentReport,
+} from "./segments.ts";
 import { isSweepDue, type SweepOptions, type SweepReport, sweep } from "./sweep.ts";
 import { reportProcessed, tellOfRetention } from "./tell.ts";
 

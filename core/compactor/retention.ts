@@ -4,8 +4,7 @@
  * others go on.
  */
 
-import type { Cutoffs } from "../deletes/cutoffs.ts";
-import { atLeast } from "../deletes/cutoffs.ts";
+import { atLeast, type Cutoffs } from "../deletes/cutoffs.ts";
 import { parseFileName, type Table, TENANT_LABEL } from "../index/table.ts";
 import { Unavailable } from "../model/errors.ts";
 import type { LimitsOf } from "../model/limits.ts";
@@ -15,8 +14,7 @@ import type { Meter } from "../ports/meter.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
 import type { ChunkStore } from "../store/chunks/chunks.ts";
 import type { DeleteRun } from "./delete-run.ts";
-import type { Expired } from "./expire.ts";
-import { expireTenant } from "./expire.ts";
+import { type Expired, expireTenant } from "./expire.ts";
 import { fetchIndex, readTenant } from "./index-set.ts";
 import { listTable } from "./list-table.ts";
 import type { Losses } from "./losses.ts";
@@ -24,8 +22,7 @@ import { Marker } from "./marks.ts";
 import { OldestKept } from "./oldest.ts";
 import type { TableFiles } from "./plan.ts";
 import { planRules } from "./rules-plan.ts";
-import type { CompactOptions } from "./run.ts";
-import { compactTable, tablesOf } from "./run.ts";
+import { type CompactOptions, compactTable, tablesOf } from "./run.ts";
 import { sizeCutoff } from "./size-cutoff.ts";
 
 export interface RetentionSettings {

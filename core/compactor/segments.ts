@@ -10,13 +10,11 @@ import {
   tenantMatcher,
   withoutTenant,
 } from "../index/table.ts";
-import type { Schema } from "../model/schema.ts";
-import { DAY_MS } from "../model/schema.ts";
+import { DAY_MS, type Schema } from "../model/schema.ts";
 import { storedTenant, type Tenant } from "../model/tenant.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Codecs } from "../ports/codecs.ts";
-import type { Journal } from "../ports/journal.ts";
-import { SILENT } from "../ports/journal.ts";
+import { type Journal, SILENT } from "../ports/journal.ts";
 import type { Meter } from "../ports/meter.ts";
 import type { SourceChunk } from "../store/segments/build.ts";
 import { listSegments } from "../store/segments/files.ts";

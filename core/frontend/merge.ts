@@ -12,8 +12,7 @@ import {
   streamLabels,
 } from "../model/result.ts";
 import { addStats, newScanStats } from "../model/stats.ts";
-import type { QueryAnswer, QueryStats } from "../ports/query-service.ts";
-import type { ResultLine } from "../query/execute.ts";
+import type { LineEntry, QueryAnswer, QueryStats } from "../ports/query-service.ts";
 import type { SortedBatch } from "../query/operators/merge.ts";
 import { mergeRuns } from "../query/operators/merge.ts";
 import type { LogPlan } from "../query/plan/plan.ts";
@@ -22,7 +21,7 @@ import type { LogPlan } from "../query/plan/plan.ts";
 export async function mergeLines(
   answers: readonly QueryAnswer[],
   { direction, limit }: Pick<LogPlan, "direction" | "limit">,
-): Promise<ResultLine[]> {
+): Promise<LineEntry[]> {
   // The runs come in no order, so nothing may be emitted before all are added.
   const watermark = direction === "forward" ? -(2n ** 63n) : 2n ** 63n;
   const runs = answers
@@ -38,7 +37,7 @@ export async function mergeLines(
   return merged.flat();
 }
 
-function sortedBatch({ labels, entries }: ResultStream): SortedBatch<ResultLine> {
+function sortedBatch({ labels, entries }: ResultStream): SortedBatch<LineEntry> {
   const key = printLabels(labels);
   let rank: bigint | undefined;
   return {

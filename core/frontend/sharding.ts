@@ -56,7 +56,7 @@ export async function runSharded(
     Promise.all(shards.map((shards) => send({ ...part, shards }, context)));
   if (plan.kind === "log") {
     const answers = await scatter(request);
-    const result = await fromLines(plan, [await mergeLines(answers, plan)]);
+    const result = fromLines(plan, await mergeLines(answers, plan));
     return mergedAnswer(result, answers, { shards: count });
   }
   try {

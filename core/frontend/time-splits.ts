@@ -46,7 +46,7 @@ export async function runSplits(
     const sorts = plan.log.stages.filter((stage) => stage.kind === "sort");
     const pacer = new Pacer(clock, context.signal);
     const order = { scanned: plan.direction, wanted: plan.direction, pacer };
-    return await fromLines(plan, [await orderLines(await mergeLines(answers, plan), sorts, order)]);
+    return fromLines(plan, await orderLines(await mergeLines(answers, plan), sorts, order));
   };
 
   const whole = isLog

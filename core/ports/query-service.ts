@@ -178,6 +178,8 @@ export interface LineEntry {
 
 /** Final labels, and what of them came from structured metadata and from parsers. */
 export interface EntryLabels {
+  /** `labels` as printed, if the producer has that. */
+  readonly key?: string;
   readonly labels: Labels;
   readonly metadata: Labels;
   readonly parsed: Labels;

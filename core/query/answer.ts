@@ -2,8 +2,9 @@
 import type { QueryResult } from "../model/result.ts";
 import { newScanStats, type ScanStats } from "../model/stats.ts";
 import type { Clock } from "../ports/clock.ts";
-import type { LineEntry, LinesAnswer, QueryAnswer } from "../ports/query-service.ts";
+import type { LinesAnswer, QueryAnswer } from "../ports/query-service.ts";
 import { groupLines } from "./operators/group-by-stream.ts";
+import { collectLines } from "./operators/ordered-rows.ts";
 
 export async function answerOf(
   clock: Clock,
@@ -19,11 +20,8 @@ export async function answerOf(
 
 /** Reads all lines into one page. */
 export async function collectPage(clock: Clock, lines: LinesAnswer): Promise<QueryAnswer> {
-  const collect = async (): Promise<QueryResult> => {
-    const batches: (readonly LineEntry[])[] = [];
-    for await (const batch of lines.batches) batches.push(batch);
-    return { kind: "streams", streams: groupLines(batches.flat()) };
-  };
+  const collect = async () =>
+    ({ kind: "streams", streams: groupLines(await collectLines(lines.batches)) }) as const;
   const answer = await answerOf(clock, collect, lines.scan);
   const cursor = lines.cursor();
   return cursor === undefined ? answer : { ...answer, cursor };

@@ -7,12 +7,7 @@ import { ask, EPOCH, isSameMatrix, MEMORY, querierOf, SECOND } from "../http/tes
 import { labelsOf } from "../labels/labels.ts";
 import { SINGLE_TENANT } from "../model/tenant.ts";
 import { Random } from "../sim/random.ts";
-import {
-  inReadingOrder,
-  partitionRanges,
-  scanRanges,
-  totalLineBytes,
-} from "./exchange/partition.ts";
+import { partitionSpans, scanRanges } from "./exchange/partition.ts";
 import type { Querier } from "./service.ts";
 
 const labels = labelsOf({ app: "x" });
@@ -131,7 +126,7 @@ test("scanRanges() cuts a thousand chunks that touch into ranges of a few, witho
   );
 });
 
-test("inReadingOrder() reads a slice of ingesters for all streams before the next", () => {
+test("partitionSpans() reads a slice of ingesters for all streams before the next", () => {
   const spans = [0n, 10n].map((low, age) => {
     return {
       age,
@@ -142,21 +137,22 @@ test("inReadingOrder() reads a slice of ingesters for all streams before the nex
   });
   const streams = [1n, 2n].map((fingerprint) => ({ stream: { labels, fingerprint }, spans }));
   assert.deepEqual(
-    Array.from(inReadingOrder(streams, 400), (range) => range.spans[0]!.low),
+    [...partitionSpans(streams, { taskBytes: 400, width: 1 })]
+      .flatMap(({ ranges }) => ranges)
+      .map((range) => range.spans[0]!.low),
     [0n, 0n, 10n, 10n],
   );
 });
 
-test("partitionRanges() ends with small parts where several threads share them", () => {
+test("partitionSpans() ends with small parts where several threads share them", () => {
   const span = { minTime: 0n, maxTime: 9n, bytes: 1, lineBytes: 100, open: async () => [] };
   const streams = Array.from({ length: 70 }, (_, index) => ({
     stream: { labels, fingerprint: BigInt(index) },
     spans: [{ age: 0, low: 0n, high: 9n, span }],
   }));
   const sizes = (width: number) => {
-    const bounds = { bytes: totalLineBytes(streams), width, bytesMax: 800, inMemoryMax: 800 };
     return Array.from(
-      partitionRanges(scanRanges(streams, 800), bounds),
+      partitionSpans(streams, { taskBytes: 800, width }),
       ({ ranges }) => ranges.length,
     );
   };

@@ -10,10 +10,8 @@ import type { QueryResult } from "../model/result.ts";
 import { Shown } from "../model/shown.ts";
 import type { Tenant } from "../model/tenant.ts";
 import { NS_PER_MS } from "../model/time.ts";
-import type { ByteSearch } from "../ports/byte-search.ts";
-import type { Clock } from "../ports/clock.ts";
 import type { TailBatch, TailEntry, TailRequest } from "../ports/tail.ts";
-import { LinePipeline } from "./operators/pipeline.ts";
+import { LinePipeline, type PipelineContext } from "./operators/pipeline.ts";
 
 /** Somebody who hands out lines as they come in. */
 export type Follow = (tenant: Tenant, matchers: readonly Matcher[]) => Follower;
@@ -29,15 +27,13 @@ export interface Follower {
   close(): void;
 }
 
-export interface TailParts {
+interface TailParts extends PipelineContext {
   readonly tenant: Tenant;
   readonly expr: LogExpr;
   readonly request: TailRequest;
   readonly follow: Follow;
   /** The lines of the past, as a backward query gives them. */
   readonly history: (start: bigint, end: bigint) => Promise<QueryResult>;
-  readonly search: ByteSearch;
-  readonly clock: Clock;
   readonly signal: AbortSignal;
 }
 

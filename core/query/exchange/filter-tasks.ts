@@ -1,8 +1,7 @@
 /** Has workers filter the spans of a log query ahead of the merge, which then sees only their matches. */
 import type { Block } from "../../model/block.ts";
 import { addStats } from "../../model/stats.ts";
-import type { Span } from "../../ports/log-source.ts";
-import { deriveSpan } from "../../ports/log-source.ts";
+import { deriveSpan, type Span } from "../../ports/log-source.ts";
 import { handleOf } from "../../store/open-span.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import type { StreamSpan } from "../scan/ordered-scan.ts";

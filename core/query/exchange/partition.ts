@@ -4,11 +4,15 @@ import type { StreamId } from "../../model/block.ts";
 import type { ScanStats } from "../../model/stats.ts";
 import type { HeldBlock, Span, SpanData } from "../../ports/log-source.ts";
 import { readOrWarn } from "../../store/open-span.ts";
+
 import { clipSpan, type OrderedSpan } from "../scan/scan-order.ts";
+
 import type { TaskSpan, TaskStream } from "./tasks.ts";
 
 /** Object fetches per partition. */
 const PARTITION_SPANS = 32;
+/** Rows in memory are copied for a thread without yielding, so a task has fewer of them. */
+const IN_MEMORY_SHARE = 1 / 4;
 /** The fixed cost of copying an in-memory span to a thread, expressed in bytes. */
 const IN_MEMORY_SPAN_BYTES = 8 << 10;
 
@@ -57,25 +61,8 @@ export function* scanRanges(
   }
 }
 
-/** Stream order, except that the ranges of one slice are adjacent: it stays in memory until all are read. */
-export function inReadingOrder(
-  streams: readonly SpansInOrder[],
-  bytesMax: number,
-): Iterable<ScanRange> {
-  const ranges = scanRanges(streams, bytesMax);
-  if (streams.every((stream) => sliceNumber(stream) < 0)) return ranges;
-  return [...ranges].sort((a, b) => sliceNumber(a) - sliceNumber(b));
-}
-
 function sliceNumber({ spans }: SpansInOrder): number {
   return spans.find(({ span }) => span.slice !== undefined)?.span.slice ?? -1;
-}
-
-export function totalLineBytes(streams: readonly SpansInOrder[]): number {
-  let bytes = 0;
-  for (const { spans } of streams)
-    for (const { span } of spans) bytes += span.lineBytes ?? span.bytes;
-  return bytes;
 }
 
 export interface Partition {
@@ -83,21 +70,18 @@ export interface Partition {
   readonly lineBytes: number;
 }
 
-export interface PartitionLimits {
-  /** Line bytes of all ranges, and the number of threads. */
-  readonly bytes: number;
-  readonly width: number;
-  readonly bytesMax: number;
-  readonly inMemoryMax: number;
-}
-
-/** The last partitions shrink, down to a quarter, so that threads finish together. */
-export function* partitionRanges(
-  all: Iterable<ScanRange>,
-  bounds: PartitionLimits,
+/** The last partitions shrink, down to a quarter, so that the `width` threads finish together. */
+export function* partitionSpans(
+  streams: readonly SpansInOrder[],
+  { taskBytes, width }: { taskBytes: number; width: number },
 ): Generator<Partition> {
-  const { width, inMemoryMax } = bounds;
-  let left = bounds.bytes;
+  let all: Iterable<ScanRange> = scanRanges(streams, taskBytes);
+  // A slice stays in memory until all its ranges are read, so they must be adjacent.
+  if (streams.some((stream) => sliceNumber(stream) >= 0))
+    all = [...all].sort((a, b) => sliceNumber(a) - sliceNumber(b));
+  let left = 0;
+  for (const { spans } of streams)
+    for (const { span } of spans) left += span.lineBytes ?? span.bytes;
   let ranges: ScanRange[] = [];
   let [lineBytes, inMemory, fetches] = [0, 0, 0];
   for (const range of all) {
@@ -109,8 +93,8 @@ export function* partitionRanges(
       else inMemory += bytes + IN_MEMORY_SPAN_BYTES;
     }
     const fair = width === 1 ? Infinity : left / (4 * width);
-    const bytesMax = Math.min(bounds.bytesMax, Math.max(fair, bounds.bytesMax / 4));
-    const isSmall = lineBytes < bytesMax && inMemory < inMemoryMax;
+    const bytesMax = Math.min(taskBytes, Math.max(fair, taskBytes / 4));
+    const isSmall = lineBytes < bytesMax && inMemory < IN_MEMORY_SHARE * taskBytes;
     if (isSmall && fetches < PARTITION_SPANS) continue;
     yield { ranges, lineBytes };
     left -= lineBytes;

@@ -10,8 +10,6 @@ import { StreamView } from "../../deletes/filtered-source.ts";
 import type { Block, StreamBlock, StreamId } from "../../model/block.ts";
 import type { DeleteRequest } from "../../model/delete-request.ts";
 import { newScanStats } from "../../model/stats.ts";
-import type { ByteSearch } from "../../ports/byte-search.ts";
-import type { Clock } from "../../ports/clock.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type { BlockHandle, Span, StreamSpans } from "../../ports/log-source.ts";
 import { inlineWorkers } from "../../ports/workers.ts";
@@ -23,8 +21,7 @@ import { Budget } from "../runtime/budget.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import { BlockDecoder } from "../scan/block-decoder.ts";
 import { readInOrder } from "../scan/ordered-scan.ts";
-import type { ScanWindow } from "../scan/scan-order.ts";
-import { listSpans } from "../scan/scan-order.ts";
+import { listSpans, type ScanWindow } from "../scan/scan-order.ts";
 import type {
   FilterResult,
   FilterTask,
@@ -37,10 +34,8 @@ import type {
 } from "./tasks.ts";
 
 /** What a task needs from its thread. */
-export interface TaskTools {
+export interface TaskTools extends Pick<ScanContext, "search" | "clock"> {
   readonly codecs: Codecs;
-  readonly search: ByteSearch;
-  readonly clock: Clock;
   /** Requests a garbage collection, which nothing else does on a worker thread. */
   readonly collect?: () => void;
 }

@@ -9,17 +9,21 @@ import type { LogExpr } from "../../logql/syntax/ast.ts";
 import type { Around } from "../../ports/query-service.ts";
 import { ContextWindow, checkAround } from "../operators/context-of-matches.ts";
 import { LogQuery } from "../operators/log-query.ts";
-import type { SortedBatch } from "../operators/merge.ts";
-import { mergeRuns, type Run } from "../operators/merge.ts";
-import type { LinesInput, OrderedLine } from "../operators/ordered-rows.ts";
-import { lineAt, lineMemory, linesMemory } from "../operators/ordered-rows.ts";
+import { mergeRuns, type Run, type SortedBatch } from "../operators/merge.ts";
+import {
+  collectLines,
+  type LinesInput,
+  lineAt,
+  lineMemory,
+  linesMemory,
+  type OrderedLine,
+} from "../operators/ordered-rows.ts";
 import { LinePipeline } from "../operators/pipeline.ts";
 import type { QueryParams } from "../plan/params.ts";
 import { logPlan } from "../plan/plan.ts";
 import type { Budget } from "../runtime/budget.ts";
 import type { ScanContext } from "../runtime/context.ts";
-import type { FileStream } from "./file-reader.ts";
-import { parseBlock, readTexts, selectFiles } from "./file-reader.ts";
+import { type FileStream, parseBlock, readTexts, selectFiles } from "./file-reader.ts";
 import { fileScanner } from "./file-scanner.ts";
 import { compilePrefilter } from "./prefilter.ts";
 
@@ -66,7 +70,7 @@ export function queryFiles(all: readonly FileStream[], query: FileQuery, context
     const plan = logPlan(expr, isTail ? { ...params, direction: "backward" } : params);
     const scanner = fileScanner(files, {});
     const run = new LogQuery(plan, params.limits, { ...context, scanner }, { read });
-    if (isTail) yield (await lastMatches(run.lines(), Infinity, 0)).lines.reverse();
+    if (isTail) yield (await collectLines(run.lines())).reverse();
     else yield* run.lines();
     hasMore = run.hasMore;
   }

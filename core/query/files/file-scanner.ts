@@ -11,8 +11,7 @@ import { hasName } from "../plan/label-usage.ts";
 import type { MetricScan } from "../plan/physical.ts";
 import { Budget } from "../runtime/budget.ts";
 import type { ScanContext, Scanner } from "../runtime/context.ts";
-import type { FileStream } from "./file-reader.ts";
-import { parseBlock, readTexts, selectFiles } from "./file-reader.ts";
+import { type FileStream, parseBlock, readTexts, selectFiles } from "./file-reader.ts";
 
 interface FileScannerOptions {
   readonly workers?: TaskWorkers;

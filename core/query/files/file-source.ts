@@ -2,8 +2,7 @@
 import { compareText } from "../../bytes/text.ts";
 import { labelValue } from "../../labels/labels.ts";
 import type { LogSource, Select } from "../../ports/log-source.ts";
-import type { FileStream } from "./file-reader.ts";
-import { selectFiles } from "./file-reader.ts";
+import { type FileStream, selectFiles } from "./file-reader.ts";
 
 export function fileSource(files: readonly FileStream[]): LogSource {
   const matching = ({ matchers }: Select) => selectFiles(files, matchers);

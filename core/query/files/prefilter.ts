@@ -6,8 +6,7 @@ import type { ByteSearch } from "../../ports/byte-search.ts";
 import { type BytePattern, bytePattern } from "../../regex/byte-pattern.ts";
 import { simplifyRegex } from "../../regex/simplify.ts";
 import type { PipelineContext } from "../operators/pipeline.ts";
-import type { LiteralSet } from "../plan/predicate.ts";
-import { linePredicate, requiredLiterals } from "../plan/predicate.ts";
+import { type LiteralSet, linePredicate, requiredLiterals } from "../plan/predicate.ts";
 import { splitLineFilters } from "../plan/rewrite.ts";
 
 /** Replaces `bounds` with the candidate lines, in order. False if every line is a candidate. */

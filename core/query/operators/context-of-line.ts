@@ -10,8 +10,7 @@ import type { ContextRequest } from "../../ports/query-service.ts";
 import { Budget } from "../runtime/budget.ts";
 import type { QueryContext, ScanRequest } from "../runtime/context.ts";
 import { groupLines } from "./group-by-stream.ts";
-import type { OrderedLine } from "./ordered-rows.ts";
-import { lineMemory, orderedLines } from "./ordered-rows.ts";
+import { lineMemory, type OrderedLine, orderedLines } from "./ordered-rows.ts";
 import { LinePipeline } from "./pipeline.ts";
 
 /** Neighbours are looked for so far from a line, nanoseconds, unless queries must be shorter. */

@@ -1,23 +1,19 @@
-/** Groups the lines of an answer into streams, in the order of their labels. */
+/** Groups lines into the streams of a result. */
 import { compareText } from "../../bytes/text.ts";
 import { printLabels } from "../../labels/labels.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { ResultEntry, ResultStream } from "../../model/result.ts";
-import type { EntryLabels, LineEntry } from "../../ports/query-service.ts";
+import type { LineEntry } from "../../ports/query-service.ts";
 
-export function groupLines(lines: Iterable<LineEntry>): ResultStream[] {
-  const bySet = new Map<EntryLabels, ResultEntry[]>();
-  const byKey = new Map<string, { labels: Labels; entries: ResultEntry[] }>();
+/** Streams are sorted by their printed labels, or else come in the order of their first lines. */
+export function groupLines(lines: readonly LineEntry[], sorts = true): ResultStream[] {
+  const streams = new Map<string, { labels: Labels; entries: ResultEntry[] }>();
   for (const { time, line, labels: set } of lines) {
-    let entries = bySet.get(set);
-    if (entries === undefined) {
-      const key = printLabels(set.labels);
-      const known = byKey.get(key);
-      entries = known?.entries ?? [];
-      if (known === undefined) byKey.set(key, { labels: set.labels, entries });
-      bySet.set(set, entries);
-    }
-    entries.push({ time, line, metadata: set.metadata, parsed: set.parsed });
+    const { labels, metadata, parsed, key = printLabels(labels) } = set;
+    let stream = streams.get(key);
+    if (stream === undefined) streams.set(key, (stream = { labels, entries: [] }));
+    stream.entries.push({ time, line, metadata, parsed });
   }
-  return [...byKey].sort(([a], [b]) => compareText(a, b)).map(([, stream]) => stream);
+  const keys = [...streams.keys()];
+  return (sorts ? keys.sort(compareText) : keys).map((key) => streams.get(key)!);
 }

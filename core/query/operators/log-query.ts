@@ -3,6 +3,7 @@ import { Pacer } from "../../concurrency/pacer.ts";
 import { isBeyond } from "../../logql/stages/reorder.ts";
 import type { LogExpr } from "../../logql/syntax/ast.ts";
 import { BadRequest } from "../../model/errors.ts";
+import type { Limits } from "../../model/limits.ts";
 import type { Around, LineEntry } from "../../ports/query-service.ts";
 import type { Position } from "../cursor.ts";
 import { planLogScan } from "../plan/physical.ts";
@@ -12,7 +13,13 @@ import { Budget } from "../runtime/budget.ts";
 import type { QueryContext } from "../runtime/context.ts";
 import { linesAround } from "./context-of-matches.ts";
 import { distinctFilter, orderLines, scanOrder } from "./global-stages.ts";
-import { type LinesInput, linesMemory, type OrderedLine, orderedLines } from "./ordered-rows.ts";
+import {
+  collectLines,
+  type LinesInput,
+  linesMemory,
+  type OrderedLine,
+  orderedLines,
+} from "./ordered-rows.ts";
 import { LinePipeline } from "./pipeline.ts";
 
 type LineBatches = AsyncIterable<readonly OrderedLine[]>;
@@ -39,12 +46,7 @@ export class LogQuery {
   readonly #context: QueryContext;
   readonly #options: LogQueryOptions;
 
-  constructor(
-    plan: LogPlan,
-    limits: { readonly maxQueryMemoryBytes: number },
-    context: QueryContext,
-    options: LogQueryOptions = {},
-  ) {
+  constructor(plan: LogPlan, limits: Limits, context: QueryContext, options: LogQueryOptions = {}) {
     this.budget = new Budget(limits.maxQueryMemoryBytes, context.memory);
     this.#plan = plan;
     this.#context = context;
@@ -77,11 +79,7 @@ export class LogQuery {
     });
     if (blocking.length === 0) return yield* this.#take(merged, filters, limit, !ignoresRest);
 
-    const all: OrderedLine[] = [];
-    for await (const batch of this.#take(merged, filters, enough, false)) {
-      budget.hold(linesMemory(batch));
-      for (const line of batch) all.push(line);
-    }
+    const all = await collectLines(this.#take(merged, filters, enough, false), budget);
     const pacer = new Pacer(context.clock, context.signal);
     const directions = { scanned: order.direction, wanted: direction, pacer };
     const result = (await orderLines(all, blocking, directions)).slice(0, limit);

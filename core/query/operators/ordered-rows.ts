@@ -55,6 +55,18 @@ export function linesMemory(lines: readonly LineEntry[]): number {
   return lines.reduce((sum, line) => sum + lineMemory(line), 0);
 }
 
+export async function collectLines<Line extends LineEntry>(
+  batches: AsyncIterable<readonly Line[]>,
+  budget?: Budget,
+): Promise<Line[]> {
+  const lines: Line[] = [];
+  for await (const batch of batches) {
+    budget?.hold(linesMemory(batch));
+    for (const line of batch) lines.push(line);
+  }
+  return lines;
+}
+
 /** Materializes a row, so that it can outlive its block. */
 export function lineAt(rows: Survivors, index: number, stream: StreamId): OrderedLine {
   return { time: rows.time(index), line: rows.line(index), labels: rows.labelsOf(index), stream };

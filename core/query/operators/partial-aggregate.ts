@@ -3,7 +3,7 @@ import { rowsWithin } from "../../chunk/merge.ts";
 import { Pacer } from "../../concurrency/pacer.ts";
 import type { StreamBlock } from "../../model/block.ts";
 import { addStats, type ScanStats } from "../../model/stats.ts";
-import type { MetricScan } from "../plan/physical.ts";
+import type { MetricFragment, MetricScan } from "../plan/physical.ts";
 import type { Budget } from "../runtime/budget.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import { SamplePipeline } from "./pipeline.ts";
@@ -48,7 +48,7 @@ export async function aggregateBlocks(
   return packResult(plan, all, context.stats);
 }
 
-export function openLeaves({ leaves, steps }: MetricScan, budget: Budget): LeafRun[] {
+export function openLeaves({ leaves, steps }: Omit<MetricFragment, "scan">, budget: Budget) {
   return leaves.map((leaf) => new LeafRun(leaf, steps, (bytes) => budget.hold(bytes)));
 }
 

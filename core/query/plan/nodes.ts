@@ -17,8 +17,7 @@ import { ParseError } from "../../logql/syntax/errors.ts";
 import { Bug } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { Matcher } from "../../model/matcher.ts";
-import type { LeafSet } from "./scans.ts";
-import { ONE_GROUP } from "./scans.ts";
+import { type LeafSet, ONE_GROUP } from "./scans.ts";
 
 export type Node = VectorNode | ConstantNode;
 
@@ -70,12 +69,9 @@ export interface MatchNode {
   readonly right: VectorNode;
 }
 
-export interface SetNode {
+export interface SetNode extends Pick<MatchNode, "matching" | "left" | "right"> {
   readonly kind: "set";
   readonly op: SetOp;
-  readonly matching: VectorMatching;
-  readonly left: VectorNode;
-  readonly right: VectorNode;
 }
 
 export interface LabelReplaceNode extends Omit<LabelReplaceExpr, "inner"> {

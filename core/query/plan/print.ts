@@ -30,34 +30,25 @@ export function planToJson(plan: Plan): unknown {
 const MOMENTS: ReadonlySet<string> = new Set(["from", "through", "first"]);
 
 function explainLog(plan: LogPlan, [notes = []]: ScanNotes): string {
-  const { matchers, from, through, log, direction, limit, interval } = plan;
+  const { log, direction, limit, interval } = plan;
   const apart = interval > 0n ? `, ${printGoDuration(interval)} apart` : "";
   return [
     `${Number.isFinite(limit) ? limit : "all"} lines ${direction}${apart}`,
     ...log.stages.toReversed().map((stage) => `  ${printStage(stage)}`),
-    `  scan ${printMatchers(matchers)} ${printSpan(from, through)}`,
+    `  ${printScan(plan)}`,
     ...notes.map((note) => `    ${note}`),
   ].join("\n");
 }
 
-function explainMetric(plan: MetricPlan, notes: ScanNotes): string {
-  const { steps, instant, root, leaves, scans } = plan;
+function explainMetric({ steps, instant, root, leaves, scans }: MetricPlan, notes: ScanNotes) {
   const head = instant
     ? `at ${printNanos(steps.first)}`
     : `${steps.count} steps of ${printGoDuration(steps.step)} from ${printNanos(steps.first)} to ${printNanos(lastStep(steps))}`;
-  return [
-    head,
-    ...explainNode(root, leaves),
-    ...scans.flatMap((scan, index) => explainScan(scan, notes[index])),
-  ].join("\n");
-}
-
-function explainScan({ matchers, from, through, reads }: Scan, notes: readonly string[] = []) {
-  return [
-    `scan ${printMatchers(matchers)} ${printSpan(from, through)}`,
-    ...reads.map((read) => `  ${explainRead(read)}`),
-    ...notes.map((note) => `  ${note}`),
-  ];
+  const inputs = scans.flatMap((scan, index) => [
+    printScan(scan),
+    ...[...scan.reads.map(explainRead), ...(notes[index] ?? [])].map((line) => `  ${line}`),
+  ]);
+  return [head, ...explainNode(root, leaves), ...inputs].join("\n");
 }
 
 function explainRead({ aggregation, leaves }: Read): string {
@@ -123,7 +114,6 @@ function printMatching({ on, names, card, include }: VectorMatching): string {
   return `${joint} ${card === "many-to-one" ? "group_left" : "group_right"} (${include.join(",")})`;
 }
 
-/** The last moment is not part of it. */
-function printSpan(from: bigint, through: bigint): string {
-  return `from ${printNanos(from)} before ${printNanos(through)}`;
+function printScan({ matchers, from, through }: Scan | LogPlan): string {
+  return `scan ${printMatchers(matchers)} from ${printNanos(from)} before ${printNanos(through)}`;
 }

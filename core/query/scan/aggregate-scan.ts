@@ -6,12 +6,10 @@
 import { Pacer } from "../../concurrency/pacer.ts";
 import type { Semaphore } from "../../concurrency/semaphore.ts";
 import {
-  inReadingOrder,
   type Partition,
-  partitionRanges,
+  partitionSpans,
   type SpansInOrder,
   taskFetcher,
-  totalLineBytes,
 } from "../exchange/partition.ts";
 import { Pushdown } from "../exchange/pushdown.ts";
 import { type MetricTask, TASK_BYTES, type TaskWorkers } from "../exchange/tasks.ts";
@@ -34,8 +32,6 @@ export interface AggregateOptions {
   readonly taskBytes?: number | undefined;
 }
 
-/** Rows in memory are copied for a thread without yielding, so a task has fewer of them. */
-const IN_MEMORY_SHARE = 1 / 4;
 /** Smaller tasks bypass the semaphore. */
 const SEMAPHORE_BYPASS_BYTES = 256 << 10;
 /** Spans whose digests are read together. */
@@ -208,14 +204,8 @@ async function* runTasks(
     memory?.release(bytes);
     return result;
   };
-  const partitions = partitionRanges(inReadingOrder(streams, taskBytes), {
-    bytes: totalLineBytes(streams),
-    width: workers.width,
-    bytesMax: taskBytes,
-    inMemoryMax: IN_MEMORY_SHARE * taskBytes,
-  });
   const running: Promise<MetricResult>[] = [];
-  for (const partition of partitions) {
+  for (const partition of partitionSpans(streams, { taskBytes, width: workers.width })) {
     // One more than there are workers: its chunks are fetched while they work.
     if (running.length > workers.width) yield await running.shift()!;
     await pacer.step();

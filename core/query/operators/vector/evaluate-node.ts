@@ -9,11 +9,9 @@ import { replaceLabels } from "./label-replace.ts";
 import { sortSeries, topSeries } from "./ranking.ts";
 import { mapSeries, Points, type SeriesBatches, type VectorContext } from "./series.ts";
 
-/** The series of a range aggregation, computed here or by other queriers. */
-export type LeafSeries = Pick<LeafRun, "series">;
-
-interface Evaluation extends VectorContext {
-  readonly leaves: readonly LeafSeries[];
+export interface Evaluation extends VectorContext {
+  /** The range aggregations, computed here or by other queriers. */
+  readonly leaves: readonly Pick<LeafRun, "series">[];
   readonly instant: boolean;
 }
 

@@ -10,8 +10,7 @@ import type { Budget } from "../../runtime/budget.ts";
 import type { QueryContext } from "../../runtime/context.ts";
 import { tooManySeries } from "../range/series-limit.ts";
 import { sortInTurns } from "../sort-in-turns.ts";
-import type { LeafSeries } from "./evaluate-node.ts";
-import { evaluateNode } from "./evaluate-node.ts";
+import { type Evaluation, evaluateNode } from "./evaluate-node.ts";
 import { type Series, seriesBytes } from "./series.ts";
 
 interface ResultOptions {
@@ -22,7 +21,7 @@ interface ResultOptions {
 
 export async function fromLeaves(
   plan: MetricPlan,
-  leaves: readonly LeafSeries[],
+  leaves: Evaluation["leaves"],
   { budget, context, pacer }: ResultOptions,
 ): Promise<QueryResult> {
   const { root, steps, instant, order } = plan;
