@@ -42,8 +42,8 @@ export interface Cut {
   readonly targetSize: number;
   /** So many tenths of the lines are flushed before the others come. */
   readonly flushed: number;
-  /** They are flushed in so many steps, each of which writes a segment. */
-  readonly flushes?: number;
+  /** Lines in each flush, which writes a segment of its own. */
+  readonly flushLines?: number;
   /** Whether what is flushed stays in memory, too, so that both places have it. */
   readonly twice: boolean;
   /** Whether chunks have index segments. */
@@ -103,7 +103,7 @@ export async function querierOf(
   const ingester = new Ingester({ ...parts, settings, meter: UNMETERED });
   const count = Math.floor((given.length * cut.flushed) / 10);
   const first = given.slice(0, count);
-  const step = Math.ceil(count / (cut.flushes ?? 1));
+  const step = cut.flushLines ?? count;
   for (let at = 0; at < count; at += step) {
     await push(ingester, first.slice(at, at + step), cut);
     await new Flusher(ingester, bucket).sweep({ force: true });

@@ -180,7 +180,8 @@ test("a query gives the same result from index columns as from text", async () =
       blockSize: random.pick([400, 4000]),
       targetSize: random.pick([500, 50_000]),
       flushed: random.pick([10, 10, 7]),
-      flushes: random.pick([1, 3, 5]),
+      // Whole seconds: the order of equal timestamps in overlapping chunks is not defined.
+      flushLines: random.pick([120, 40, 24]),
       twice: random.chance(0.1),
       skips: true,
     };
