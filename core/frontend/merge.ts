@@ -38,7 +38,7 @@ export async function mergeLines(
 }
 
 function sortedBatch({ labels, entries }: ResultStream): SortedBatch<LineEntry> {
-  const key = printLabels(labels);
+  let key: string | undefined;
   let rank: bigint | undefined;
   return {
     count: entries.length,
@@ -46,6 +46,7 @@ function sortedBatch({ labels, entries }: ResultStream): SortedBatch<LineEntry> 
     rank: () => (rank ??= fingerprint(streamLabels(labels, entries[0]!))),
     item: (index) => {
       const { time, line, metadata = [], parsed = [] } = entries[index]!;
+      key ??= printLabels(labels);
       return { time, line, labels: { key, labels, metadata, parsed } };
     },
   };

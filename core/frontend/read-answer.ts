@@ -88,11 +88,12 @@ function readNumber(text: string): number {
 function readStream({ stream, values }: JsonStream): ResultStream[] {
   const groups = groupBy(values, ([, , own = {}]) => JSON.stringify(own));
   return Array.from(groups.values(), (group) => {
-    const { structuredMetadata = {}, parsed = {} } = group[0]![2] ?? {};
-    const own = { metadata: readLabels(structuredMetadata), parsed: readLabels(parsed) };
+    const own = group[0]![2] ?? {};
+    const metadata = readLabels(own.structuredMetadata ?? {});
+    const parsed = readLabels(own.parsed ?? {});
     return {
-      labels: readLabels({ ...stream, ...structuredMetadata, ...parsed }),
-      entries: group.map(([ns, line]) => ({ time: BigInt(ns), line, ...own })),
+      labels: readLabels({ ...stream, ...own.structuredMetadata, ...own.parsed }),
+      entries: group.map(([ns, line]) => ({ time: BigInt(ns), line, metadata, parsed })),
     };
   });
 }
