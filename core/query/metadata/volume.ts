@@ -158,8 +158,8 @@ function bySet(volumes: readonly StreamVolume[], request: VolumeRequest, seriesM
     const number = values?.numbers[at] ?? numberSet(stream.labels);
     if (number < 0) return;
     if (groups[number] === undefined) {
-      groups[number] = { labels: stream.labels.filter(isWanted), bytes: 0 };
-      if (hasAll(stream.labels, targetLabels)) sums.push(groups[number]);
+      groups[number] = { labels: values?.sets[number] ?? stream.labels.filter(isWanted), bytes: 0 };
+      if (values || hasAll(stream.labels, targetLabels)) sums.push(groups[number]);
       // Checked early, to spare the rest of a request that will be refused.
       checkCount(sums, seriesMax);
     }
