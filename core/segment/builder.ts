@@ -3,7 +3,6 @@ import { release } from "../bytes/release.ts";
 import { readBlock, readSymbols, readTable } from "../chunk/decode.ts";
 import type { Block } from "../model/block.ts";
 import { Corrupt } from "../model/errors.ts";
-import type { Labels } from "../model/labels.ts";
 import type { Codecs } from "../ports/codecs.ts";
 import {
   type ChunkEntry,
@@ -11,7 +10,6 @@ import {
   ChunkTable,
   type SegmentChunkRef,
 } from "./chunk-table.ts";
-import { clusterChunks } from "./cluster.ts";
 import { encodeFooter, type GroupEntry, MAX_GROUP_ROWS } from "./footer.ts";
 import { type DecodedChunk, GroupBuilder, type Pause } from "./group-builder.ts";
 import { IdIndexBuilder } from "./id-builder.ts";
@@ -38,8 +36,8 @@ export interface BuiltSegment {
   readonly bytes: Uint8Array;
   readonly footerSize: number;
   readonly rows: number;
-  /** Positions of the inputs that are not indexed: empty, overlapping, too large or damaged. */
-  readonly skipped: number[];
+  /** Positions of the inputs whose blocks cannot be decoded. The segment does not list them. */
+  readonly damaged: number[];
 }
 
 /** Takes chunks one at a time, best in the order of `clusterChunks`, and keeps none of their bytes. */
@@ -50,7 +48,7 @@ export class SegmentBuilder {
   readonly #ids = new IdIndexBuilder();
   readonly #groups: GroupEntry<Section>[] = [];
   readonly #chunks: ChunkEntry[] = [];
-  readonly #skipped: number[] = [];
+  readonly #damaged: number[] = [];
   #group: GroupBuilder | undefined;
   #inputs = 0;
   #rows = 0;
@@ -58,10 +56,6 @@ export class SegmentBuilder {
   constructor(codecs: Codecs, pause: Pause = () => {}) {
     this.#pause = pause;
     this.#codecs = codecs;
-  }
-
-  get rows(): number {
-    return this.#rows;
   }
 
   /** True when the caller should finish this segment and start another. */
@@ -75,26 +69,23 @@ export class SegmentBuilder {
     );
   }
 
-  /** False if the chunk is not indexed. The segment still lists it, unless it is damaged. */
-  async add({ fingerprint, ref, chunk }: SegmentInput): Promise<boolean> {
+  async add({ fingerprint, ref, chunk }: SegmentInput): Promise<void> {
     const position = this.#inputs++;
     let decoded: DecodedChunk | undefined;
     try {
       decoded = await decodeChunk(chunk, this.#codecs);
     } catch (error) {
       if (!(error instanceof Corrupt)) throw error;
-      this.#skipped.push(position);
-      return false;
+      this.#damaged.push(position);
+      return;
     }
     if (decoded === undefined) {
       this.#chunks.push({ fingerprint, ref, place: undefined });
-      this.#skipped.push(position);
-      return false;
+      return;
     }
     if (!this.#group?.hasRoomFor(decoded)) await this.#finishGroup();
     this.#chunks.push({ fingerprint, ref, place: await this.#index(decoded) });
     for (const { text } of decoded.blocks) if (text.buffer !== chunk.buffer) release(text);
-    return true;
   }
 
   async #index(chunk: DecodedChunk): Promise<ChunkPlace> {
@@ -139,24 +130,8 @@ export class SegmentBuilder {
       this.#codecs,
     );
     const bytes = this.#sections.write(footer);
-    return { bytes, footerSize: footer.length, rows: this.#rows, skipped: this.#skipped };
+    return { bytes, footerSize: footer.length, rows: this.#rows, damaged: this.#damaged };
   }
-}
-
-/** One segment of all inputs, clustered by their labels. */
-export async function buildSegment(
-  inputs: readonly (SegmentInput & { readonly labels: Labels })[],
-  codecs: Codecs,
-  pause?: Pause,
-): Promise<BuiltSegment> {
-  const builder = new SegmentBuilder(codecs, pause);
-  const ordered = clusterChunks(inputs.map((input, position) => ({ ...input, position })));
-  for (const input of ordered) await builder.add(input);
-  const built = await builder.finish();
-  return {
-    ...built,
-    skipped: built.skipped.map((at) => ordered[at]!.position).sort((a, b) => a - b),
-  };
 }
 
 /** Undefined for a chunk that cannot be indexed. Throws Corrupt. */

@@ -26,7 +26,6 @@ export async function openSegment(source: SegmentSource, access: IndexAccess): P
 
 export class Segment {
   readonly rows: number;
-  readonly chunkCount: number;
   /** Memory held outside the section cache. */
   readonly memoryBytes: number;
   readonly #footer: Footer;
@@ -41,7 +40,6 @@ export class Segment {
       (entry) => new GroupReader(entry, this.#sections, ids),
     );
     this.rows = this.#groups.reduce((sum, { rows }) => sum + rows, 0);
-    this.chunkCount = footer.chunks.count;
     this.memoryBytes = memoryBytes;
   }
 
@@ -51,11 +49,6 @@ export class Segment {
     if (at < 0 || chunks.rows[at] === 0) return undefined;
     const group = this.#groups[chunks.group[at]!];
     return group && new LocatedChunk(this.#footer, at, group);
-  }
-
-  /** Also true for a chunk that cannot be indexed, so that it is not tried again. */
-  lists(fingerprint: bigint, ref: SegmentChunkRef): boolean {
-    return this.#footer.chunks.find(fingerprint, ref) >= 0;
   }
 
   /** Every listed chunk. Those that are not indexed have zero rows. */

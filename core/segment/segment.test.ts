@@ -12,7 +12,7 @@ import type { Labels } from "../model/labels.ts";
 import { msCeilOf } from "../model/time.ts";
 import type { IndexedChunk } from "../ports/chunk-index.ts";
 import { Random } from "../sim/random.ts";
-import { buildSegment } from "./builder.ts";
+import { SegmentBuilder } from "./builder.ts";
 import { clusterChunks } from "./cluster.ts";
 import { computeDigests, encodeDigests } from "./digests.ts";
 import { decodeFooter } from "./footer.ts";
@@ -98,19 +98,23 @@ test("chunks that cannot be indexed are listed, damaged ones are not", async () 
   const overlapping = makeChunk([...sample(50), ...sample(5)]);
   const tooLong = makeChunk([...sample(1), ...sample(1, 50)]);
   const inputs = [makeChunk(sample(3)), makeChunk([]), overlapping, tooLong, damaged];
-  const built = await buildSegment(
-    inputs.map((input) => ({ ...input, labels: [] })),
-    portableCodecs,
-  );
-  assert.deepEqual(built.skipped, [1, 2, 3, 4]);
+  const builder = new SegmentBuilder(portableCodecs);
+  for (const input of inputs) await builder.add(input);
+  const built = await builder.finish();
+  assert.deepEqual(built.damaged, [4]);
   const segment = await openSegment(memorySource(built.bytes), access);
   for (const [at, { fingerprint, ref }] of inputs.entries()) {
     assert.equal(segment.find(fingerprint, ref)?.rows, at === 0 ? 3 : undefined);
-    assert.equal(segment.lists(fingerprint, ref), at < 4);
-    assert.equal(segment.lists(1n, ref), false);
+    assert.equal(
+      segment
+        .chunks()
+        .some((it) => it.fingerprint === fingerprint && it.ref.checksum === ref.checksum),
+      at < 4,
+    );
+    assert.equal(segment.find(1n, ref), undefined);
   }
   assert.deepEqual(segment.chunks().find(({ rows }) => rows > 0)!.ref, inputs[0]!.ref);
-  const empty = await buildSegment([], portableCodecs);
+  const empty = await new SegmentBuilder(portableCodecs).finish();
   assert.deepEqual(
     (await openSegment({ ...memorySource(empty.bytes), footerSize: 8 }, access)).chunks(),
     [],

@@ -6,7 +6,6 @@ import { pooled } from "../../concurrency/pooled.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
-import { newScanStats } from "../../model/stats.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type { Journal } from "../../ports/journal.ts";
@@ -14,7 +13,6 @@ import type { Meter } from "../../ports/meter.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { type BuiltSegment, SegmentBuilder, type SegmentInput } from "../../segment/builder.ts";
 import { clusterChunks } from "../../segment/cluster.ts";
-import { openSegment } from "../../segment/reader.ts";
 import type { ChunkStore } from "../chunks/chunks.ts";
 import type { ChunkPlace } from "../sink.ts";
 import { partitionDay, segmentKey } from "./keys.ts";
@@ -103,7 +101,7 @@ async function writeSegment(
 ): Promise<SourceChunk[]> {
   const { objects, clock, meter, signal } = context;
   const build = context.startBuild(batches.flat().reduce((sum, { ref }) => sum + ref.kb, 0));
-  let added: SourceChunk[] = [];
+  const added: SourceChunk[] = [];
   let isFull = false;
   let built: BuiltSegment | undefined;
   try {
@@ -119,7 +117,8 @@ async function writeSegment(
   } finally {
     if (built === undefined) build.cancel();
   }
-  if (built.skipped.length > 0) added = await listedChunks(built, added, context);
+  for (const at of built.damaged.toReversed())
+    reportUnusable(added.splice(at, 1)[0]!, "a block cannot be decoded", context);
   if (added.length === 0) return [];
   const ends = added.map(({ ref }) => ref.throughMs);
   const name = {
@@ -135,22 +134,6 @@ async function writeSegment(
   meter.count("lokits_segments_written_total", 1);
   meter.count("lokits_segment_written_bytes_total", built.bytes.length);
   return added;
-}
-
-/** The builder leaves out chunks whose blocks it cannot decode. */
-async function listedChunks(
-  { bytes }: BuiltSegment,
-  added: readonly SourceChunk[],
-  context: BuildContext,
-): Promise<SourceChunk[]> {
-  const read = async (offset: number, size: number) => bytes.subarray(offset, offset + size);
-  const source = { id: "new", size: bytes.length, read, codecs: context.codecs };
-  const segment = await openSegment(source, { stats: newScanStats() });
-  return added.filter((chunk) => {
-    const isListed = segment.lists(chunk.fingerprint, chunk.ref);
-    if (!isListed) reportUnusable(chunk, "a block cannot be decoded", context);
-    return isListed;
-  });
 }
 
 function reportUnusable(chunk: ChunkPlace, err: string, context: BuildContext): void {

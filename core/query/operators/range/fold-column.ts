@@ -9,11 +9,11 @@
 
 import { lowerBound } from "../../../bytes/lower-bound.ts";
 import type { Points } from "../vector/series.ts";
-import { type Accumulator, grownHeld, type Hold } from "./accumulator.ts";
+import type { States, Stretch } from "./accumulator.ts";
+import { type Accumulator, grownHeld, type Hold, type StateWriter } from "./accumulator.ts";
 import type { Fold, Origin } from "./fold.ts";
 import { WIDTH_MAX } from "./fold.ts";
 import type { Panes } from "./panes.ts";
-import type { States, StateWriter, Stretch } from "./states.ts";
 
 /** Shared by all columns: `windows` never yields. */
 let scratch = new Float64Array(0);

@@ -45,14 +45,9 @@ export const sumFold: Fold = {
   result: (state, at) => state[at]!,
 };
 
-/** The state is the first value itself. */
-export function takeFirst(state: Float64Array, at: number, value: number): void {
-  state[at] = value;
-}
-
 /** Least and greatest. NaN only when there is nothing else. */
-export const minFold = extremeFold((value, current) => value < current);
-export const maxFold = extremeFold((value, current) => value > current);
+const minFold = extremeFold((value, current) => value < current);
+const maxFold = extremeFold((value, current) => value > current);
 
 function extremeFold(beats: (value: number, current: number) => boolean): Fold {
   const add = (state: Float64Array, at: number, value: number) => {
@@ -61,7 +56,9 @@ function extremeFold(beats: (value: number, current: number) => boolean): Fold {
   };
   return {
     width: 1,
-    start: takeFirst,
+    start: (state, at, value) => {
+      state[at] = value;
+    },
     add,
     join: (state, at, later, laterAt) => add(state, at, later[laterAt]!),
     result: sumFold.result,
@@ -69,7 +66,7 @@ function extremeFold(beats: (value: number, current: number) => boolean): Fold {
 }
 
 /** The mean, kept as count and mean so that it cannot overflow. */
-export const meanFold: Fold = {
+const meanFold: Fold = {
   width: 2,
   start: (state, at, value) => {
     state[at] = 1;
@@ -98,7 +95,7 @@ function isStuck(mean: number, value: number): boolean {
 }
 
 /** The population variance by Welford's method: count, mean, sum of squared distances. */
-export const varianceFold: Fold = {
+const varianceFold: Fold = {
   width: 3,
   start: (state, at, value) => {
     state[at] = 1;
@@ -122,7 +119,7 @@ export const varianceFold: Fold = {
   result: (state, at) => state[at + 2]! / state[at]!,
 };
 
-export const deviationFold: Fold = {
+const deviationFold: Fold = {
   ...varianceFold,
   result: (state, at) => Math.sqrt(varianceFold.result(state, at)),
 };
@@ -131,14 +128,14 @@ export const deviationFold: Fold = {
 const END_WIDTH = 3;
 
 /** The earliest value; of equal times that of the stream with the smaller hash, then the one that came first. */
-export const firstFold: Fold = {
+const firstFold: Fold = {
   ...endFold((time, hash, best, bestHash) => (time !== best ? time < best : hash < bestHash)),
-  // TimeSlicer follow each other, so the earlier one has the earlier value.
+  // Panes follow each other, so the earlier one has the earlier value.
   join: () => {},
 };
 
 /** The latest value; of equal times that of the stream with the larger hash, then the one that came last. */
-export const lastFold: Fold = {
+const lastFold: Fold = {
   ...endFold((time, hash, best, bestHash) => (time !== best ? time > best : hash >= bestHash)),
   join: (state, at, later, laterAt) => {
     for (let index = 0; index < END_WIDTH; index++) state[at + index] = later[laterAt + index]!;
@@ -167,3 +164,20 @@ function endFold(
     result: sumFold.result,
   };
 }
+
+/** The range aggregations that are folds. */
+export const FOLDS = {
+  rate: sumFold,
+  bytes_rate: sumFold,
+  count_over_time: sumFold,
+  bytes_over_time: sumFold,
+  sum_over_time: sumFold,
+  absent_over_time: sumFold,
+  avg_over_time: meanFold,
+  min_over_time: minFold,
+  max_over_time: maxFold,
+  stdvar_over_time: varianceFold,
+  stddev_over_time: deviationFold,
+  first_over_time: firstFold,
+  last_over_time: lastFold,
+};

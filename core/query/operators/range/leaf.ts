@@ -11,10 +11,12 @@ import type { Steps } from "../../plan/steps.ts";
 import { sortInTurns } from "../sort-in-turns.ts";
 import { inBatches, Points, type Series } from "../vector/series.ts";
 import type { Accumulator, Hold } from "./accumulator.ts";
-import { accumulatorsOf, secondsOf } from "./accumulators.ts";
-import { hashOf } from "./fold.ts";
-import { type PackedSeries, packSeries, SeriesReader } from "./packed-series.ts";
+import { FOLDS, hashOf, sumFold } from "./fold.ts";
+import { FoldColumn } from "./fold-column.ts";
+import { type PackedSeries, packSeries, unpackSeries } from "./packed-series.ts";
 import { Panes } from "./panes.ts";
+import { QuantileColumn } from "./quantile.ts";
+import { CounterColumn } from "./rate-counter.ts";
 import { seriesCounter } from "./series-limit.ts";
 
 /** Series that are joined between two looks at the clock. */
@@ -34,7 +36,7 @@ export class LeafRun {
   /** What each window's result is divided by. */
   readonly #divisor: number;
   /** Whether samples of one series and pane may be added up before they are handed on. */
-  readonly addsUp: boolean;
+  readonly addsUp: boolean = false;
   readonly #bySet = new Map<LabelSet, Collected>();
   readonly #byKey = new Map<string, Collected>();
   /** The series of the sample before, which is mostly that of the next. */
@@ -45,9 +47,16 @@ export class LeafRun {
     this.panes = new Panes(steps, leaf);
     this.#hold = hold;
     this.#count = leaf.answer && seriesCounter(leaf.answer);
-    this.#newAccumulator = accumulatorsOf(leaf, hold);
-    this.#divisor = leaf.op === "rate" || leaf.op === "bytes_rate" ? secondsOf(leaf.range) : 1;
-    this.addsUp = ADDS_UP.has(leaf.op);
+    const { op, parameter = 0 } = leaf;
+    const seconds = Number(leaf.range) / 1e9;
+    this.#divisor = op === "rate" || op === "bytes_rate" ? seconds : 1;
+    if (op === "quantile_over_time")
+      this.#newAccumulator = () => new QuantileColumn(parameter, hold);
+    else if (op === "rate_counter") this.#newAccumulator = () => new CounterColumn(seconds, hold);
+    else {
+      this.#newAccumulator = () => new FoldColumn(FOLDS[op], hold);
+      this.addsUp = FOLDS[op] === sumFold;
+    }
   }
 
   /** Whether a row is in any window. */
@@ -82,12 +91,10 @@ export class LeafRun {
 
   /** Adds what was collected elsewhere for the same leaf and steps. */
   async join(part: PackedSeries, pacer: Pacer): Promise<void> {
-    const reader = new SeriesReader(part);
-    let count = 0;
-    for (let key = reader.next(); key !== undefined; key = reader.next()) {
-      const { accumulator } = this.#byKey.get(key) ?? this.#collect(key, reader.labels());
-      accumulator.join(part.states, reader.stretch);
-      if (++count % JOINED_SERIES === 0) await pacer.step();
+    for (let index = 0; index < part.count; index++) {
+      const { key, stretch, labels } = unpackSeries(part, index);
+      (this.#byKey.get(key) ?? this.#collect(key, labels())).accumulator.join(part.states, stretch);
+      if ((index + 1) % JOINED_SERIES === 0) await pacer.step();
     }
   }
 
@@ -139,14 +146,5 @@ function divided(series: Series, divisor: number): Series {
   if (divisor !== 1) for (let at = 0; at < values.length; at++) values[at]! /= divisor;
   return series;
 }
-
-const ADDS_UP: ReadonlySet<Leaf["op"]> = new Set([
-  "rate",
-  "bytes_rate",
-  "count_over_time",
-  "bytes_over_time",
-  "sum_over_time",
-  "absent_over_time",
-]);
 
 export const NO_ORIGIN = { time: 0, hash: 0 };

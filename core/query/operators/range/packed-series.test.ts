@@ -3,10 +3,10 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { labelsOf, printLabels } from "../../../labels/labels.ts";
 import type { Accumulator } from "./accumulator.ts";
+import { StateWriter } from "./accumulator.ts";
 import { sumFold } from "./fold.ts";
 import { FoldColumn } from "./fold-column.ts";
-import { packSeries, SeriesReader } from "./packed-series.ts";
-import { StateWriter } from "./states.ts";
+import { packSeries, unpackSeries } from "./packed-series.ts";
 
 const NAMES = ["app", "id", "übrig"];
 const value = fc.oneof(
@@ -40,15 +40,15 @@ test("SeriesReader gives the keys, labels and states that packSeries() was given
         }),
       );
       const packed = structuredClone(packSeries(series));
-      const reader = new SeriesReader(packed);
-      for (const [key, { labels, accumulator }] of series) {
-        assert.equal(reader.next(), key);
-        assert.deepEqual(reader.labels(), labels);
+      for (const [index, [key, { labels, accumulator }]] of [...series].entries()) {
+        const unpacked = unpackSeries(packed, index);
+        assert.equal(unpacked.key, key);
+        assert.deepEqual(unpacked.labels(), labels);
         const joined = columnOf([]);
-        joined.join(packed.states, reader.stretch);
+        joined.join(packed.states, unpacked.stretch);
         assert.deepEqual(written(joined), written(accumulator));
       }
-      assert.equal(reader.next(), undefined);
+      assert.equal(packed.count, series.size);
     }),
     { seed: 20261222 },
   );

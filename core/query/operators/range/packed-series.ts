@@ -7,8 +7,8 @@
  */
 import { quote } from "../../../golang/quote.ts";
 import type { Label, Labels } from "../../../model/labels.ts";
-import type { Accumulator } from "./accumulator.ts";
-import { type States, StateWriter, type Stretch } from "./states.ts";
+import type { Accumulator, States } from "./accumulator.ts";
+import { StateWriter } from "./accumulator.ts";
 
 export interface PackedSeries {
   readonly count: number;
@@ -68,40 +68,18 @@ export function packSeries(
   };
 }
 
-/** Reads packed series one after the other. Its stretch is that of the last key that it gave. */
-export class SeriesReader {
-  readonly #packed: PackedSeries;
-  readonly stretch: Stretch = { paneFrom: 0, paneEnd: 0, numberFrom: 0, numberEnd: 0 };
-  #next = 0;
-  #labelFrom = 0;
-  #labelEnd = 0;
-
-  constructor(packed: PackedSeries) {
-    this.#packed = packed;
-  }
-
-  /** Undefined after the last. */
-  next(): string | undefined {
-    const { count, text, series } = this.#packed;
-    if (this.#next === count) return undefined;
-    const at = SERIES_WIDTH * this.#next++;
-    const { stretch } = this;
-    this.#labelFrom = this.#labelEnd;
-    this.#labelEnd = series[at + 2]!;
-    stretch.paneFrom = stretch.paneEnd;
-    stretch.paneEnd = series[at + 3]!;
-    stretch.numberFrom = stretch.numberEnd;
-    stretch.numberEnd = series[at + 4]!;
-    return text.slice(series[at]!, series[at + 1]!);
-  }
-
-  /** Of the same series. Made only when they are asked for: other parts may have brought them. */
-  labels(): Labels {
-    const { text, names, labels } = this.#packed;
-    const own: Label[] = [];
-    for (let at = this.#labelFrom; at < this.#labelEnd; at += LABEL_WIDTH) {
-      own.push([names[labels[at]!]!, text.slice(labels[at + 1]!, labels[at + 2]!)]);
-    }
-    return own;
-  }
+/** The labels are decoded on demand, because another part may have brought the series already. */
+export function unpackSeries({ text, names, series, labels }: PackedSeries, index: number) {
+  const end = (field: number) => series[SERIES_WIDTH * index + field]!;
+  const start = (field: number) => (index === 0 ? 0 : end(field - SERIES_WIDTH));
+  return {
+    key: text.slice(end(0), end(1)),
+    stretch: { paneFrom: start(3), paneEnd: end(3), numberFrom: start(4), numberEnd: end(4) },
+    labels(): Labels {
+      const own: Label[] = [];
+      for (let at = start(2); at < end(2); at += LABEL_WIDTH)
+        own.push([names[labels[at]!]!, text.slice(labels[at + 1]!, labels[at + 2]!)]);
+      return own;
+    },
+  };
 }

@@ -2,10 +2,10 @@
 
 import type { Pacer } from "../../../concurrency/pacer.ts";
 import type { Points } from "../vector/series.ts";
-import { type Accumulator, grownHeld, type Hold } from "./accumulator.ts";
+import type { States, Stretch } from "./accumulator.ts";
+import { type Accumulator, grownHeld, type Hold, type StateWriter } from "./accumulator.ts";
 import type { Panes } from "./panes.ts";
 import { RankedRuns } from "./rank.ts";
-import type { States, StateWriter, Stretch } from "./states.ts";
 
 /** Values that are sorted, or passed by the cut, between two looks at the clock. */
 const RUN_MAX = 1 << 13;

@@ -12,10 +12,10 @@
 import type { Pacer } from "../../../concurrency/pacer.ts";
 import { sortInTurns } from "../sort-in-turns.ts";
 import type { Points } from "../vector/series.ts";
-import { type Accumulator, grownHeld, type Hold } from "./accumulator.ts";
+import type { States, Stretch } from "./accumulator.ts";
+import { type Accumulator, grownHeld, type Hold, type StateWriter } from "./accumulator.ts";
 import type { Origin } from "./fold.ts";
 import type { Panes } from "./panes.ts";
-import type { States, StateWriter, Stretch } from "./states.ts";
 
 interface Samples {
   readonly times: Float64Array;
