@@ -25,6 +25,10 @@ export interface Network {
 
 export type PeerCall<T> = (peer: RpcPeer, options: CallOptions) => Promise<T>;
 
+export function unaryCall<Q, A>(method: Method<unknown, Q, A, unknown>, request: Q): PeerCall<A> {
+  return (peer, options) => ask(peer, method, request, options);
+}
+
 const RETRY_MS = 500;
 const HEDGE_MS = 2000;
 const NOT_NEEDED = new Unavailable("others have answered");
@@ -43,7 +47,7 @@ export class Quorum {
   }
 
   unary<Q, A>(method: Method<unknown, Q, A, unknown>, request: Q): Promise<A[]> {
-    return this.call((peer, options) => ask(peer, method, request, options));
+    return this.call(unaryCall(method, request));
   }
 
   /**

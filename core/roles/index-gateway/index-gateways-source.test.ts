@@ -149,3 +149,19 @@ test("label names are asked for with {}, since Loki 3 cannot parse an empty sele
     ["{}"],
   );
 });
+
+test("after an undecodable response the next gateway is called, and then the index is read here", async () => {
+  const { net, names, own, asked } = await given();
+  const truncated = { unary: async () => Uint8Array.of(0x0a, 0x7f) };
+  const paths = Object.values(INDEX_GATEWAY).map(({ path }) => path);
+  net.listen("broken", Object.fromEntries(paths.map((path) => [path, truncated])));
+  net.listen(
+    "next",
+    answering(INDEX_GATEWAY.labelNames, async () => ({ values: ["from_next"] })),
+  );
+  names.splice(0, 2, "broken", "next");
+  const select = { tenant: SINGLE_TENANT, matchers: ALL, from: START, through: END };
+  assert.deepEqual(await asked.labelNames(select), ["from_next"]);
+  names.pop();
+  assert.deepEqual(await saidBy(asked, SOME), await saidBy(own, SOME));
+});

@@ -4,7 +4,7 @@ import type { IndexedSeries } from "../../index/series-cache.ts";
 import { sortTexts } from "../../index/texts.ts";
 import { labelsOf } from "../../labels/labels.ts";
 import type { StreamId } from "../../model/block.ts";
-import { Unavailable } from "../../model/errors.ts";
+import { BadRequest, Unavailable } from "../../model/errors.ts";
 import { groupBy } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Journal } from "../../ports/journal.ts";
@@ -15,8 +15,8 @@ import type { Buckets } from "../../store/objects/buckets.ts";
 import { asTenant } from "../caller.ts";
 import { indexRequest, indexSelector, volumesCall } from "../index-calls.ts";
 import { KnownStreams } from "../ingester-client/known-streams.ts";
-import type { Network } from "../quorum.ts";
-import { Quorum } from "../quorum.ts";
+import type { Network, PeerCall } from "../quorum.ts";
+import { Quorum, unaryCall } from "../quorum.ts";
 import { decodeStreamChunks } from "./stream-chunks.ts";
 
 export interface IndexGatewaysOptions extends Network {
@@ -65,7 +65,7 @@ export class IndexGatewaysSource implements LogSource {
 
   async series(select: Select): Promise<StreamId[]> {
     const request = { ...indexRequest(select), matchers: indexSelector(select) };
-    const found = await this.#call(select, (to) => to.unary(INDEX_GATEWAY.series, request));
+    const found = await this.#call(select, unaryCall(INDEX_GATEWAY.series, request));
     if (found === undefined) return await this.#options.buckets.source.series(select);
     return found.series.map(({ labels }) =>
       this.#known.of(labelsOf(labels.map(({ name, value }) => [name, value] as const))),
@@ -81,13 +81,13 @@ export class IndexGatewaysSource implements LogSource {
       return sortTexts([...names]);
     }
     const request = { ...indexRequest(select), metricName };
-    const found = await this.#call(select, (to) => to.unary(INDEX_GATEWAY.labelNames, request));
+    const found = await this.#call(select, unaryCall(INDEX_GATEWAY.labelNames, request));
     return found ? [...found.values] : this.#options.buckets.source.labelNames(select);
   }
 
   async labelValues(select: Select, labelName: string): Promise<string[]> {
     const request = { ...indexRequest(select), metricName, labelName };
-    const found = await this.#call(select, (to) => to.unary(INDEX_GATEWAY.labelValues, request));
+    const found = await this.#call(select, unaryCall(INDEX_GATEWAY.labelValues, request));
     return found ? [...found.values] : this.#options.buckets.source.labelValues(select, labelName);
   }
 
@@ -98,19 +98,19 @@ export class IndexGatewaysSource implements LogSource {
     const names = await this.labelNames(select);
     if (names.length === 0) return [];
     const call = volumesCall(INDEX_GATEWAY, select, names, this.#known);
-    const found = await this.#call(select, (to) => to.call(call));
+    const found = await this.#call(select, call);
     return found ?? this.#options.buckets.source.volume(select);
   }
 
   async #chunkRefs(select: Select, byStream: { readonly totals: boolean }) {
     const request = { ...indexRequest(select), matchers: indexSelector(select), byStream };
-    const found = await this.#call(select, (to) => to.unary(INDEX_GATEWAY.chunkRefs, request));
+    const found = await this.#call(select, unaryCall(INDEX_GATEWAY.chunkRefs, request));
     this.#hasExtension = (found?.streams ?? found?.volumes) !== undefined;
     return found;
   }
 
   /** Any one gateway is a quorum. Undefined when none responds, so that a restart fails no query. */
-  async #call<T>({ tenant, signal }: Select, call: (gateways: Quorum) => Promise<T[]>) {
+  async #call<T>({ tenant, signal }: Select, call: PeerCall<T>) {
     const { gateways, clock, journal } = this.#options;
     if (this.#retryAtMs !== undefined && clock.ticksMs() < this.#retryAtMs) return undefined;
     try {
@@ -119,7 +119,7 @@ export class IndexGatewaysSource implements LogSource {
       const members = { instances, errorsMax: instances.length - 1 };
       const quorum = new Quorum(() => members, this.#options, asTenant(tenant, { signal }));
       quorum.preferred.add(instances[0]!.id);
-      const [response] = await call(quorum);
+      const [response] = await quorum.call((peer, options) => call(peer, options).catch(failOver));
       this.#retryAtMs = undefined;
       return response;
     } catch (err) {
@@ -130,4 +130,10 @@ export class IndexGatewaysSource implements LogSource {
       return undefined;
     }
   }
+}
+
+/** Only a bad request would fail on every gateway. */
+function failOver(cause: unknown): never {
+  if (cause instanceof BadRequest || cause instanceof Unavailable) throw cause;
+  throw new Unavailable(`invalid response from an index gateway: ${cause}`, { cause });
 }
