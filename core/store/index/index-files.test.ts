@@ -1,6 +1,7 @@
 /** What is kept open counts with its decoded series, and stays within the bound. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { MemoryCache } from "../../cache/cache.ts";
 import { portableCodecs } from "../../compress/table.ts";
 import { IndexWriter } from "../../index/writer.ts";
 import { labelsOf } from "../../labels/labels.ts";
@@ -16,7 +17,7 @@ const SERIES = 200;
 const EVERYTHING = { tenant: SINGLE_TENANT, matchers: [], fromMs: 0, throughMs: 100 };
 
 /** Files of as many bytes each, and what the gauge of open bytes says. */
-async function given(readersBytes: number) {
+async function given(readersBytes: number, memory = new MemoryCache()) {
   const gauge = { bytes: 0 };
   const files = new IndexFiles({
     objects: new MemoryObjectStore(),
@@ -24,6 +25,7 @@ async function given(readersBytes: number) {
     clock: new SimClock(0n),
     prefix: "index/",
     readersBytes,
+    memory,
     meter: { ...UNMETERED, gauge: (_, bytes) => (gauge.bytes = bytes) },
   });
   for (const name of FILES) {
@@ -38,7 +40,7 @@ async function given(readersBytes: number) {
   const open = async (name: string) => (await files.open(key(name)))!;
   const decode = (name: string, file: OpenIndex) =>
     files.use(key(name), file, () => file.find(EVERYTHING, []));
-  return { open, decode, gauge };
+  return { files, open, decode, gauge };
 }
 
 test("decoded series count, and the files used longest ago make room for them", async () => {
@@ -70,4 +72,12 @@ test("a file that was let go of while it is looked at does not count when it is 
   assert.equal(gauge.bytes, young.bytes);
   for (let asked = 0; asked < 2; asked++) decode("a", old);
   assert.equal(gauge.bytes, young.bytes);
+});
+
+test("a file that fills the cache budget and the listings do not evict each other", async () => {
+  const { files, open } = await given(1 << 30, new MemoryCache(1000));
+  const listing = await files.folder("index_1");
+  const file = await open("a");
+  assert.ok((await files.folder("index_1")) === listing, "listed again");
+  assert.ok((await open("a")) === file, "downloaded again");
 });

@@ -35,6 +35,7 @@ export interface IndexFilesOptions extends IndexKeeping, ListingsOptions {
   readonly codecs: Codecs;
   /** Where tables lie: `index/`. */
   readonly prefix: string;
+  readonly memory?: MemoryCache;
   readonly journal?: Journal;
   readonly meter?: Meter;
 }

@@ -42,7 +42,6 @@ export interface Lag {
 export interface ListingsOptions {
   readonly objects: ObjectStore;
   readonly clock: Clock;
-  readonly memory?: MemoryCache;
   readonly listingMs?: number;
 }
 
@@ -62,8 +61,9 @@ export class Listings {
   readonly #recent = new Map<string, number>();
 
   constructor(options: ListingsOptions) {
-    const { memory = new MemoryCache() } = options;
     this.#options = options;
+    // Outside the shared budget, where a large index file and its listings would evict each other.
+    const memory = new MemoryCache();
     this.#cache = memory.region("index_listings", { maxBytes: CACHE_BYTES, keepsOversized: true });
   }
 
