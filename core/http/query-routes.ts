@@ -36,7 +36,7 @@ const CURSOR = parameter(
   "cursor",
   "`true` requests a cursor; pass the returned cursor to get the next page.",
 );
-const STREAM = parameter("stream", "`true`: lines as JSON lines, as they are found.", {
+const STREAM = parameter("stream", "`true`: JSON lines, in batches during the scan.", {
   type: "boolean",
   otherwise: "false",
 });
