@@ -55,9 +55,8 @@ export function jsonList(items: readonly string[]): string {
 /** `{"app":"x"}` in the order of the names. */
 export function jsonLabels(labels: Labels, text: (value: string) => string = jsonText): string {
   let json = "";
-  for (const [name, value] of labels) {
-    json += `${json === "" ? "{" : ","}${text(name)}:${text(value)}`;
-  }
+  for (const label of labels)
+    json += `${json === "" ? "{" : ","}${text(label[0])}:${text(label[1])}`;
   return json === "" ? "{}" : `${json}}`;
 }
 

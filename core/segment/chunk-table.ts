@@ -78,11 +78,9 @@ export class ChunkTable {
     const { checksum, count } = this;
     const wanted = ref.checksum | 0;
     let at = 0;
-    for (let end = count; at < end; ) {
-      const middle = (at + end) >> 1;
-      if (checksum[middle]! < wanted) at = middle + 1;
-      else end = middle;
-    }
+    // Without a branch on the comparison, which random checksums would mispredict half of the time.
+    for (let size = count; size > 0; size >>= 1)
+      at += ((size + 1) >> 1) * Number(checksum[at + (size >> 1)]! < wanted);
     for (; at < count && checksum[at] === wanted; at++) {
       if (
         this.fromMs[at] === ref.fromMs &&

@@ -93,10 +93,12 @@ export class SegmentCatalog implements ChunkIndex {
     if (!enabled) return results;
     let covered = 0;
     const find = (segment: Segment, file: SegmentFile, { positions, endsMs }: PartitionKeys) => {
+      const { firstEndMs, lastEndMs } = file;
       let found = 0;
       for (let i = 0; i < positions.length; i++) {
         const at = positions[i]!;
-        if (!mayCover(file, endsMs[i]!) || results[at] !== undefined) continue;
+        if (endsMs[i]! < firstEndMs || endsMs[i]! > lastEndMs || results[at] !== undefined)
+          continue;
         results[at] = segment.find(keys[at]!.fingerprint, keys[at]!.ref);
         if (results[at] !== undefined) found++;
       }
@@ -110,7 +112,7 @@ export class SegmentCatalog implements ChunkIndex {
         if (listing === searched) break;
         searched = listing;
         const files = listing.files.filter((file) =>
-          partition.endsMs.some((ms) => mayCover(file, ms)),
+          partition.endsMs.some((ms) => file.firstEndMs <= ms && ms <= file.lastEndMs),
         );
         const segments = await pooled(files, CONCURRENT_FOOTERS, (it) => this.#open(it, access));
         for (const [at, segment] of segments.entries())
@@ -202,10 +204,6 @@ export class SegmentCatalog implements ChunkIndex {
     const level = err instanceof Unavailable ? "debug" : "warn";
     this.#options.journal.log(level, "failed to read index segments", { key, err });
   }
-}
-
-function mayCover(file: SegmentFile, endMs: number): boolean {
-  return file.firstEndMs <= endMs && endMs <= file.lastEndMs;
 }
 
 function groupByPartition(keys: readonly ChunkKey[]): PartitionKeys[] {
