@@ -17,10 +17,10 @@ export interface Probe {
   readonly seq: number;
   readonly node: string;
   /** When others are asked; undefined when they have been. */
-  readonly othersAtMs: number | undefined;
+  readonly indirectAtMs: number | undefined;
   readonly endMs: number;
   /** Of those that were asked: how many say so if they have no answer either, and how many have. */
-  readonly nacksWanted: number;
+  readonly expectedNacks: number;
   readonly nacks: number;
 }
 
@@ -96,14 +96,14 @@ export type GossipEffect =
 type Draft<T> = { -readonly [Key in keyof T]: T[Key] };
 
 /** One step under way: a state of its own that may be written to, while the values in it are replaced, not changed. */
-export interface Turn {
+export interface StepContext {
   readonly state: Draft<GossipState>;
   readonly effects: GossipEffect[];
   readonly nowMs: number;
   readonly random: Random;
 }
 
-export function putNode({ state }: Turn, node: GossipNode): void {
+export function putNode({ state }: StepContext, node: GossipNode): void {
   state.nodes = new Map(state.nodes).set(node.name, node);
 }
 

@@ -7,8 +7,7 @@ import type { Random } from "../ports/clock.ts";
 import { withBroadcast } from "./broadcasts.ts";
 import type { GossipMessage, Versions } from "./messages.ts";
 import type { PeerAddress } from "./peer-address.ts";
-import { endRelays, goOnProbing, hearProbe, isHere } from "./probe.ts";
-import { hear, hearAll, livingOf, tellOfSelf } from "./rumours.ts";
+import { advanceProbe, endRelays, hearProbe, isHere } from "./probe.ts";
 import { takeNews } from "./send.ts";
 import type { GossipSettings } from "./settings.ts";
 import {
@@ -16,10 +15,11 @@ import {
   type GossipEvent,
   type GossipState,
   putNode,
+  type StepContext,
   selfOf,
   someOf,
-  type Turn,
 } from "./state.ts";
+import { hear, hearAll, livingOf, tellOfSelf } from "./state-messages.ts";
 import { endOf } from "./suspicion.ts";
 
 export interface GossipSelf {
@@ -38,7 +38,7 @@ export function firstState(
   const node = { name, ...self, incarnation: 1, state: "alive", changedMs: nowMs } as const;
   // Members that are started together do not all speak at once.
   const soon = (intervalMs: number) => nowMs + random.int(0, Math.max(1, intervalMs));
-  const turn: Turn = {
+  const context: StepContext = {
     ...{ nowMs, random, effects: [] },
     state: {
       ...{ settings, sealSize, self: name, nodes: new Map([[name, node]]), isLeaving: false },
@@ -49,8 +49,8 @@ export function firstState(
       nextSyncMs: soon(settings.syncIntervalMs),
     },
   };
-  tellOfSelf(turn);
-  return turn.state;
+  tellOfSelf(context);
+  return context.state;
 }
 
 export function step(
@@ -58,34 +58,34 @@ export function step(
   event: GossipEvent,
   { nowMs, random }: { nowMs: number; random: Random },
 ): { state: GossipState; effects: readonly GossipEffect[] } {
-  const turn: Turn = { state: { ...state }, effects: [], nowMs, random };
+  const context: StepContext = { state: { ...state }, effects: [], nowMs, random };
   switch (event.kind) {
     case "time":
-      passTime(turn);
+      passTime(context);
       break;
     case "packet":
-      for (const message of event.messages) hearMessage(turn, message, event.from);
+      for (const message of event.messages) hearMessage(context, message, event.from);
       break;
     case "told":
-      hearAll(turn, event.nodes);
+      hearAll(context, event.nodes);
       break;
     case "broadcast":
-      turn.state.userNews = withBroadcast(turn.state.userNews, event.broadcast);
+      context.state.userNews = withBroadcast(context.state.userNews, event.broadcast);
       break;
     case "meta": {
       const self = selfOf(state);
-      putNode(turn, { ...self, meta: event.meta, incarnation: self.incarnation + 1 });
-      tellOfSelf(turn);
+      putNode(context, { ...self, meta: event.meta, incarnation: self.incarnation + 1 });
+      tellOfSelf(context);
       break;
     }
     case "leave": {
       const { name, incarnation } = selfOf(state);
-      turn.state.isLeaving = true;
-      hear(turn, { kind: "dead", incarnation, node: name, from: name });
+      context.state.isLeaving = true;
+      hear(context, { kind: "dead", incarnation, node: name, from: name });
       break;
     }
   }
-  return turn;
+  return context;
 }
 
 /** When time is to be told next; never later than this. */
@@ -93,7 +93,7 @@ export function nextTimeMs(state: GossipState): number {
   const { probe, relays, suspicions, nodes, news, userNews } = state;
   const times = [state.nextSyncMs];
   if (probe === undefined) times.push(state.nextProbeMs);
-  else times.push(probe.endMs, probe.othersAtMs ?? probe.endMs);
+  else times.push(probe.endMs, probe.indirectAtMs ?? probe.endMs);
   for (const { endMs } of relays.values()) times.push(endMs);
   for (const suspicion of suspicions.values()) times.push(endOf(suspicion));
   // Alone there is nobody to tell.
@@ -101,43 +101,43 @@ export function nextTimeMs(state: GossipState): number {
   return Math.min(...times);
 }
 
-function hearMessage(turn: Turn, message: GossipMessage, from: PeerAddress): void {
+function hearMessage(context: StepContext, message: GossipMessage, from: PeerAddress): void {
   switch (message.kind) {
     case "ping":
     case "indirectPing":
     case "ack":
     case "nack":
-      hearProbe(turn, message, from);
+      hearProbe(context, message, from);
       break;
     case "alive":
     case "suspect":
     case "dead":
-      hear(turn, message);
+      hear(context, message);
       break;
     case "user":
-      turn.effects.push({ kind: "user", payload: message.payload });
+      context.effects.push({ kind: "user", payload: message.payload });
       break;
     case "error":
-      turn.effects.push({ kind: "refused", why: `${from} says: ${message.text}` });
+      context.effects.push({ kind: "refused", why: `${from} says: ${message.text}` });
       break;
   }
 }
 
-function passTime(turn: Turn): void {
-  const { state, nowMs } = turn;
+function passTime(context: StepContext): void {
+  const { state, nowMs } = context;
   for (const [node, suspicion] of state.suspicions) {
     const known = state.nodes.get(node);
     if (nowMs < endOf(suspicion) || known === undefined) continue;
-    hear(turn, { kind: "dead", incarnation: known.incarnation, node, from: state.self });
+    hear(context, { kind: "dead", incarnation: known.incarnation, node, from: state.self });
   }
-  endRelays(turn);
-  goOnProbing(turn);
-  if (nowMs >= state.nextSyncMs) syncWithOne(turn);
-  if (nowMs >= state.nextGossipMs) gossip(turn);
+  endRelays(context);
+  advanceProbe(context);
+  if (nowMs >= state.nextSyncMs) syncWithOne(context);
+  if (nowMs >= state.nextGossipMs) gossip(context);
 }
 
-function gossip(turn: Turn): void {
-  const { state, nowMs, random, effects } = turn;
+function gossip(context: StepContext): void {
+  const { state, nowMs, random, effects } = context;
   const { gossipIntervalMs, gossipNodes, gossipToDeadMs } = state.settings;
   state.nextGossipMs = nowMs + gossipIntervalMs;
   const listeners = [...state.nodes.values()].filter(
@@ -146,7 +146,7 @@ function gossip(turn: Turn): void {
       (isHere(node) || (node.state === "dead" && nowMs - node.changedMs <= gossipToDeadMs)),
   );
   for (const { address, versions } of someOf(listeners, gossipNodes, random)) {
-    const messages = takeNews(turn, 0);
+    const messages = takeNews(context, 0);
     if (messages.length === 0) return;
     effects.push({ kind: "send", to: address, messages, crc: versions[1] >= 5 });
   }
@@ -155,7 +155,7 @@ function gossip(turn: Turn): void {
 /** From so many members on they exchange everything less often. */
 const SYNC_MEMBERS = 32;
 
-function syncWithOne({ state, nowMs, random, effects }: Turn): void {
+function syncWithOne({ state, nowMs, random, effects }: StepContext): void {
   const members = livingOf(state.nodes.values());
   const scale = members <= SYNC_MEMBERS ? 1 : Math.ceil(Math.log2(members / SYNC_MEMBERS)) + 1;
   state.nextSyncMs = nowMs + state.settings.syncIntervalMs * scale;

@@ -8,38 +8,38 @@ import { withBroadcast } from "./broadcasts.ts";
 import { type Accusation, type Alive, encodeMessage } from "./messages.ts";
 import { dialled } from "./peer-address.ts";
 import type { ToldNode } from "./push-pull.ts";
-import { type GossipNode, putNode, selfOf, type Turn } from "./state.ts";
+import { type GossipNode, putNode, type StepContext, selfOf } from "./state.ts";
 import { confirmed, newSuspicion } from "./suspicion.ts";
 
 const WEAKNESS_MAX = 7;
 
-export function weaken({ state }: Turn, by: number): void {
+export function weaken({ state }: StepContext, by: number): void {
   state.weakness = Math.min(WEAKNESS_MAX, Math.max(0, state.weakness + by));
 }
 
-export function hear(turn: Turn, rumour: Alive | Accusation): void {
-  if (rumour.kind === "alive") hearAlive(turn, rumour);
-  else if (rumour.kind === "suspect") hearSuspect(turn, rumour);
-  else hearDead(turn, rumour);
+export function hear(context: StepContext, rumour: Alive | Accusation): void {
+  if (rumour.kind === "alive") hearAlive(context, rumour);
+  else if (rumour.kind === "suspect") hearSuspect(context, rumour);
+  else hearDead(context, rumour);
 }
 
 /** What another member told of all: its dead count as suspects, since they may know better. */
-export function hearAll(turn: Turn, nodes: readonly ToldNode[]): void {
-  const why = strangerAmong([...turn.state.nodes.values(), ...nodes]);
+export function hearAll(context: StepContext, nodes: readonly ToldNode[]): void {
+  const why = strangerAmong([...context.state.nodes.values(), ...nodes]);
   if (why !== undefined) {
-    turn.effects.push({ kind: "refused", why });
+    context.effects.push({ kind: "refused", why });
     return;
   }
   for (const { name, state, ...node } of nodes) {
     const { incarnation } = node;
-    if (state === "alive") hear(turn, { kind: "alive", node: name, ...node });
-    else if (state === "left") hear(turn, { kind: "dead", node: name, from: name, incarnation });
-    else hear(turn, { kind: "suspect", node: name, from: turn.state.self, incarnation });
+    if (state === "alive") hear(context, { kind: "alive", node: name, ...node });
+    else if (state === "left") hear(context, { kind: "dead", node: name, from: name, incarnation });
+    else hear(context, { kind: "suspect", node: name, from: context.state.self, incarnation });
   }
 }
 
-function hearAlive(turn: Turn, alive: Alive): void {
-  const { state, nowMs, random, effects } = turn;
+function hearAlive(context: StepContext, alive: Alive): void {
+  const { state, nowMs, random, effects } = context;
   const isSelf = alive.node === state.self;
   if (isSelf && state.isLeaving) return;
   const known = state.nodes.get(alive.node);
@@ -48,7 +48,7 @@ function hearAlive(turn: Turn, alive: Alive): void {
     state.order = state.order.toSpliced(at, 0, alive.node);
   }
   const isMoved = known !== undefined && dialled(known.address) !== dialled(alive.address);
-  if (isMoved && !mayMove(turn, known)) {
+  if (isMoved && !mayMove(context, known)) {
     const why = `${alive.node} is ${known.address}, not ${alive.address}`;
     effects.push({ kind: "refused", why });
     return;
@@ -58,31 +58,31 @@ function hearAlive(turn: Turn, alive: Alive): void {
     return;
   if (isSelf) {
     const isSame = known !== undefined && sameBytes(known.meta, alive.meta);
-    if (alive.incarnation > incarnation || !isSame) refute(turn, alive.incarnation);
+    if (alive.incarnation > incarnation || !isSame) refute(context, alive.incarnation);
     return;
   }
-  clearSuspicion(turn, alive.node);
-  spread(turn, alive);
+  clearSuspicion(context, alive.node);
+  spread(context, alive);
   const { kind: _, node: name, ...told } = alive;
   const wasHere = known?.state === "alive" || known?.state === "suspect";
   const changedMs = known?.state === "alive" ? known.changedMs : nowMs;
   const node: GossipNode = { name, ...told, state: "alive", changedMs };
-  putNode(turn, node);
+  putNode(context, node);
   if (!wasHere) effects.push({ kind: "member", change: "joined", node });
   else if (!sameBytes(known.meta, node.meta))
     effects.push({ kind: "member", change: "updated", node });
 }
 
 /** A name may come from elsewhere once its member has left, or has been dead for long enough. */
-function mayMove({ state, nowMs }: Turn, { state: was, changedMs }: GossipNode): boolean {
+function mayMove({ state, nowMs }: StepContext, { state: was, changedMs }: GossipNode): boolean {
   const { deadReclaimMs } = state.settings;
   return (
     was === "left" || (was === "dead" && deadReclaimMs > 0 && nowMs - changedMs > deadReclaimMs)
   );
 }
 
-function hearSuspect(turn: Turn, suspect: Accusation): void {
-  const { state, nowMs } = turn;
+function hearSuspect(context: StepContext, suspect: Accusation): void {
+  const { state, nowMs } = context;
   const { node: name, incarnation, from } = suspect;
   const known = state.nodes.get(name);
   if (known === undefined || incarnation < known.incarnation) return;
@@ -91,59 +91,59 @@ function hearSuspect(turn: Turn, suspect: Accusation): void {
     const more = confirmed(suspicion, from);
     if (more === undefined) return;
     state.suspicions = new Map(state.suspicions).set(name, more);
-    spread(turn, suspect);
+    spread(context, suspect);
     return;
   }
   if (known.state !== "alive") return;
   if (name === state.self) {
-    refute(turn, incarnation);
+    refute(context, incarnation);
     return;
   }
-  spread(turn, suspect);
-  putNode(turn, { ...known, incarnation, state: "suspect", changedMs: nowMs });
+  spread(context, suspect);
+  putNode(context, { ...known, incarnation, state: "suspect", changedMs: nowMs });
   const members = livingOf(state.nodes.values());
   const fresh = newSuspicion(from, state.settings, { nowMs, members });
   state.suspicions = new Map(state.suspicions).set(name, fresh);
 }
 
-function hearDead(turn: Turn, dead: Accusation): void {
-  const { state, nowMs, effects } = turn;
+function hearDead(context: StepContext, dead: Accusation): void {
+  const { state, nowMs, effects } = context;
   const { node: name, incarnation, from } = dead;
   const known = state.nodes.get(name);
   if (known === undefined || incarnation < known.incarnation) return;
-  clearSuspicion(turn, name);
+  clearSuspicion(context, name);
   if (known.state === "dead" || known.state === "left") return;
   if (name === state.self && !state.isLeaving) {
-    refute(turn, incarnation);
+    refute(context, incarnation);
     return;
   }
-  spread(turn, dead);
+  spread(context, dead);
   const hasLeft = name === from;
   const next = hasLeft ? ("left" as const) : ("dead" as const);
   const node: GossipNode = { ...known, incarnation, state: next, changedMs: nowMs };
-  putNode(turn, node);
+  putNode(context, node);
   if (name !== state.self)
     effects.push({ kind: "member", change: hasLeft ? "left" : "died", node });
 }
 
 /** This member lives, whatever is said. */
-function refute(turn: Turn, accused: number): void {
-  const self = selfOf(turn.state);
-  putNode(turn, { ...self, incarnation: Math.max(self.incarnation, accused) + 1 });
-  weaken(turn, 1);
-  tellOfSelf(turn);
+function refute(context: StepContext, accused: number): void {
+  const self = selfOf(context.state);
+  putNode(context, { ...self, incarnation: Math.max(self.incarnation, accused) + 1 });
+  weaken(context, 1);
+  tellOfSelf(context);
 }
 
-export function tellOfSelf(turn: Turn): void {
-  const { name, address, meta, incarnation, versions } = selfOf(turn.state);
-  spread(turn, { kind: "alive", node: name, address, meta, incarnation, versions });
+export function tellOfSelf(context: StepContext): void {
+  const { name, address, meta, incarnation, versions } = selfOf(context.state);
+  spread(context, { kind: "alive", node: name, address, meta, incarnation, versions });
 }
 
-function spread({ state }: Turn, rumour: Alive | Accusation): void {
+function spread({ state }: StepContext, rumour: Alive | Accusation): void {
   state.news = withBroadcast(state.news, { about: rumour.node, bytes: encodeMessage(rumour) });
 }
 
-function clearSuspicion({ state }: Turn, name: string): void {
+function clearSuspicion({ state }: StepContext, name: string): void {
   if (!state.suspicions.has(name)) return;
   const left = new Map(state.suspicions);
   left.delete(name);
