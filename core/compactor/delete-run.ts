@@ -106,7 +106,8 @@ export class DeleteRun {
     );
     const pending = received.filter((request) => !rewritten.has(idOf(request)));
     const begun = await readBatch(parts);
-    const left = inOrder(pending.filter((request) => begun?.requests.has(idOf(request))));
+    const unfinished = pending.filter((request) => begun?.requests.has(idOf(request)));
+    const left = await withoutCancelled(inOrder(unfinished), parts);
     if (left.length > 0 && !begun?.isDone) return new DeleteRun(parts, left);
     if (left.length === 0 && begun !== undefined && !dryRun) await forget(store);
 
@@ -120,7 +121,7 @@ export class DeleteRun {
     const next = inOrder(fresh).slice(0, batchSize);
     const stored =
       next.length > 0 && parts.barrier ? await parts.barrier(next, parts.signal) : next;
-    const due = inOrder([...left, ...stored]);
+    const due = inOrder([...left, ...(await withoutCancelled(stored, parts))]);
     if (due.length === 0) return undefined;
     if (!dryRun) await store.put(BATCH, encodeOwn({ requests: due.map(idOf) }));
     return new DeleteRun(parts, due);
@@ -215,6 +216,15 @@ export class DeleteRun {
     }
     return [...found.values()];
   }
+}
+
+async function withoutCancelled(
+  listed: readonly DeleteRequest[],
+  { requests }: DeleteParts,
+): Promise<DeleteRequest[]> {
+  const active: DeleteRequest[] = [];
+  for (const request of listed) if (!(await requests.isCancelled(request))) active.push(request);
+  return active;
 }
 
 interface Sum {

@@ -65,7 +65,15 @@ export async function makeTermInRoom(
   }
 }
 
+/** Terms are consecutive, so those that a lagging listing omits are found by their keys. */
 export async function termsOf(store: ObjectStore): Promise<number[]> {
+  const terms = await listedTerms(store);
+  for (let next = (terms.at(-1) ?? 0) + 1; await store.get(keyOf(next)); next++) terms.push(next);
+  return terms;
+}
+
+/** The last of them must never be deleted: the search for unlisted terms starts there. */
+async function listedTerms(store: ObjectStore): Promise<number[]> {
   const terms: number[] = [];
   for await (const { key } of store.list(LEASES)) {
     const digits = /^\d{12}$/.exec(key.slice(LEASES.length));
@@ -79,7 +87,7 @@ export async function termsOf(store: ObjectStore): Promise<number[]> {
  * finds the higher one.
  */
 export async function oldTerms(store: ObjectStore): Promise<string[]> {
-  return (await termsOf(store)).slice(0, -1).map(keyOf);
+  return (await listedTerms(store)).slice(0, -1).map(keyOf);
 }
 
 /** The term that counts; one that cannot be read as one that is held for so long after it was written. */
@@ -123,7 +131,8 @@ export async function readTerm(store: ObjectStore, number: number): Promise<Term
 }
 
 export async function forgetBefore(store: ObjectStore, number: number): Promise<void> {
-  for (const term of await termsOf(store)) if (term < number) await store.delete(keyOf(term));
+  for (const term of (await listedTerms(store)).slice(0, -1))
+    if (term < number) await store.delete(keyOf(term));
 }
 
 function keyOf(number: number): string {

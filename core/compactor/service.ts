@@ -7,6 +7,7 @@ import type { ObjectStore } from "../ports/object-store.ts";
 import { takeOnFull } from "./full-store.ts";
 import { type HeldBy, Lease } from "./lease.ts";
 import type { LeaseParts } from "./lease-terms.ts";
+import { ListedWrites } from "./listed-writes.ts";
 import type { PassOptions } from "./pass.ts";
 import {
   runCompaction,
@@ -194,7 +195,7 @@ export async function underLease(
       leases.push(lease);
       deletedForRoom += deleted;
     }
-    const own = { ...options, sites: guarded(options.sites, leases) };
+    const own = { ...options, sites: guarded(options, leases) };
     if (deletedForRoom > 0) await makeRoom(own, deletedForRoom);
     await work(own);
     return undefined;
@@ -228,14 +229,19 @@ async function makeRoom(options: PassOptions, objects: number): Promise<void> {
 }
 
 /** Sites of one store have one guard of it, so that they still are of one store. */
-function guarded(sites: readonly Site[], leases: readonly Lease[]): Site[] {
+function guarded(options: PassOptions, leases: readonly Lease[]): Site[] {
   const guards = new Map<ObjectStore, ObjectStore>();
   const guard = (store: ObjectStore): ObjectStore => {
-    const known = guards.get(store) ?? leases.reduce((inner, lease) => lease.guard(inner), store);
+    const known =
+      guards.get(store) ??
+      new ListedWrites(
+        leases.reduce((inner, lease) => lease.guard(inner), store),
+        options,
+      );
     guards.set(store, known);
     return known;
   };
-  return sites.map(({ store, objects, chunks, ...rest }) => {
+  return options.sites.map(({ store, objects, chunks, ...rest }) => {
     const own = guard(objects);
     return { ...rest, store: guard(store), objects: own, chunks: chunks.over(own) };
   });

@@ -8,6 +8,7 @@ import type { ChunkName } from "../chunk/keys.ts";
 import { pooled } from "../concurrency/pooled.ts";
 import { tableNumber, tenantMatcher } from "../index/table.ts";
 import { Corrupt } from "../model/errors.ts";
+import { getOrInsert } from "../model/maps.ts";
 import { DAY_MS } from "../model/schema.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type { Meter } from "../ports/meter.ts";
@@ -45,6 +46,8 @@ const MARKS_AT_ONCE = 200_000;
 const MARK_READS_AT_ONCE = 4;
 /** A chunk longer than that is looked for in every table. */
 const DAYS_MAX = 400;
+/** A listing may omit a file, so a chunk is unindexed only if this many agree. */
+const LISTINGS = 2;
 
 export async function sweep(options: SweepOptions): Promise<SweepReport> {
   const { objects, meter } = options;
@@ -200,20 +203,36 @@ export async function namedAmong(
   const wanted = wantedDays(chunks.values());
   const tenants = new Set([...chunks.values()].map(({ tenant }) => tenant as Tenant));
   const see = (text: string) => chunks.has(text) && named.add(text);
+  const read = new Map<ObjectStore, Set<string>>();
+  for (let round = 0; round < LISTINGS && named.size < chunks.size; round++) {
+    for await (const { key, tenant, parts } of indexFiles(options, wanted)) {
+      const keys = getOrInsert(read, parts.store, () => new Set());
+      if (keys.has(key) || (tenant !== undefined && !tenants.has(tenant))) continue;
+      keys.add(key);
+      await eachNamed(key, tenant ?? tenants, parts, see);
+    }
+  }
+  return named;
+}
+
+/** The files of the tables that may cover one of the days, or of all tables. A common file has no tenant. */
+export async function* indexFiles(
+  options: SweepOptions,
+  days?: ReadonlySet<number>,
+): AsyncGenerator<{ key: string; tenant?: Tenant; parts: IndexParts }> {
+  // Older indexes also have tables of a week.
+  const numbers = days && new Set([...days].flatMap((day) => [day, Math.floor(day / 7)]));
   for (const index of options.indexes) {
     const parts = { ...options, ...index };
     const { folders } = await index.store.folders(index.prefix);
     for (const table of folders) {
       const number = tableNumber(table);
-      if (number === undefined || !(wanted?.has(number) ?? true)) continue;
+      if (number === undefined || numbers?.has(number) === false) continue;
       const files = await listTable(index.store, index.prefix, table, options.journal);
-      for (const tenant of tenants) {
-        for (const key of files.own.get(tenant) ?? []) await eachNamed(key, tenant, parts, see);
-      }
-      for (const key of files.common) await eachNamed(key, tenants, parts, see);
+      for (const [tenant, keys] of files.own) for (const key of keys) yield { key, tenant, parts };
+      for (const key of files.common) yield { key, parts };
     }
   }
-  return named;
 }
 
 /** Days whose tables can name one of the chunks; undefined for all. */

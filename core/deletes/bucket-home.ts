@@ -128,6 +128,11 @@ export class BucketDeleteRequests implements DeleteRequests {
     return await this.#parts.objects.put(key, bytes, { ifAbsent: true });
   }
 
+  async isCancelled({ tenant, id }: DeleteRequest): Promise<boolean> {
+    const key = keyOf({ tenant, id, name: { kind: "cancelled" } });
+    return (await this.#parts.objects.get(key)) !== undefined;
+  }
+
   async generation(tenant: Tenant): Promise<string> {
     const at = await this.#changedAt(tenant);
     return at === 0n ? "" : `${at}`;

@@ -73,6 +73,10 @@ export class MirroredDeleteRequests implements DeleteRequests {
     return await this.#change(change, change);
   }
 
+  isCancelled(request: DeleteRequest): Promise<boolean> {
+    return this.#parts.bucket.isCancelled(request);
+  }
+
   async generation(tenant: Tenant): Promise<string> {
     await this.#sync();
     return await this.#parts.local.generation(tenant);

@@ -13,6 +13,9 @@ export interface DeleteRequests extends DeleteRequestList {
   markRewritten(request: DeleteRequest, receipt: DeleteReceipt): Promise<void>;
 
   rewritten(tenant?: Tenant): Promise<RewrittenRequest[]>;
+
+  /** Reads the cancellation itself, which a listing or a local copy may not have yet. */
+  isCancelled(request: DeleteRequest): Promise<boolean>;
 }
 
 /** The part that a node also keeps on its disk. */

@@ -7,7 +7,15 @@ import { grown } from "../bytes/copy.ts";
 import { type Table, tablesFor } from "../index/table.ts";
 import { Corrupt } from "../model/errors.ts";
 import { DAY_MS, type Schema } from "../model/schema.ts";
-import { listChunks, namingOf, objectName } from "./chunk-name.ts";
+import { storedTenant } from "../model/tenant.ts";
+import {
+  listChunks,
+  type NamedChunk,
+  namesOf,
+  namingOf,
+  objectName,
+  readChunkName,
+} from "./chunk-name.ts";
 import type { Finding } from "./finding.ts";
 import {
   type IndexFolder,
@@ -103,7 +111,12 @@ export async function planRebuild(options: PlanOptions): Promise<RebuildPlan> {
   const marked = new RefTable();
   const damaged: string[] = [];
   for await (const id of options.marked ?? []) marked.add(id, { kb: 0, entries: 0 });
-  for await (const chunk of listChunks(options.store, options)) {
+  const named = new RefTable();
+  // Damaged files that are about to be replaced are not reported.
+  const indexed = options.replace
+    ? await indexedJobs(places, { ...options, onFinding: () => {} }, { named, damaged: [] })
+    : await indexedJobs(places, options, { named, damaged });
+  for await (const chunk of storedChunks(named, options)) {
     const { name, key } = chunk;
     const { tenant, fromMs, throughMs } = name;
     if (options.tenants !== undefined && !options.tenants.includes(tenant)) continue;
@@ -126,16 +139,12 @@ export async function planRebuild(options: PlanOptions): Promise<RebuildPlan> {
       else if (job.rows.at(-1) !== row) job.rows.push(row);
     }
   }
-  const named = new RefTable();
-  const indexed = options.replace
-    ? new Set<string>()
-    : await indexedJobs(places, options, { named, damaged });
   const isLost = (row: number) => {
     const id = chunks.idAt(row);
     return named.find(id) === undefined && marked.find(id) === undefined;
   };
   const wanted = [...jobs].flatMap(([name, job]) => {
-    if (!indexed.has(name)) return [job];
+    if (options.replace || !indexed.has(name)) return [job];
     const rows = options.keepsIndexed ? [] : job.rows.filter(isLost);
     return rows.length === 0 ? [] : [{ ...job, rows }];
   });
@@ -148,6 +157,29 @@ export async function planRebuild(options: PlanOptions): Promise<RebuildPlan> {
     damaged: damaged.length,
     isPrefixGuessed: options.schema === undefined && places.length === 0,
   };
+}
+
+/** A replaced index loses what is missing here, so indexed chunks that the listing omits are requested by key. */
+async function* storedChunks(
+  named: RefTable,
+  options: PlanOptions,
+): AsyncGenerator<NamedChunk & { readonly size: number }> {
+  for await (const chunk of listChunks(options.store, options)) {
+    const row = named.find(chunk.name);
+    if (row !== undefined) named.mark(row);
+    yield chunk;
+  }
+  if (!options.replace) return;
+  for (let row = 0; row < named.count; row++) {
+    if (named.isMarked(row)) continue;
+    options.signal?.throwIfAborted();
+    for (const object of namesOf(objectName(0, named.idAt(row)))) {
+      const chunk = readChunkName(object);
+      if (chunk === undefined || storedTenant(chunk.name.tenant) === undefined) continue;
+      const bytes = await options.store.get(object);
+      if (bytes !== undefined) yield { ...chunk, size: bytes.length };
+    }
+  }
 }
 
 /**

@@ -15,7 +15,7 @@ import type { ObjectStore } from "../../ports/object-store.ts";
 /** The same as in Loki's list cache. Uploads of this process show at once. */
 export const LISTING_MS = 60_000;
 /** How long after its upload a file may be missing from a listing. */
-const RECENT_MS = 600_000;
+export const RECENT_MS = 600_000;
 const CACHE_BYTES = 32 << 20;
 const NAME_BYTES = 150;
 
