@@ -5,6 +5,7 @@ import { MemoryCache } from "../../cache/cache.ts";
 import { portableCodecs } from "../../compress/table.ts";
 import { IndexWriter } from "../../index/writer.ts";
 import { labelsOf } from "../../labels/labels.ts";
+import { Unavailable } from "../../model/errors.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { UNMETERED } from "../../ports/meter.ts";
 import { SimClock } from "../../sim/clock.ts";
@@ -80,4 +81,75 @@ test("a file that fills the cache budget and the listings do not evict each othe
   const file = await open("a");
   assert.ok((await files.folder("index_1")) === listing, "listed again");
   assert.ok((await open("a")) === file, "downloaded again");
+});
+
+/** A table with a file of tenant `t` and a common one, which `compact` replaces. */
+async function compactable() {
+  const clock = new SimClock();
+  const state = { listings: 0, beforeResponse: async (_folder: string) => {} };
+  const objects = new (class extends MemoryObjectStore {
+    override async folders(prefix: string) {
+      state.listings++;
+      const listing = await super.folders(prefix);
+      await state.beforeResponse(prefix);
+      return listing;
+    }
+  })();
+  for (const key of ["t/old.tsdb", "common.tsdb"])
+    await objects.put(`i/d/${key}`, Uint8Array.of(1));
+  const files = new IndexFiles({ objects, codecs: portableCodecs, clock, prefix: "i/" });
+  const compact = async (tenant = "t") => {
+    for await (const { key } of objects.list("")) await objects.delete(key);
+    await objects.put(`i/d/${tenant}/new.tsdb`, Uint8Array.of(1));
+  };
+  return { clock, state, files, compact };
+}
+
+test("a new listing of a table is not combined with an older one of the tenant's folder", async () => {
+  const { clock, state, files, compact } = await compactable();
+  await files.list("d", "other");
+  await clock.advance(30_000);
+  assert.deepEqual(await files.list("d", "t"), ["i/d/t/old.tsdb", "i/d/common.tsdb"]);
+  assert.equal(state.listings, 2);
+  await compact();
+  await clock.advance(31_000);
+  await files.list("d", "other");
+  await clock.advance(1);
+  assert.deepEqual(await files.list("d", "t"), ["i/d/t/new.tsdb"]);
+  await files.folder("d", { fresh: true });
+  await files.list("d", "t");
+  assert.equal(state.listings, 5, "an unchanged table keeps the folder's listing");
+});
+
+test("a slow listing of the tenant's folder from before a compaction is not shared", async () => {
+  const { clock, state, files, compact } = await compactable();
+  state.beforeResponse = (folder) => clock.sleep(folder === "i/d/t/" ? 1000 : 0);
+  const before = files.list("d", "t");
+  await clock.advance(1);
+  await compact();
+  await files.folder("d", { fresh: true });
+  const after = files.list("d", "t");
+  await clock.advance(5000);
+  assert.deepEqual(await before, ["i/d/t/old.tsdb", "i/d/common.tsdb"]);
+  assert.deepEqual(await after, ["i/d/t/new.tsdb"]);
+});
+
+test("an outdated listing of the tenant's folder is reported when the store fails", async () => {
+  const { state, files, compact } = await compactable();
+  await files.list("d", "t");
+  await compact();
+  await files.folder("d", { fresh: true });
+  state.beforeResponse = () => Promise.reject(new Unavailable("no response"));
+  const reasons: string[] = [];
+  await files.list("d", "t", { lagging: ({ why }) => reasons.push(why.message) });
+  assert.deepEqual(reasons, ["no response"]);
+});
+
+test("a file that is uploaded and replaced during a listing does not vanish from it", async () => {
+  const { state, files, compact } = await compactable();
+  state.beforeResponse = async () => {
+    await files.upload("d", "upload.tsdb", Uint8Array.of(1));
+    await compact("new");
+  };
+  assert.ok((await files.list("d", "new")).includes("i/d/upload.tsdb.gz"));
 });

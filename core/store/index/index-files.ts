@@ -62,14 +62,9 @@ export class IndexFiles {
     return this.#listings.of(`${this.#options.prefix}${path}/`, freshness);
   }
 
-  /**
-   * The keys of a table's files that can hold series of the tenant. The common files are listed
-   * first, because the compactor moves series from them to the tenant's folder.
-   */
-  async list(table: string, tenant: string, freshness?: Freshness): Promise<readonly string[]> {
-    const { folders, keys } = await this.folder(table, freshness);
-    if (!folders.includes(tenant)) return keys;
-    return [...(await this.folder(`${table}/${tenant}`, freshness)).keys, ...keys];
+  /** The keys of a table's files that can hold series of the tenant. */
+  list(table: string, tenant: string, freshness?: Freshness): Promise<readonly string[]> {
+    return this.#listings.withSubfolder(`${this.#options.prefix}${table}/`, tenant, freshness);
   }
 
   /** The tenants that have a folder in a table, or series in its common files. */

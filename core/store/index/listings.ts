@@ -4,6 +4,9 @@
  *
  * An eventually consistent store may omit a recent file, even one that it has listed before. Such a
  * file stays listed until a request for it finds it gone.
+ *
+ * The compactor moves series from a table's files to its tenants' folders. A folder's listing is therefore
+ * complete only if it was requested after the last change was seen in the table's.
  */
 
 import { type CacheRegion, MemoryCache, type Sized } from "../../cache/cache.ts";
@@ -48,6 +51,10 @@ export interface ListingsOptions {
 interface Entry {
   listing: Listing;
   readonly requestedMs: number;
+  /** Numbers the requests in the order in which they were sent. */
+  readonly request: number;
+  /** The last request that was sent before the folder was first seen with these files. */
+  readonly changedAfter: number;
   /** Known to be outdated, so it only stands in when the store fails. */
   readonly isInvalid?: boolean;
   /** Why the last refresh failed. */
@@ -59,6 +66,9 @@ export class Listings {
   readonly #cache: CacheRegion<Entry>;
   /** Upload times of recent files, by key. */
   readonly #recent = new Map<string, number>();
+  /** For each request in flight, the files that this process has uploaded meanwhile. */
+  readonly #concurrentUploads = new Set<string[]>();
+  #requests = 0;
 
   constructor(options: ListingsOptions) {
     this.#options = options;
@@ -68,30 +78,52 @@ export class Listings {
   }
 
   /** `folder` ends in "/". Throws Unavailable if there is no listing to stand in. */
-  async of(folder: string, { fresh, maxAgeMs, lagging }: Freshness = {}): Promise<Listing> {
+  async of(folder: string, freshness?: Freshness): Promise<Listing> {
+    return (await this.#entry(folder, freshness)).listing;
+  }
+
+  /** The keys in a subfolder and in its parent, without losing what moved from the parent to it. */
+  async withSubfolder(
+    folder: string,
+    name: string,
+    freshness?: Freshness,
+  ): Promise<readonly string[]> {
+    const { listing, changedAfter } = await this.#entry(folder, freshness);
+    if (!listing.folders.includes(name)) return listing.keys;
+    const subfolder = await this.#entry(`${folder}${name}/`, freshness, changedAfter);
+    return [...subfolder.listing.keys, ...listing.keys];
+  }
+
+  /** The result of a request later than `after`, unless it is reported as lagging. */
+  async #entry(
+    folder: string,
+    { fresh, maxAgeMs, lagging }: Freshness = {},
+    after = 0,
+  ): Promise<Entry> {
     const { clock, listingMs = LISTING_MS } = this.#options;
     const cached = this.#cache.get(folder);
-    if (fresh || cached === undefined) return await this.#refresh(folder);
+    if (fresh || cached === undefined) return await this.#refresh(folder, after);
     const ttlMs = Math.min(maxAgeMs ?? LISTING_MS, listingMs);
     const ageMs = clock.nowMs() - cached.requestedMs;
-    if (cached.isInvalid || ageMs >= 2 * ttlMs) {
-      return await this.#refresh(folder).catch((error: unknown) => {
+    if (cached.isInvalid || cached.request <= after || ageMs >= 2 * ttlMs) {
+      return await this.#refresh(folder, after).catch((error: unknown) => {
         if (!(error instanceof Unavailable)) throw error;
         lagging?.({ ms: ageMs, why: error });
-        return cached.listing;
+        return cached;
       });
     }
     if (ageMs >= ttlMs) {
       if (cached.failure !== undefined) lagging?.({ ms: ageMs, why: cached.failure });
       this.#refresh(folder).catch(() => {});
     }
-    return cached.listing;
+    return cached;
   }
 
   /** Lists a file that this process has uploaded. */
   add(key: string): void {
     this.#recent.set(key, this.#options.clock.nowMs());
     this.#expireRecent();
+    for (const uploads of this.#concurrentUploads) uploads.push(key);
     for (const folder of this.#cache.keys()) {
       const cached = key.startsWith(folder) && this.#cache.peek(folder);
       if (cached) cached.listing = withFiles(folder, cached.listing, [key]);
@@ -115,10 +147,13 @@ export class Listings {
     this.#cache.clear();
   }
 
-  async #refresh(folder: string): Promise<Listing> {
+  async #refresh(folder: string, after = 0): Promise<Entry> {
     try {
-      const { listing } = (await this.#cache.load(folder, () => this.#list(folder)))!;
-      return listing;
+      for (;;) {
+        // This may join a request in flight that was sent too early.
+        const entry = (await this.#cache.load(folder, () => this.#load(folder)))!;
+        if (entry.request > after) return entry;
+      }
     } catch (error) {
       const cached = this.#cache.peek(folder);
       if (cached !== undefined && error instanceof Unavailable) cached.failure = error;
@@ -126,8 +161,33 @@ export class Listings {
     }
   }
 
-  async #list(folder: string): Promise<Sized<Entry>> {
+  async #load(folder: string): Promise<Sized<Entry>> {
     const requestedMs = this.#options.clock.nowMs();
+    const request = ++this.#requests;
+    const uploads: string[] = [];
+    this.#concurrentUploads.add(uploads);
+    try {
+      const listed = await this.#list(folder);
+      // These stay even if they are gone, because the response is older than their replacement.
+      const listing = withFiles(
+        folder,
+        listed,
+        uploads.filter((key) => key.startsWith(folder)),
+      );
+      const last = this.#cache.peek(folder);
+      const isUnchanged =
+        last && !last.isInvalid && last.listing.keys.join() === listing.keys.join();
+      const changedAfter = isUnchanged ? last.changedAfter : this.#requests;
+      return {
+        value: { listing, requestedMs, request, changedAfter },
+        bytes: listingBytes(listing),
+      };
+    } finally {
+      this.#concurrentUploads.delete(uploads);
+    }
+  }
+
+  async #list(folder: string): Promise<Listing> {
     const { folders, objects } = await this.#options.objects.folders(folder);
     const keys = new Set<string>();
     for (const { key, modifiedMs = 0 } of objects.filter(({ key }) => isIndexKey(key))) {
@@ -138,8 +198,7 @@ export class Listings {
     const recent = () => [...this.#recent.keys()].filter((key) => key.startsWith(folder));
     const omitted = recent().filter((key) => !keys.has(key) && !key.includes("/", folder.length));
     await Promise.all(omitted.map((key) => this.#probe(key)));
-    const listing = withFiles(folder, { folders, keys: [...keys] }, recent());
-    return { value: { listing, requestedMs }, bytes: listingBytes(listing) };
+    return withFiles(folder, { folders, keys: [...keys] }, recent());
   }
 
   async #probe(key: string): Promise<void> {
