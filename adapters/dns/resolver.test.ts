@@ -5,16 +5,16 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { searchNames, searchServices } from "./resolver.ts";
 
-const POD = "search logs.svc.test svc.test test\noptions ndots:5\n";
+const POD_RESOLV_CONF = "search logs.svc.test svc.test test\noptions ndots:5\n";
 
 test("the search list comes first for a name with fewer than ndots dots", () => {
-  assert.deepEqual(searchNames("a.b", POD), [
+  assert.deepEqual(searchNames("a.b", POD_RESOLV_CONF), [
     "a.b.logs.svc.test",
     "a.b.svc.test",
     "a.b.test",
     "a.b",
   ]);
-  assert.deepEqual(searchNames("a.b.", POD), ["a.b"]);
+  assert.deepEqual(searchNames("a.b.", POD_RESOLV_CONF), ["a.b"]);
   assert.deepEqual(searchNames("a.b", "search old\ndomain x. # why\n; search no"), [
     "a.b",
     "a.b.x",
@@ -22,14 +22,14 @@ test("the search list comes first for a name with fewer than ndots dots", () => 
   assert.deepEqual(searchNames("a.b", "search x .\r\noptions rotate ndots:2"), ["a.b.x", "a.b"]);
 });
 
-test("whatever resolv.conf holds, the name itself is tried once", () => {
+test("the literal name is tried exactly once for any resolv.conf", () => {
   const word = fc.oneof(fc.constantFrom("\nsearch", "\noptions", "ndots:3", ".", "#"), fc.string());
-  const holds = (words: string[]) =>
+  const isTriedOnce = (words: string[]) =>
     searchNames("a.b", words.join(" ")).filter((name) => name === "a.b").length === 1;
-  fc.assert(fc.property(fc.array(word), holds), { seed: 1 });
+  fc.assert(fc.property(fc.array(word), isTriedOnce), { seed: 1 });
 });
 
-test("a short service name is found at a DNS server", async () => {
+test("a short SRV name resolves through the search list", async () => {
   const encode = (name: string) =>
     Buffer.from([...name.split(".").flatMap((label) => [label.length, ...Buffer.from(label)]), 0]);
   const server = createSocket("udp4", (query, from) => {
@@ -59,7 +59,8 @@ test("a short service name is found at a DNS server", async () => {
   await new Promise<void>((resolve) => server.bind(0, "127.0.0.1", resolve));
   const resolver = new Resolver();
   resolver.setServers([`127.0.0.1:${server.address().port}`]);
-  const find = (name: string) => searchServices(name, POD, (each) => resolver.resolveSrv(each));
+  const find = (name: string) =>
+    searchServices(name, POD_RESOLV_CONF, (candidate) => resolver.resolveSrv(candidate));
   try {
     for (const name of ["cache", "cache.logs.svc", "cache.logs.svc.test."])
       assert.deepEqual(await find(`_mc._tcp.${name}`), [{ host: "pod.test", port: 99 }]);

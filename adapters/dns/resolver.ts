@@ -1,4 +1,4 @@
-/** DNS as this machine is set up for it: `/etc/hosts` counts too, as it does for other programs. */
+/** The system's DNS resolver. Like other programs, it also honours `/etc/hosts`. */
 import type { SrvRecord } from "node:dns";
 import { lookup, resolveSrv } from "node:dns/promises";
 import { readFile } from "node:fs/promises";
@@ -18,7 +18,7 @@ export const systemResolver: Resolver = {
   },
 };
 
-/** The runtime asks for SRV records by the literal name only, so the search list is applied here. */
+/** The runtime queries SRV records by the literal name only, so the search list is applied here. */
 export async function searchServices(
   name: string,
   conf: string,
@@ -30,7 +30,7 @@ export async function searchServices(
       const found = await resolve(candidate);
       if (found.length > 0) return found.map(({ name: host, port }) => ({ host, port }));
     } catch (error) {
-      // A server's failure says more than the names that do not exist.
+      // A server failure is more useful to report than "name not found".
       if (!/^ENO(TFOUND|DATA)$/.test((error as { code?: string }).code ?? "")) failure = error;
     }
   }

@@ -1,4 +1,4 @@
-/** Calls to other processes over gRPC. `@grpc/grpc-js` speaks HTTP/2 with Go's peers, on Bun as on Node. */
+/** The gRPC client. `@grpc/grpc-js` interoperates with Go peers on both Bun and Node. */
 import { isIP } from "node:net";
 import { checkServerIdentity, type PeerCertificate } from "node:tls";
 import {
@@ -18,8 +18,8 @@ import {
   type RpcDialer,
   type RpcPeer,
 } from "../../core/ports/rpc.ts";
-import { messagesOf, toBuffer, toBytes } from "./messages.ts";
-import { failureOf } from "./status.ts";
+import { readMessages, toBuffer, toBytes } from "./messages.ts";
+import { toRpcFailure } from "./status.ts";
 
 export interface DialerOptions {
   readonly receiveBytesMax: number;
@@ -30,7 +30,9 @@ export interface DialerOptions {
   readonly headers?: () => Readonly<Record<string, string>>;
 }
 
-/** PEM; `serverName` is expected in the peer's certificate in place of its address. */
+/**
+ * Certificates and keys are PEM. If set, `serverName` is verified in place of the peer's address.
+ */
 export interface ClientTls {
   readonly ca?: Uint8Array | undefined;
   readonly cert?: Uint8Array | undefined;
@@ -39,28 +41,32 @@ export interface ClientTls {
   readonly skipVerify?: boolean;
 }
 
-/** Loki's clients ask so often whether the peer is there, and wait so long for it. */
+/** The keepalive interval and timeout match those of Loki's clients. */
 export const KEEPALIVE_MS = 20_000;
-export const KEEPALIVE_WAIT_MS = 10_000;
+export const KEEPALIVE_TIMEOUT_MS = 10_000;
 const RECONNECT_MS = 1000;
 const RECONNECT_MAX_MS = 5000;
 
-/** What a peer may send before it is told to go on. HTTP/2's own 64 KiB have both wait for each other. */
+/** The flow-control window. HTTP/2's default of 64 KiB stalls both sides. */
 const WINDOW_BYTES = 1 << 20;
 
 const GZIP = 2;
 const NO_COMPRESS = 2;
 const SMALL_BYTES = 1024;
 
-/** Each message says whether it is packed. For a question of a few bytes gzip costs more than the rest of the call. */
-class SparingCall extends InterceptingCall {
+/**
+ * Sends small messages uncompressed, because gzip would cost more than the rest of the call. gRPC
+ * flags compression per message.
+ */
+class SelectiveCompressionCall extends InterceptingCall {
   override sendMessageWithContext(context: object, message: Uint8Array): void {
     const isSmall = message.length < SMALL_BYTES;
     super.sendMessageWithContext(isSmall ? { ...context, flags: NO_COMPRESS } : context, message);
   }
 }
 
-const smallAsTheyAre: Interceptor = (options, next) => new SparingCall(next(options));
+const skipSmallCompression: Interceptor = (options, next) =>
+  new SelectiveCompressionCall(next(options));
 
 function addHeaders(headers: () => Readonly<Record<string, string>>): Interceptor {
   return (options, nextCall) =>
@@ -89,11 +95,11 @@ export class GrpcDialer implements RpcDialer {
       "grpc.max_send_message_length": sendBytesMax,
       "grpc-node.flow_control_window": WINDOW_BYTES,
       "grpc.keepalive_time_ms": KEEPALIVE_MS,
-      "grpc.keepalive_timeout_ms": KEEPALIVE_WAIT_MS,
+      "grpc.keepalive_timeout_ms": KEEPALIVE_TIMEOUT_MS,
       "grpc.keepalive_permit_without_calls": 1,
       "grpc.initial_reconnect_backoff_ms": RECONNECT_MS,
       "grpc.max_reconnect_backoff_ms": RECONNECT_MAX_MS,
-      // A push that is sent twice is stored twice; who may ask again does so by itself.
+      // A push that is sent twice is stored twice, so callers retry only where that is safe.
       "grpc.enable_retries": 0,
       "grpc.enable_http_proxy": 0,
       "grpc.enable_channelz": 0,
@@ -104,7 +110,7 @@ export class GrpcDialer implements RpcDialer {
       }),
       interceptors: [
         ...(headers === undefined ? [] : [addHeaders(headers)]),
-        ...(compression === "gzip" ? [smallAsTheyAre] : []),
+        ...(compression === "gzip" ? [skipSmallCompression] : []),
       ],
     };
   }
@@ -116,20 +122,20 @@ export class GrpcDialer implements RpcDialer {
     const name = this.#tls.serverName || address.replace(/:\d+$/, "").replaceAll(/[[\]]/g, "");
     const options = {
       ...this.#options,
-      // A handshake has no place for an address, and the certificate is held against it all the same.
+      // SNI cannot carry an IP address. The certificate is still verified against the address.
       "grpc.ssl_target_name_override": isIP(name) === 0 ? name : "address",
     };
-    return new GrpcPeer(new Client(address, secured(this.#tls, name), options));
+    return new GrpcPeer(new Client(address, createTlsCredentials(this.#tls, name), options));
   }
 }
 
-function secured(tls: ClientTls, name: string): ChannelCredentials {
+function createTlsCredentials(tls: ClientTls, name: string): ChannelCredentials {
   const { ca, cert, key, skipVerify = false } = tls;
   const pem = (bytes: Uint8Array | undefined) => (bytes === undefined ? null : toBuffer(bytes));
   return credentials.createSsl(pem(ca), pem(key), pem(cert), {
     rejectUnauthorized: !skipVerify,
-    checkServerIdentity: (_, shown) =>
-      skipVerify ? undefined : checkServerIdentity(name, shown as PeerCertificate),
+    checkServerIdentity: (_, certificate) =>
+      skipVerify ? undefined : checkServerIdentity(name, certificate as PeerCertificate),
   });
 }
 
@@ -147,16 +153,16 @@ class GrpcPeer implements RpcPeer {
     return new Promise((resolve, reject) => {
       if (signal?.aborted) return reject(signal.reason);
       const call = this.#client.makeUnaryRequest(
-        ...[path, toBuffer, toBytes, request, metadataOf(options), callOptionsOf(options)],
-        (error, answer) => {
+        ...[path, toBuffer, toBytes, request, toMetadata(options), toCallOptions(options)],
+        (error, response) => {
           this.#calls.delete(call);
-          signal?.removeEventListener("abort", giveUp);
-          if (error === null) resolve(answer!);
-          else reject(signal?.aborted ? signal.reason : this.#failureOf(error));
+          signal?.removeEventListener("abort", cancel);
+          if (error === null) resolve(response!);
+          else reject(signal?.aborted ? signal.reason : this.#translateError(error));
         },
       );
-      const giveUp = () => call.cancel();
-      signal?.addEventListener("abort", giveUp);
+      const cancel = () => call.cancel();
+      signal?.addEventListener("abort", cancel);
       this.#calls.add(call);
     });
   }
@@ -169,10 +175,10 @@ class GrpcPeer implements RpcPeer {
     const { signal } = options;
     signal?.throwIfAborted();
     const call = this.#client.makeBidiStreamRequest(
-      ...[path, toBuffer, toBytes, metadataOf(options), callOptionsOf(options)],
+      ...[path, toBuffer, toBytes, toMetadata(options), toCallOptions(options)],
     );
-    const giveUp = () => call.cancel();
-    signal?.addEventListener("abort", giveUp);
+    const cancel = () => call.cancel();
+    signal?.addEventListener("abort", cancel);
     this.#calls.add(call);
     let failed: { readonly error: unknown } | undefined;
     void send(call, requests).catch((error) => {
@@ -180,22 +186,22 @@ class GrpcPeer implements RpcPeer {
       call.cancel();
     });
     try {
-      yield* messagesOf(call);
+      yield* readMessages(call);
     } catch (error) {
       signal?.throwIfAborted();
-      // Where the requests have failed, the end of the call is our own doing.
-      throw failed === undefined ? this.#failureOf(error) : failed.error;
+      // If the request stream failed, this side cancelled the call, so report that failure.
+      throw failed === undefined ? this.#translateError(error) : failed.error;
     } finally {
-      signal?.removeEventListener("abort", giveUp);
+      signal?.removeEventListener("abort", cancel);
       this.#calls.delete(call);
-      // Nobody listens any more to how it ends.
+      // Ignore the error that the cancellation raises.
       call.on("error", () => {});
       call.cancel();
     }
   }
 
-  #failureOf(error: unknown): Error {
-    return this.#isClosed ? PEER_CLOSED : failureOf(error);
+  #translateError(error: unknown): Error {
+    return this.#isClosed ? PEER_CLOSED : toRpcFailure(error);
   }
 
   close(): void {
@@ -205,21 +211,21 @@ class GrpcPeer implements RpcPeer {
   }
 }
 
-/** Sends what there is, at the pace at which it is taken, until the call is over. */
+/** Sends requests, with backpressure, until they run out or the call ends. */
 async function send(
   call: ClientDuplexStream<Uint8Array, Uint8Array>,
   requests: AsyncIterable<Uint8Array>,
 ): Promise<void> {
-  const over = new AbortController();
-  for (const event of ["status", "error", "close"]) call.once(event, () => over.abort(event));
+  const ended = new AbortController();
+  for (const event of ["status", "error", "close"]) call.once(event, () => ended.abort(event));
   const iterator = requests[Symbol.asyncIterator]();
   try {
     for (;;) {
-      const next = await unlessAborted(over.signal, iterator.next());
+      const next = await unlessAborted(ended.signal, iterator.next());
       if (next === undefined) return;
       if (next.done) break;
-      const taken = new Promise((resolve) => call.write(next.value, resolve));
-      await unlessAborted(over.signal, taken);
+      const written = new Promise((resolve) => call.write(next.value, resolve));
+      await unlessAborted(ended.signal, written);
     }
     call.end();
   } finally {
@@ -227,12 +233,12 @@ async function send(
   }
 }
 
-function metadataOf({ metadata = {} }: CallOptions): Metadata {
-  const found = new Metadata();
-  for (const [name, value] of Object.entries(metadata)) found.set(name, value);
-  return found;
+function toMetadata({ metadata = {} }: CallOptions): Metadata {
+  const result = new Metadata();
+  for (const [name, value] of Object.entries(metadata)) result.set(name, value);
+  return result;
 }
 
-function callOptionsOf({ timeoutMs }: CallOptions) {
+function toCallOptions({ timeoutMs }: CallOptions) {
   return timeoutMs === undefined ? {} : { deadline: Date.now() + timeoutMs };
 }

@@ -1,16 +1,19 @@
-/** Messages go through grpc-js as they are, and streams of them are read one by one. */
+/** Passes messages through grpc-js as raw bytes, and iterates over message streams. */
 import type { Readable } from "node:stream";
 
 export function toBuffer(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
-/** Not a Buffer, whose `slice` is a view: a line that is kept would keep its whole message. */
+/**
+ * Returns a plain Uint8Array: a Buffer's `slice` is a view, so a retained line would pin its whole
+ * message.
+ */
 export function toBytes(buffer: Buffer): Uint8Array {
   return new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.byteLength);
 }
 
-/** What a stream brings. Leaving the loop leaves the stream open: the other direction may go on. */
-export async function* messagesOf(stream: Readable): AsyncGenerator<Uint8Array> {
+/** Ending the iteration leaves the stream open, because the other direction may still be in use. */
+export async function* readMessages(stream: Readable): AsyncGenerator<Uint8Array> {
   for await (const message of stream.iterator({ destroyOnReturn: false })) yield message;
 }

@@ -1,26 +1,27 @@
 /**
- * Requests in framed snappy, as Loki's clients send them with `grpc_compression: snappy`. grpc-js has no public way to add an
- * encoding, so each call's own method is wrapped; the test beside this fails when a release calls it otherwise.
+ * Accepts framed snappy requests, which Loki's clients send with `grpc_compression: snappy`.
+ * grpc-js has no public API for adding an encoding, so a private method of each call is wrapped.
+ * The test fails if a release renames that method.
  */
 import { ServerInterceptingCall, type ServerInterceptor, status } from "@grpc/grpc-js";
 import { snappyUnframe } from "../../core/compress/snappy-frame.ts";
 import { toBuffer } from "./messages.ts";
 
-interface Decompressing {
+interface InternalCall {
   decompressMessage(framed: Buffer, encoding: string): Buffer | Promise<Buffer>;
 }
 
-/** A flag and the size stand before each message. */
-const HEAD_BYTES = 5;
+/** Each message is prefixed with a compression flag and its length. */
+const HEADER_BYTES = 5;
 
-export function takeSnappy(bytesMax: number): ServerInterceptor {
+export function createSnappyInterceptor(bytesMax: number): ServerInterceptor {
   return (_, call) => {
-    const own = call as unknown as Decompressing;
-    const usual = own.decompressMessage;
-    own.decompressMessage = (framed, encoding) => {
-      if (encoding !== "snappy") return usual.call(own, framed, encoding);
+    const internalCall = call as unknown as InternalCall;
+    const original = internalCall.decompressMessage;
+    internalCall.decompressMessage = (framed, encoding) => {
+      if (encoding !== "snappy") return original.call(internalCall, framed, encoding);
       try {
-        return toBuffer(snappyUnframe(framed.subarray(HEAD_BYTES), bytesMax));
+        return toBuffer(snappyUnframe(framed.subarray(HEADER_BYTES), bytesMax));
       } catch (error) {
         return Promise.reject({ code: status.INTERNAL, details: (error as Error).message });
       }

@@ -1,6 +1,7 @@
 /**
- * Statuses of calls as gRPC's trailers have them: code and text, and `grpc-status-details-bin` with both again and
- * what else there is to say. Loki's distributor knows a refusal only by those details.
+ * Converts between errors and gRPC status trailers: a code, a message, and
+ * `grpc-status-details-bin`, which repeats both and adds details. Loki's distributor recognises a
+ * rejected push only by those details.
  */
 import { Metadata } from "@grpc/grpc-js";
 import { ProtoReader, ProtoWriter } from "../../core/bytes/proto.ts";
@@ -8,18 +9,18 @@ import { RPC_CODES, type RpcDetail, RpcFailure } from "../../core/ports/rpc.ts";
 
 const DETAILS_KEY = "grpc-status-details-bin";
 
-/** As grpc-js takes it for the end of a call. */
+/** The final status of a call, in the form that grpc-js expects. */
 export interface Status {
   readonly code: number;
   readonly details: string;
   readonly metadata: Metadata;
 }
 
-export function statusOf(error: unknown): Status {
+export function toStatus(error: unknown): Status {
   const metadata = new Metadata();
   if (!(error instanceof RpcFailure)) {
     const details = error instanceof Error ? error.message : String(error);
-    return { code: RPC_CODES.unknown, details: wellFormed(details), metadata };
+    return { code: RPC_CODES.unknown, details: toWellFormed(details), metadata };
   }
   const { code, message, details } = error;
   if (details.length > 0) {
@@ -29,21 +30,21 @@ export function statusOf(error: unknown): Status {
     }
     metadata.set(DETAILS_KEY, Buffer.from(status.take()));
   }
-  return { code, details: wellFormed(message), metadata };
+  return { code, details: toWellFormed(message), metadata };
 }
 
-/** What grpc-js rejects with, as a failure of the port. */
-export function failureOf(error: unknown): RpcFailure {
+/** Converts a grpc-js error to the port's error type. */
+export function toRpcFailure(error: unknown): RpcFailure {
   const { code, details, message, metadata } = error as Partial<Status> & Error;
   const text = details ?? message;
-  const [packed] = metadata?.get(DETAILS_KEY) ?? [];
+  const [encoded] = metadata?.get(DETAILS_KEY) ?? [];
   if (typeof code !== "number") return new RpcFailure(RPC_CODES.unknown, text);
-  return new RpcFailure(code, text, packed instanceof Uint8Array ? detailsOf(packed) : []);
+  return new RpcFailure(code, text, encoded instanceof Uint8Array ? decodeDetails(encoded) : []);
 }
 
-function detailsOf(packed: Uint8Array): RpcDetail[] {
-  const found: RpcDetail[] = [];
-  const status = new ProtoReader(packed);
+function decodeDetails(encoded: Uint8Array): RpcDetail[] {
+  const details: RpcDetail[] = [];
+  const status = new ProtoReader(encoded);
   while (status.next()) {
     if (status.number !== 3) {
       status.skip();
@@ -56,12 +57,12 @@ function detailsOf(packed: Uint8Array): RpcDetail[] {
       else if (any.number === 2) value = new Uint8Array(any.bytes());
       else any.skip();
     }
-    found.push({ type, value });
+    details.push({ type, value });
   }
-  return found;
+  return details;
 }
 
-/** Half a surrogate pair has no place in a trailer. */
-function wellFormed(text: string): string {
+/** A trailer cannot carry a lone surrogate. */
+function toWellFormed(text: string): string {
   return text.replaceAll(/\p{Surrogate}/gu, "\ufffd");
 }

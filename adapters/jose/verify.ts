@@ -1,14 +1,14 @@
 /**
- * Tokens that an identity provider has signed, verified with the package jose, which has the algorithms and
- * the keys' formats; only this folder imports it, and only when tokens are configured.
+ * Verifies JWTs with the jose package. Only this folder imports jose, and it is loaded only when
+ * tokens are configured.
  */
 
 import { createLocalJWKSet, errors, importSPKI, type JWTVerifyGetKey, jwtVerify } from "jose";
 import { Unavailable } from "../../core/model/errors.ts";
 import type { TokenVerdict, TokenVerifier } from "../../core/ports/sign-in.ts";
 import type { Fetch } from "../../core/remote/transport.ts";
-import { RemoteKeys } from "./remote-keys.ts";
-import { fetchSmall } from "./small-answer.ts";
+import { fetchBounded } from "./bounded-fetch.ts";
+import { RemoteKeys } from "./jwks-cache.ts";
 
 /** Where the keys come from. */
 export type KeySource =
@@ -28,7 +28,7 @@ export interface VerifyOptions {
   readonly clockSkewMs: number;
   readonly fetch?: Fetch;
   readonly nowMs: () => number;
-  /** Told when keys of a URL could not be renewed and those from before are believed on. */
+  /** Called when a JWKS refresh fails and the cached keys stay in use. */
   readonly stale: (error: unknown) => void;
 }
 
@@ -36,11 +36,11 @@ const FETCH_TIMEOUT_MS = 5_000;
 
 export function joseVerifier(options: VerifyOptions): TokenVerifier {
   const { issuer, audience, algorithms, clockSkewMs, nowMs } = options;
-  const keyOf = keysOf(options);
+  const getKeys = createKeyGetter(options);
   return {
     async verify(token): Promise<TokenVerdict> {
       try {
-        const { payload } = await jwtVerify(token, await keyOf(), {
+        const { payload } = await jwtVerify(token, await getKeys(), {
           issuer,
           audience: [...audience],
           algorithms: [...algorithms],
@@ -50,7 +50,7 @@ export function joseVerifier(options: VerifyOptions): TokenVerifier {
         });
         return { ok: true, claims: payload };
       } catch (error) {
-        const why = reason(error);
+        const why = describeRejection(error);
         if (why === undefined) {
           throw new Unavailable("the keys that sign tokens cannot be had", { cause: error });
         }
@@ -62,8 +62,8 @@ export function joseVerifier(options: VerifyOptions): TokenVerifier {
 
 type KeyGetter = () => Promise<JWTVerifyGetKey>;
 
-function keysOf({ keys, issuer, nowMs, stale, fetch }: VerifyOptions): KeyGetter {
-  const remoteKeys = (url: string) => new RemoteKeys(url, { nowMs, stale, fetch }).keyOf;
+function createKeyGetter({ keys, issuer, nowMs, stale, fetch }: VerifyOptions): KeyGetter {
+  const remoteKeys = (url: string) => new RemoteKeys(url, { nowMs, stale, fetch }).getKey;
   switch (keys.kind) {
     case "url": {
       const set = remoteKeys(keys.url);
@@ -75,35 +75,39 @@ function keysOf({ keys, issuer, nowMs, stale, fetch }: VerifyOptions): KeyGetter
     }
     case "pem": {
       const { text } = keys;
-      // The algorithm has passed the list of those allowed by the time that the key is asked for.
+      // jose checks the algorithm against the allow list before it requests the key.
       return async () =>
         ({ alg }) =>
           importSPKI(text, alg);
     }
     case "discovery":
-      return discovered(issuer, remoteKeys, fetch);
+      return discoverLazily(issuer, remoteKeys, fetch);
   }
 }
 
-type ByUrl = (url: string) => JWTVerifyGetKey;
+type RemoteKeysFactory = (url: string) => JWTVerifyGetKey;
 
-/** Found once, with the first token; a failure is tried again with the next one. */
-function discovered(issuer: string, byUrl: ByUrl, fetch?: Fetch): KeyGetter {
-  let found: Promise<JWTVerifyGetKey> | undefined;
+/** Runs discovery once, on the first token. After a failure, the next token retries it. */
+function discoverLazily(issuer: string, openKeys: RemoteKeysFactory, fetch?: Fetch): KeyGetter {
+  let cached: Promise<JWTVerifyGetKey> | undefined;
   return async () => {
-    found ??= discover(issuer, byUrl, fetch);
+    cached ??= discover(issuer, openKeys, fetch);
     try {
-      return await found;
+      return await cached;
     } catch (error) {
-      found = undefined;
+      cached = undefined;
       throw error;
     }
   };
 }
 
-async function discover(issuer: string, byUrl: ByUrl, fetch?: Fetch): Promise<JWTVerifyGetKey> {
+async function discover(
+  issuer: string,
+  openKeys: RemoteKeysFactory,
+  fetch?: Fetch,
+): Promise<JWTVerifyGetKey> {
   const url = `${issuer.replace(/\/$/, "")}/.well-known/openid-configuration`;
-  const response = await fetchSmall(
+  const response = await fetchBounded(
     url,
     {
       signal: AbortSignal.timeout(FETCH_TIMEOUT_MS),
@@ -112,18 +116,23 @@ async function discover(issuer: string, byUrl: ByUrl, fetch?: Fetch): Promise<JW
     fetch,
   );
   if (!response.ok) throw new Unavailable(`${url} answers ${response.status}`);
-  const { issuer: named, jwks_uri: keys } = (await response.json()) as Record<string, unknown>;
-  if (named !== issuer) throw new Unavailable(`${url} is of another issuer`);
+  const { issuer: advertisedIssuer, jwks_uri: keys } = (await response.json()) as Record<
+    string,
+    unknown
+  >;
+  if (advertisedIssuer !== issuer) throw new Unavailable(`${url} is of another issuer`);
   if (typeof keys !== "string") throw new Unavailable(`${url} names no jwks_uri`);
-  // Keys over plain http would be believed from whoever sits between; the issuer's own scheme decides.
+  // Keys fetched over plain HTTP could be forged in transit, so they must use the issuer's scheme.
   if (new URL(keys).protocol !== new URL(issuer).protocol) {
     throw new Unavailable(`${url} names keys on another protocol`);
   }
-  return byUrl(keys);
+  return openKeys(keys);
 }
 
-/** Which check failed, without anything of the token; undefined when the keys are not to be had. */
-function reason(error: unknown): string | undefined {
+/**
+ * Names the failed check without quoting the token. Returns undefined if the keys are unavailable.
+ */
+function describeRejection(error: unknown): string | undefined {
   if (error instanceof errors.JWTExpired) return "the token has expired";
   if (error instanceof errors.JWTClaimValidationFailed) {
     return `the token's claim ${error.claim} is ${error.reason === "missing" ? "missing" : "not as wanted"}`;
@@ -135,7 +144,7 @@ function reason(error: unknown): string | undefined {
   if (error instanceof errors.JOSEAlgNotAllowed) return "the token's algorithm is not allowed";
   if (error instanceof errors.JWSSignatureVerificationFailed)
     return "the token's signature is wrong";
-  // jose says so in a plain error of its own when the key server answers something else.
+  // jose uses its generic error code for an unexpected response from the key server.
   if (error instanceof errors.JOSEError && error.code !== "ERR_JOSE_GENERIC") return "no token";
   if (error instanceof TypeError) return "no key of ours fits the token";
   return undefined;

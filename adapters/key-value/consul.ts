@@ -1,4 +1,4 @@
-/** Consul's key-value store by its HTTP API: two requests, for which no client is worth its weight. */
+/** A client for Consul's key-value HTTP API. Two requests do not justify a library. */
 
 import { Unavailable } from "../../core/model/errors.ts";
 import type { KeyValue } from "../../core/ports/key-value.ts";
@@ -7,7 +7,7 @@ import type { Fetch } from "../../core/remote/transport.ts";
 export interface ConsulOptions {
   /** `consul:8500`, or with a scheme. */
   readonly host: string;
-  /** "" for none. */
+  /** The ACL token, or "" for none. */
   readonly token: string;
   readonly timeoutMs: number;
   readonly isConsistent: boolean;
@@ -29,11 +29,11 @@ export function consulKeyValue({
     const headers: Record<string, string> = token === "" ? {} : { "X-Consul-Token": token };
     const signal = timeoutMs > 0 ? AbortSignal.timeout(timeoutMs) : null;
     try {
-      const answer = await fetch(`${base}/v1/kv/${path}${query}`, { ...init, headers, signal });
-      const text = await answer.text();
+      const response = await fetch(`${base}/v1/kv/${path}${query}`, { ...init, headers, signal });
+      const text = await response.text();
       // Consul's own 404 has no body, unlike that of a proxy.
-      if (answer.status === 404 && text === "" && init === undefined) return [];
-      if (!answer.ok) throw new Error(`${answer.status} ${text.slice(0, 200).trim()}`);
+      if (response.status === 404 && text === "" && init === undefined) return [];
+      if (!response.ok) throw new Error(`${response.status} ${text.slice(0, 200).trim()}`);
       return JSON.parse(text);
     } catch (cause) {
       throw new Unavailable(`Consul at ${host}: ${(cause as Error).message}`, { cause });
@@ -42,7 +42,8 @@ export function consulKeyValue({
   return {
     get: async (key) => {
       const entries = await call(key, isConsistent ? "?consistent" : "").catch((error: Error) => {
-        // Any server can answer a stale read. It is the last resort, since it may be behind an earlier answer.
+        // Any server can serve a stale read. It is the last resort, since it may be older than an
+        // earlier read.
         if (isConsistent || !/no cluster leader/i.test(error.message)) throw error;
         return call(key, "?stale");
       });

@@ -1,4 +1,4 @@
-/** Rings in a real etcd and a real Consul. */
+/** Tests ring storage against real etcd and Consul servers. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { inFolder } from "../../cmd/testing/process.ts";
@@ -18,59 +18,59 @@ import { consulKeyValue } from "./consul.ts";
 const key = "collectors/ring";
 const timeoutMs = 60_000;
 /** A ring with `ingester-0`, as Loki encodes it. */
-const LOKIS = Buffer.from(
+const LOKI_RING = Buffer.from(
   "39500a370a0a696e6765737465722d3012290a0d31302e01027c313a393039351080e2cfaa06320801ac02ffffffff0f3a027a3140ffe1cfaa06",
   "hex",
 );
 
-/** What each of them promises; stops the daemon on the way. */
-async function keepsRings(server: KeyValue, daemon: Daemon): Promise<void> {
-  const ending = new AbortController();
-  const told = { clock, random, journal: SILENT };
-  const open = () => new ServerRingStore({ server, signal: ending.signal, ...told });
+/** Checks the behaviour that both stores must have. Stops the daemon as part of the test. */
+async function checkRingStore(server: KeyValue, daemon: Daemon): Promise<void> {
+  const controller = new AbortController();
+  const deps = { clock, random, journal: SILENT };
+  const open = () => new ServerRingStore({ server, signal: controller.signal, ...deps });
   try {
     assert.equal((await server.get(key)).version, 0n);
-    assert.equal(await server.swap(key, { bytes: LOKIS, version: 0n }), true);
-    assert.equal(await server.swap(key, { bytes: LOKIS, version: 0n }), false);
+    assert.equal(await server.swap(key, { bytes: LOKI_RING, version: 0n }), true);
+    assert.equal(await server.swap(key, { bytes: LOKI_RING, version: 0n }), false);
     const watcher = open();
-    const sees = (ids: string) =>
+    const expectInstances = (ids: string) =>
       eventually(async () => assert.equal([...watcher.read(key).keys()].sort().join(), ids));
     const settings = { ...DEFAULT_LIFECYCLER, heartbeatPeriodMs: 0 };
-    const places = [..."abcd"].map(
+    const lifecyclers = [..."abcd"].map(
       (id) =>
         new Lifecycler({
           store: open(),
           key,
           self: { id, address: id, zone: "" },
           settings,
-          ...told,
+          ...deps,
         }),
     );
-    await Promise.all(places.map((place) => place.join()));
-    await places[1]!.leave();
-    await sees("a,c,d,ingester-0");
+    await Promise.all(lifecyclers.map((lifecycler) => lifecycler.join()));
+    await lifecyclers[1]!.leave();
+    await expectInstances("a,c,d,ingester-0");
     assert.deepEqual(watcher.read(key).get("ingester-0")?.tokens, [1, 300, 4_294_967_295]);
     await daemon.stop();
     await assert.rejects(
       watcher.update(key, () => new Map()),
       { name: "Unavailable" },
     );
-    await sees("a,c,d,ingester-0");
+    await expectInstances("a,c,d,ingester-0");
   } finally {
-    ending.abort();
+    controller.abort();
     await daemon.stop();
   }
 }
 
-test("Consul keeps a ring that several change at once", { skip: without(CONSUL) }, async () => {
+test("Consul stores a ring under concurrent updates", { skip: without(CONSUL) }, async () => {
   const consul = await startConsul();
-  await keepsRings(
+  await checkRingStore(
     consulKeyValue({ host: consul.address, token: "", timeoutMs, isConsistent: true }),
     consul,
   );
 });
 
-test("etcd does too, with a password and an endpoint that is closed", {
+test("etcd stores a ring with password authentication and one closed endpoint", {
   skip: without("etcd"),
 }, async () => {
   await inFolder(async (folder) => {
@@ -78,7 +78,7 @@ test("etcd does too, with a password and an endpoint that is closed", {
     const user = { name: "root", password: "secret" };
     const dialer = new GrpcDialer({ receiveBytesMax: 1 << 20, sendBytesMax: 1 << 20 });
     const peers = [dialer.connect(etcd.address), dialer.connect(etcd.address)] as const;
-    // A user does no harm while authentication is off.
+    // Credentials are harmless while authentication is off.
     assert.equal((await etcdKeyValue({ peers, ...user, timeoutMs }).get(key)).version, 0n);
     const steps = { "user/add": user, "user/grant": { user: "root", role: "root" }, enable: {} };
     for (const [path, body] of Object.entries(steps))
@@ -86,11 +86,12 @@ test("etcd does too, with a password and an endpoint that is closed", {
         method: "POST",
         body: JSON.stringify(body),
       });
-    const stranger = etcdKeyValue({ peers, ...user, password: "wrong", timeoutMs });
-    await assert.rejects(stranger.get(key), /etcd: .*invalid user ID or password/);
+    const unauthorized = etcdKeyValue({ peers, ...user, password: "wrong", timeoutMs });
+    await assert.rejects(unauthorized.get(key), /etcd: .*invalid user ID or password/);
     peers[0].close();
-    for (const _ of peers) await assert.rejects(stranger.get(key), /invalid user ID or password/);
-    await keepsRings(etcdKeyValue({ peers, ...user, timeoutMs }), etcd);
+    for (const _ of peers)
+      await assert.rejects(unauthorized.get(key), /invalid user ID or password/);
+    await checkRingStore(etcdKeyValue({ peers, ...user, timeoutMs }), etcd);
     peers[1].close();
   });
 });

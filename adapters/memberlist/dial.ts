@@ -1,4 +1,4 @@
-/** Connections to other members, with or without TLS, each within its time. */
+/** Opens TCP or TLS connections to other members, with a timeout. */
 import { connect, type Socket } from "node:net";
 import { type ConnectionOptions, connect as connectTls } from "node:tls";
 import { Unavailable } from "../../core/model/errors.ts";
@@ -17,16 +17,16 @@ export function dial(to: string, { timeoutMs, tls }: DialOptions): Promise<Socke
       socket.destroy();
       reject(new Unavailable(`${to}: no connection within ${timeoutMs} ms`));
     }, timeoutMs);
-    const failed = (error: Error) => {
+    const onError = (error: Error) => {
       clearTimeout(timer);
       reject(unavailable(to, error));
     };
-    socket.once("error", failed);
+    socket.once("error", onError);
     socket.once(tls === undefined ? "connect" : "secureConnect", () => {
       clearTimeout(timer);
-      // Whoever uses it from now on hears of failures; one that comes before that must not end the process.
+      // An error that arrives before the caller adds its own listener must not crash the process.
       socket.on("error", () => {});
-      socket.off("error", failed);
+      socket.off("error", onError);
       socket.setNoDelay(true);
       resolve(socket);
     });
@@ -34,9 +34,9 @@ export function dial(to: string, { timeoutMs, tls }: DialOptions): Promise<Socke
 }
 
 export function splitAddress(address: string): { host: string; port: number } {
-  const at = address.lastIndexOf(":");
-  const host = address.slice(0, at).replace(/^\[(.*)\]$/, "$1");
-  return { host, port: Number(address.slice(at + 1)) };
+  const colon = address.lastIndexOf(":");
+  const host = address.slice(0, colon).replace(/^\[(.*)\]$/, "$1");
+  return { host, port: Number(address.slice(colon + 1)) };
 }
 
 export function joinAddress(host: string, port: number): string {

@@ -1,4 +1,4 @@
-/** A real peer of memberlist, serf, and a member of ours see each other come, change, leave and die, encrypted too. */
+/** Tests interoperability with serf, which uses HashiCorp's memberlist. */
 import assert from "node:assert/strict";
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { test } from "node:test";
@@ -21,11 +21,14 @@ import { openUdpTransport } from "./udp.ts";
 
 const host = "127.0.0.1";
 const skip = without("serf");
-/** News is told a few times to members by chance, the dead among them: who missed it has it from an exchange of everything. */
+/**
+ * A broadcast goes a few times to random members, dead ones included. A member that misses it
+ * catches up at the next push/pull.
+ */
 const SETTINGS = { ...LAN_GOSSIP, syncIntervalMs: 2000, gossipToDeadMs: 300_000 };
 const run = promisify(execFile);
 
-/** Ended with the test, however it ends. */
+/** These are killed when the test ends, even if it fails. */
 const started: Serf[] = [];
 
 class Serf {
@@ -37,8 +40,8 @@ class Serf {
     this.address = `${host}:${ports[0]}`;
     this.#rpc = `-rpc-addr=${host}:${ports[1]}`;
     const encrypt = key === undefined ? [] : [`-encrypt=${toBase64(key)}`];
-    const own = [`-node=${name}`, `-bind=${this.address}`];
-    const args = ["agent", ...own, this.#rpc, ...encrypt];
+    const nodeFlags = [`-node=${name}`, `-bind=${this.address}`];
+    const args = ["agent", ...nodeFlags, this.#rpc, ...encrypt];
     this.#process = spawn("serf", args, { stdio: "ignore" });
   }
 
@@ -46,7 +49,7 @@ class Serf {
     const port = await freePorts(2);
     const serf = new Serf(name, [port, port + 1], key);
     started.push(serf);
-    await until("serf runs", () =>
+    await waitFor("serf runs", () =>
       serf.members().then(
         () => true,
         () => false,
@@ -55,7 +58,7 @@ class Serf {
     return serf;
   }
 
-  /** `name state tags` of each. */
+  /** Returns `name state tags` for each member. */
   async members(): Promise<readonly string[]> {
     const { stdout } = await run("serf", ["members", this.#rpc]);
     return stdout
@@ -64,7 +67,7 @@ class Serf {
       .map((line) => line.split(/\s+/).toSpliced(1, 1).join(" ").trim());
   }
 
-  async tell(...args: readonly string[]): Promise<void> {
+  async runCommand(...args: readonly string[]): Promise<void> {
     await run("serf", [args[0]!, this.#rpc, ...args.slice(1)]);
   }
 
@@ -73,23 +76,23 @@ class Serf {
   }
 }
 
-async function until(what: string, isSo: () => Promise<boolean> | boolean): Promise<void> {
-  for (let left = 400; !(await isSo()); left--) {
+async function waitFor(what: string, condition: () => Promise<boolean> | boolean): Promise<void> {
+  for (let left = 400; !(await condition()); left--) {
     assert.ok(left > 0, `never: ${what}`);
     await systemClock.sleep(200);
   }
 }
 
-async function ourMember(
+async function startMember(
   name: string,
   key: Uint8Array<ArrayBuffer> | undefined,
 ): Promise<GossipMember> {
   const transport = await openUdpTransport({ host, port: 0, dialTimeoutMs: 10_000 });
   const keyring = key && (await Keyring.of([key], systemRandom));
-  // Serf takes only those for members of its own that speak its versions.
+  // Serf accepts only members that advertise its protocol versions.
   const versions = [1, 5, 2, 2, 5, 4] as const;
   return new GossipMember({
-    self: { name, address: transport.address, meta: tags("role=one"), versions },
+    self: { name, address: transport.address, meta: encodeTags("role=one"), versions },
     ...{ settings: SETTINGS, seal: new Seal({ label: "", keyring }), compress: true, transport },
     application: { localState: () => new Uint8Array(), merge: () => {}, hear: () => {} },
     ...{ streamTimeoutMs: 10_000, clock: systemClock, random: systemRandom },
@@ -97,15 +100,15 @@ async function ourMember(
   });
 }
 
-/** As serf describes its members. */
-function tags(text: string): Uint8Array {
+/** Encodes member tags in serf's format. */
+function encodeTags(text: string): Uint8Array {
   const out = new ByteWriter();
   out.u8(255);
   pack(out, Object.fromEntries([text.split("=")]));
   return out.take();
 }
 
-/** Serf's own word before it leaves; without it one that leaves has failed. */
+/** Encodes serf's leave intent. Without it, serf marks a leaving member as failed. */
 function leaveIntent(name: string): Uint8Array {
   const out = new ByteWriter();
   out.u8(TYPE.user);
@@ -114,60 +117,62 @@ function leaveIntent(name: string): Uint8Array {
   return out.take();
 }
 
-test("serf and members of ours see each other come, change, leave and die, encrypted too", {
+test("serf and lokits see each other join, change, leave and die, with and without encryption", {
   skip,
 }, async () => {
   try {
-    // Both to their ends, or one would start a serf that nobody stops.
-    const ends = await Promise.allSettled([undefined, utf8("0123456789abcdef")].map(meetSerf));
-    for (const end of ends) if (end.status === "rejected") throw end.reason;
+    // Wait for both runs, or one could start a serf process after the cleanup.
+    const results = await Promise.allSettled(
+      [undefined, utf8("0123456789abcdef")].map(runScenario),
+    );
+    for (const result of results) if (result.status === "rejected") throw result.reason;
   } finally {
     for (const serf of started) serf.kill();
   }
 });
 
-async function meetSerf(key: Uint8Array<ArrayBuffer> | undefined): Promise<void> {
+async function runScenario(key: Uint8Array<ArrayBuffer> | undefined): Promise<void> {
   const serf = await Serf.start("serf", key);
-  const [ours, other] = [await ourMember("ours", key), await ourMember("other", key)];
-  const isIn = (line: string) => async () => (await serf.members()).includes(line);
+  const [ours, other] = [await startMember("ours", key), await startMember("other", key)];
+  const serfLists = (line: string) => async () => (await serf.members()).includes(line);
   const sees = (member: GossipMember, name: string, state: string) => () =>
     member.nodes().some((node) => node.name === name && node.state === state);
 
   assert.equal(await ours.join([serf.address]), 1);
   assert.equal(await other.join([serf.address]), 1);
-  await until("serf sees ours come", isIn("ours alive role=one"));
-  await until("serf sees the other come", isIn("other alive role=one"));
-  await until("ours sees serf", sees(ours, "serf", "alive"));
-  await until("ours sees the other come", sees(ours, "other", "alive"));
+  await waitFor("serf sees ours come", serfLists("ours alive role=one"));
+  await waitFor("serf sees the other come", serfLists("other alive role=one"));
+  await waitFor("ours sees serf", sees(ours, "serf", "alive"));
+  await waitFor("ours sees the other come", sees(ours, "other", "alive"));
 
-  ours.describe(tags("role=two"));
-  await until("serf sees ours change", isIn("ours alive role=two"));
-  await serf.tell("tags", "-set", "color=red");
+  ours.describe(encodeTags("role=two"));
+  await waitFor("serf sees ours change", serfLists("ours alive role=two"));
+  await serf.runCommand("tags", "-set", "color=red");
   const seesTags = () =>
     ours.nodes().some(({ name, meta }) => name === "serf" && Buffer.from(meta).includes("red"));
-  await until("ours sees serf change", seesTags);
+  await waitFor("ours sees serf change", seesTags);
 
   const second = await Serf.start("second", key);
-  await second.tell("join", serf.address);
-  await until("the other sees the second come", sees(other, "second", "alive"));
-  await second.tell("leave");
-  await until("the other sees the second leave", sees(other, "second", "left"));
+  await second.runCommand("join", serf.address);
+  await waitFor("the other sees the second come", sees(other, "second", "alive"));
+  await second.runCommand("leave");
+  await waitFor("the other sees the second leave", sees(other, "second", "left"));
 
   await ours.stop();
-  await until("serf sees ours die", isIn("ours failed role=two"));
-  await until("the other sees ours die", sees(other, "ours", "dead"));
+  await waitFor("serf sees ours die", serfLists("ours failed role=two"));
+  await waitFor("the other sees ours die", sees(other, "ours", "dead"));
 
-  await until("serf hears that the other wants to leave", () => {
+  await waitFor("serf hears that the other wants to leave", () => {
     other.broadcast({ about: "leave", bytes: leaveIntent("other") });
-    return isIn("other leaving role=one")();
+    return serfLists("other leaving role=one")();
   });
   await other.leave(5000);
-  await until("serf sees the other leave", isIn("other left role=one"));
+  await waitFor("serf sees the other leave", serfLists("other left role=one"));
   await other.stop();
 
-  const last = await ourMember("last", key);
+  const last = await startMember("last", key);
   assert.equal(await last.join([serf.address]), 1);
   serf.kill();
-  await until("the last sees serf die", sees(last, "serf", "dead"));
+  await waitFor("the last sees serf die", sees(last, "serf", "dead"));
   await last.stop();
 }

@@ -1,4 +1,4 @@
-/** A TCP connection as a conversation between members: bytes are read when they are asked for, so none pile up here. */
+/** Adapts a TCP socket to GossipStream. Bytes are read on demand, so none accumulate here. */
 import type { Socket } from "node:net";
 import { Unavailable } from "../../core/model/errors.ts";
 import type { GossipStream } from "../../core/ports/gossip-transport.ts";
@@ -6,21 +6,21 @@ import type { GossipStream } from "../../core/ports/gossip-transport.ts";
 export class SocketStream implements GossipStream {
   readonly from: string;
   readonly #socket: Socket;
-  readonly #came: Uint8Array[] = [];
+  readonly #received: Uint8Array[] = [];
   #ended = false;
-  #failed: Error | undefined;
+  #error: Error | undefined;
   #wake = () => {};
 
   constructor(socket: Socket, from: string) {
     this.from = from;
     this.#socket = socket;
     socket.on("data", (bytes: Uint8Array) => {
-      this.#came.push(bytes);
+      this.#received.push(bytes);
       socket.pause();
       this.#wake();
     });
     socket.on("error", (error) => {
-      this.#failed = error;
+      this.#error = error;
       this.#wake();
     });
     for (const end of ["end", "close"] as const) {
@@ -33,9 +33,9 @@ export class SocketStream implements GossipStream {
 
   async read(): Promise<Uint8Array | undefined> {
     for (;;) {
-      const next = this.#came.shift();
+      const next = this.#received.shift();
       if (next !== undefined) return next;
-      if (this.#failed !== undefined) throw unavailable(this.from, this.#failed);
+      if (this.#error !== undefined) throw unavailable(this.from, this.#error);
       if (this.#ended) return undefined;
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
@@ -44,9 +44,9 @@ export class SocketStream implements GossipStream {
     }
   }
 
-  /** What was read too early: `read` gives it again. */
+  /** Pushes bytes back, so that the next `read` returns them. */
   unread(bytes: Uint8Array): void {
-    if (bytes.length > 0) this.#came.unshift(bytes);
+    if (bytes.length > 0) this.#received.unshift(bytes);
   }
 
   write(bytes: Uint8Array): Promise<void> {
@@ -58,7 +58,7 @@ export class SocketStream implements GossipStream {
     });
   }
 
-  /** What was written still goes out. */
+  /** Pending writes are still flushed. */
   close(): void {
     this.#socket.end();
     this.#socket.destroySoon();

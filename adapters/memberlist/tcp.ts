@@ -21,7 +21,10 @@ const STREAM = 2;
 const DIGEST_SIZE = 16;
 /** No member sends larger ones. */
 const PACKET_SIZE_MAX = 16 * 1024 * 1024;
-/** Packets on their way at once. What comes then is dropped: it is told again. */
+/**
+ * The limit on packets in flight. Further packets are dropped, which is safe because gossip
+ * retransmits.
+ */
 const SENDING_MAX = 256;
 /** Bytes that all incoming connections hold together. Beyond it large messages are dropped, and probes still pass. */
 const RECEIVING_BYTES_MAX = 48 * 1024 * 1024;
@@ -29,7 +32,10 @@ const SMALL_BYTES = 64 * 1024;
 const FIRST_BYTES_MS = 10_000;
 
 export interface TcpTransportOptions {
-  /** Where it listens, nowhere for who only asks; the first address gives its port to the others when that is 0. */
+  /**
+   * The bind addresses, empty for a client-only member. If `port` is 0, all use the port that the
+   * first one gets.
+   */
   readonly hosts: readonly string[];
   readonly port: number;
   readonly dialTimeoutMs: number;
@@ -38,7 +44,7 @@ export interface TcpTransportOptions {
 }
 
 export interface ListeningTransport extends GossipTransport {
-  /** Where others find it; who knows better says so before anything is sent. */
+  /** The advertised address. It may be overridden before anything is sent. */
   address: string;
 }
 
@@ -52,7 +58,7 @@ class TcpTransport implements ListeningTransport {
   readonly #options: TcpTransportOptions;
   readonly #servers: Server[] = [];
   readonly #sockets = new Set<Socket>();
-  #hearer: GossipHearer | undefined;
+  #handler: GossipHearer | undefined;
   #sending = 0;
   #receivingBytes = 0;
   address = "";
@@ -67,20 +73,20 @@ class TcpTransport implements ListeningTransport {
     for (const host of hosts) {
       const accept = (socket: Socket) => void this.#accept(socket);
       const server = tls === undefined ? createServer(accept) : createTlsServer(tls.server, accept);
-      port = await listening(server, host, port);
+      port = await listenOn(server, host, port);
       this.#servers.push(server);
     }
     if (hosts[0] !== undefined) this.address = joinAddress(hosts[0], port);
   }
 
-  listen(hearer: GossipHearer): void {
-    this.#hearer = hearer;
+  listen(handler: GossipHearer): void {
+    this.#handler = handler;
   }
 
   send(to: string, packet: Uint8Array): void {
     if (this.#sending >= SENDING_MAX) return;
     this.#sending++;
-    // A member that is gone is found out by the protocol, not here.
+    // Send errors are ignored, because probes detect failed members.
     void this.#send(to, packet)
       .catch(() => {})
       .finally(() => {
@@ -97,7 +103,7 @@ class TcpTransport implements ListeningTransport {
     await new Promise<void>((resolve) => {
       socket.once("close", () => resolve());
       socket.end(Buffer.concat([head, sender, packet, digest]));
-      // The other side has nothing to say; its end must be read to be seen.
+      // The peer sends nothing, but the socket must be read to observe its close.
       socket.resume();
     });
     clearTimeout(timer);
@@ -113,11 +119,11 @@ class TcpTransport implements ListeningTransport {
   async #dial(to: string): Promise<Socket> {
     const { dialTimeoutMs: timeoutMs, tls } = this.#options;
     const socket = await dial(to, { timeoutMs, tls: tls?.client });
-    this.#keep(socket);
+    this.#track(socket);
     return socket;
   }
 
-  #keep(socket: Socket): void {
+  #track(socket: Socket): void {
     this.#sockets.add(socket);
     socket.once("close", () => this.#sockets.delete(socket));
   }
@@ -137,7 +143,7 @@ class TcpTransport implements ListeningTransport {
   }
 
   async #accept(socket: Socket): Promise<void> {
-    this.#keep(socket);
+    this.#track(socket);
     socket.setNoDelay(true);
     const from = joinAddress(socket.remoteAddress ?? "", socket.remotePort ?? 0);
     const stream = new SocketStream(socket, from);
@@ -145,22 +151,22 @@ class TcpTransport implements ListeningTransport {
     const timer = setTimeout(() => socket.destroy(), FIRST_BYTES_MS);
     try {
       const first = await stream.read();
-      if (first?.[0] === STREAM && this.#hearer !== undefined) {
+      if (first?.[0] === STREAM && this.#handler !== undefined) {
         stream.unread(first.subarray(1));
-        this.#hearer.stream(stream);
+        this.#handler.stream(stream);
         return;
       }
-      if (first?.[0] === PACKET) this.#hearPacket(await allOf(stream, first));
+      if (first?.[0] === PACKET) this.#handlePacket(await readAll(stream, first));
     } catch {
-      // Whoever breaks off says it again.
+      // A broken connection is harmless, because gossip retransmits.
     } finally {
       clearTimeout(timer);
     }
     stream.close();
   }
 
-  /** A packet whose digest is wrong was damaged on its way: it is told again. */
-  #hearPacket(bytes: Uint8Array): void {
+  /** Drops a packet whose digest does not match. Gossip retransmits it. */
+  #handlePacket(bytes: Uint8Array): void {
     const start = 2 + (bytes[1] ?? 0);
     const end = bytes.length - DIGEST_SIZE;
     if (end < start) return;
@@ -168,7 +174,7 @@ class TcpTransport implements ListeningTransport {
     const digest = createHash("md5").update(packet).digest();
     if (!digest.equals(bytes.subarray(end))) return;
     const from = Buffer.from(bytes.subarray(2, start)).toString("latin1");
-    this.#hearer?.packet(from, packet);
+    this.#handler?.packet(from, packet);
   }
 
   async close(): Promise<void> {
@@ -180,21 +186,21 @@ class TcpTransport implements ListeningTransport {
   }
 }
 
-/** Everything until the sender closes; Corrupt senders are cut off at the largest size. */
-async function allOf(stream: GossipStream, first: Uint8Array): Promise<Uint8Array> {
-  const pieces = [first];
+/** Reads until the sender closes. Returns no bytes if the packet exceeds the size limit. */
+async function readAll(stream: GossipStream, first: Uint8Array): Promise<Uint8Array> {
+  const chunks = [first];
   let size = first.length;
   for (;;) {
     const next = await stream.read();
-    if (next === undefined) return pieces.length === 1 ? first : Buffer.concat(pieces);
-    pieces.push(next);
+    if (next === undefined) return chunks.length === 1 ? first : Buffer.concat(chunks);
+    chunks.push(next);
     size += next.length;
     if (size > PACKET_SIZE_MAX) return new Uint8Array();
   }
 }
 
 /** Resolves to the port. */
-export function listening(server: Server, host: string, port: number): Promise<number> {
+export function listenOn(server: Server, host: string, port: number): Promise<number> {
   return new Promise((resolve, reject) => {
     server.once("error", reject);
     server.listen({ host, port }, () => {

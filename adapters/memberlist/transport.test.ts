@@ -1,4 +1,4 @@
-/** Both transports do what the port says. */
+/** Runs the gossip transport's contract suite against both implementations. */
 import { gossipTransportContract } from "../../core/ports/gossip-transport.contract.ts";
 import { openTcpTransport } from "./tcp.ts";
 import { openUdpTransport } from "./udp.ts";

@@ -1,10 +1,13 @@
-/** memberlist's own transport, as serf and others speak it: packets over UDP, conversations over TCP, at the same port. */
+/**
+ * The standard memberlist transport, as used by serf: packets over UDP and streams over TCP, on the
+ * same port.
+ */
 import { createSocket, type Socket as UdpSocket } from "node:dgram";
 import { createServer, type Server, type Socket } from "node:net";
 import type { GossipHearer, GossipStream } from "../../core/ports/gossip-transport.ts";
 import { dial, joinAddress, splitAddress } from "./dial.ts";
 import { SocketStream } from "./socket-stream.ts";
-import { type ListeningTransport, listening } from "./tcp.ts";
+import { type ListeningTransport, listenOn } from "./tcp.ts";
 
 export interface UdpTransportOptions {
   readonly host: string;
@@ -15,37 +18,38 @@ export interface UdpTransportOptions {
 export async function openUdpTransport(options: UdpTransportOptions): Promise<ListeningTransport> {
   const { host, dialTimeoutMs } = options;
   const sockets = new Set<Socket>();
-  let hearer: GossipHearer | undefined;
+  let handler: GossipHearer | undefined;
   const accept = (socket: Socket) => {
     sockets.add(socket);
     socket.once("close", () => sockets.delete(socket));
     const from = joinAddress(socket.remoteAddress ?? "", socket.remotePort ?? 0);
     const stream = new SocketStream(socket, from);
-    if (hearer === undefined) stream.close();
-    else hearer.stream(stream);
+    if (handler === undefined) stream.close();
+    else handler.stream(stream);
   };
   const server: Server = createServer(accept);
-  const port = await listening(server, host, options.port);
+  const port = await listenOn(server, host, options.port);
   const packets = createSocket(host.includes(":") ? "udp6" : "udp4");
-  await bound(packets, host, port).catch((error) => {
+  await bindSocket(packets, host, port).catch((error) => {
     server.close();
     throw error;
   });
   packets.on("message", (packet, { address, port: from }) =>
-    hearer?.packet(joinAddress(address, from), packet),
+    handler?.packet(joinAddress(address, from), packet),
   );
   return {
     address: joinAddress(host, port),
-    listen: (given) => {
-      hearer = given;
+    listen: (newHandler) => {
+      handler = newHandler;
     },
-    // A packet that does not get away is one that is lost on its way.
+    // A failed send is treated as packet loss.
     send: (to, packet) => {
       const target = splitAddress(to);
       try {
         packets.send(packet, target.port, target.host, () => {});
       } catch {
-        // The socket was closed while the packet was sealed, or a member has named a port that is none.
+        // The socket was closed while the packet was being encrypted, or a member advertised an
+        // invalid port.
       }
     },
     dial: async (to): Promise<GossipStream> => {
@@ -62,7 +66,7 @@ export async function openUdpTransport(options: UdpTransportOptions): Promise<Li
   };
 }
 
-function bound(socket: UdpSocket, host: string, port: number): Promise<void> {
+function bindSocket(socket: UdpSocket, host: string, port: number): Promise<void> {
   return new Promise((resolve, reject) => {
     socket.once("error", reject);
     socket.bind(port, host, () => {

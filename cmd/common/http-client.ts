@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { unescape as decoded } from "node:querystring";
 import { systemClock } from "../../adapters/bun/clock.ts";
 import { TOKEN_TIMEOUT_MS, tokenOf } from "../../adapters/fetch/token.ts";
-import { textOf } from "../../core/agent/config/raw.ts";
+import { asString } from "../../core/agent/config/values.ts";
 import { unlessAborted } from "../../core/concurrency/unless-aborted.ts";
 import { decodeTextFile } from "../../core/config/decode-text-file.ts";
 import type { Item } from "../../core/config/value.ts";
@@ -24,7 +24,7 @@ export function chooseProxies(): void {
 
 /** What stands at a key, or in the file that its `_file` names. */
 export function secretOf(settings: Item, key: string): string {
-  const [own, file] = [textOf(settings[key]), textOf(settings[`${key}_file`])];
+  const [own, file] = [asString(settings[key]), asString(settings[`${key}_file`])];
   return own !== "" || file === "" ? own : decodeTextFile(file, readFileSync(file)).trim();
 }
 
@@ -160,6 +160,6 @@ export class HttpClient {
   }
 
   #text(key: string): string {
-    return textOf(this.#http[this.#prefix + key]);
+    return asString(this.#http[this.#prefix + key]);
   }
 }

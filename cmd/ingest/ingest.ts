@@ -20,7 +20,7 @@ import { labelOf, openFiles } from "../query/plain-files.ts";
 import { MULTILINE_ARG, TIME_FIELD_ARG, TIME_FORMAT_ARG } from "../query/query-flags.ts";
 import { guessedTimeRemarks } from "../query/time-remarks.ts";
 import { runtime } from "../wire/runtime.ts";
-import { isForAgent } from "./agent/chosen.ts";
+import { isForAgent } from "./agent/detect-mode.ts";
 import { type Batch, LineReader, type TimeField } from "./lines.ts";
 import { deliverWhileWaiting, piecesOf } from "./pieces.ts";
 import { ServerSink } from "./server-sink.ts";

@@ -1,4 +1,4 @@
-/** `lokits ring`, and two processes that share a ring: a distributor hands lines to an ingester that it found by gossip. */
+/** Tests `lokits ring` against a distributor and an ingester that find each other by gossip. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { freePort } from "../../scripts/services/free-port.ts";
@@ -16,13 +16,13 @@ const HOST = "127.0.0.1";
 test("a distributor finds an ingester, and lokits ring shows both", async () => {
   const started: RunningServer[] = [];
   try {
-    await inFolder((cwd) => meet(cwd, started));
+    await inFolder((cwd) => runScenario(cwd, started));
   } finally {
     for (const { child } of started) child.kill("SIGKILL");
   }
 });
 
-async function meet(cwd: string, started: RunningServer[]): Promise<void> {
+async function runScenario(cwd: string, started: RunningServer[]): Promise<void> {
   const [first, second] = [await freePort(), await freePort()];
   const start = async (target: string, gossip: number) => {
     const server = await startServer(
@@ -56,17 +56,17 @@ async function meet(cwd: string, started: RunningServer[]): Promise<void> {
   assert.match(metrics, /^loki_ingester_memory_streams\{tenant="fake"\} 1$/m);
   assert.match(await (await fetch(`${distributor.url}/memberlist`)).text(), /collectors\/ring/);
 
-  const ask = (...args: string[]) => lokits(["ring", "--join", `${HOST}:${second}`, ...args]);
-  const { stdout, stderr } = await ask("--label", "test");
+  const runRing = (...args: string[]) => lokits(["ring", "--join", `${HOST}:${second}`, ...args]);
+  const { stdout, stderr } = await runRing("--label", "test");
   assert.match(stdout, /^ingester-0 +ACTIVE +127\.0\.0\.1:\d+ +128 +100\.0% +\d+s$/m, stderr);
   assert.match(stdout, /^collectors\/distributor$/m);
-  const wrong = await ask("--label", "other");
+  const wrong = await runRing("--label", "other");
   assert.deepEqual([wrong.code, wrong.stdout], [1, ""]);
   assert.match(wrong.stderr, /its cluster has another label/);
 
   assert.equal(await ingester.stop(), 0);
   await eventually(async () => {
-    const { stdout } = await ask("--label", "test", "--json");
+    const { stdout } = await runRing("--label", "test", "--json");
     assert.deepEqual(JSON.parse(stdout).rings["collectors/ring"], []);
   });
   assert.equal(await distributor.stop(), 0);

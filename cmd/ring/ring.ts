@@ -1,4 +1,6 @@
-/** `lokits ring --join HOST`: the rings of a cluster as one of its members knows them, be it of lokits or of Loki. */
+/**
+ * `lokits ring --join HOST`: prints the rings of a lokits or Loki cluster as one member sees them.
+ */
 import { readFile } from "node:fs/promises";
 import { type ArgsDef, defineCommand } from "citty";
 import { systemResolver } from "../../adapters/dns/resolver.ts";
@@ -50,7 +52,7 @@ Examples:
   run: ({ rawArgs }) => ring(rawArgs),
 });
 
-const PORT = 7946;
+const DEFAULT_PORT = 7946;
 const TIMEOUT_MS = 10_000;
 
 async function ring(rawArgs: readonly string[]): Promise<number> {
@@ -58,16 +60,18 @@ async function ring(rawArgs: readonly string[]): Promise<number> {
   const seed = flags.text("join") ?? flags.positionals[0];
   if (seed === undefined) throw new UsageError("--join HOST is wanted: a member of the cluster");
   const keyring = await readKeyring(flags.text("secret-file"));
-  // A member that is still in `accept` mode answers in plain text.
+  // A member that is still in `accept` mode responds unencrypted.
   const seal = new Seal({ label: flags.text("label") ?? "", keyring, mode: () => "send" });
-  const told = await firstAnswer(await findMembers(seed, systemResolver, PORT), seal);
+  const remoteState = await fetchState(await findMembers(seed, systemResolver, DEFAULT_PORT), seal);
   const { clock } = runtime;
   const codec = ringCodec(clock, Number.POSITIVE_INFINITY);
   const store = new KeyValueStore([codec], SILENT);
-  store.merge(told.userState);
+  store.merge(remoteState.userState);
   const rings = new GossipRingStore(store, codec, clock);
-  const found = store.keys().map((key) => [key, [...rings.read(key).values()]] as const);
-  await print(flags.given("json") ? [asJson(told, found)] : asText(told, found));
+  const ringList = store.keys().map((key) => [key, [...rings.read(key).values()]] as const);
+  await print(
+    flags.given("json") ? [formatJson(remoteState, ringList)] : formatText(remoteState, ringList),
+  );
   return 0;
 }
 
@@ -81,10 +85,10 @@ async function readKeyring(
   return await Keyring.of(new ClusterSecret(text, runtime.clock).gossipKeys(), runtime.random);
 }
 
-/** Of the first member that answers; else the error of the last. */
-async function firstAnswer(addresses: readonly string[], seal: Seal): Promise<PushPull> {
-  const times = { dialTimeoutMs: TIMEOUT_MS, writeTimeoutMs: TIMEOUT_MS };
-  const transport = await openTcpTransport({ hosts: [], port: 0, ...times });
+/** Returns the state of the first member that responds, or throws the last error. */
+async function fetchState(addresses: readonly string[], seal: Seal): Promise<PushPull> {
+  const timeouts = { dialTimeoutMs: TIMEOUT_MS, writeTimeoutMs: TIMEOUT_MS };
+  const transport = await openTcpTransport({ hosts: [], port: 0, ...timeouts });
   let failure: unknown;
   for (const address of addresses) {
     try {
@@ -96,11 +100,11 @@ async function firstAnswer(addresses: readonly string[], seal: Seal): Promise<Pu
   throw failure;
 }
 
-type Found = readonly (readonly [key: string, instances: readonly RingInstance[]])[];
+type RingList = readonly (readonly [key: string, instances: readonly RingInstance[]])[];
 
-function asText({ nodes }: PushPull, found: Found): string[] {
+function formatText({ nodes }: PushPull, ringList: RingList): string[] {
   const lines: string[] = [];
-  for (const [key, instances] of found) {
+  for (const [key, instances] of ringList) {
     const shares = shareOf(instances);
     const rows = instances
       .map((instance, at) => [
@@ -116,11 +120,11 @@ function asText({ nodes }: PushPull, found: Found): string[] {
   return [...lines, "memberlist", ...textTable(["MEMBER", "STATE", "ADDRESS"], members)];
 }
 
-function asJson({ nodes }: PushPull, found: Found): string {
+function formatJson({ nodes }: PushPull, ringList: RingList): string {
   const members = nodes.map(({ name, state, address }) => ({
     name,
     state,
     address: dialled(address),
   }));
-  return JSON.stringify({ rings: Object.fromEntries(found), members });
+  return JSON.stringify({ rings: Object.fromEntries(ringList), members });
 }

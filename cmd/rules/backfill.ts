@@ -1,4 +1,4 @@
-/** `lokits rules backfill`: recording rules over the past, of a server or a bucket. */
+/** `lokits rules backfill`: evaluates recording rules over past data from a server or a bucket. */
 import { type ArgsDef, type CommandDef, defineCommand } from "citty";
 import { type JsonAnswer, readAnswer } from "../../core/frontend/read-answer.ts";
 import type { MatrixSeries } from "../../core/model/result.ts";
@@ -21,14 +21,14 @@ import { Progress } from "../common/progress.ts";
 import { windowOf } from "../common/times.ts";
 import { STORE_ARGS, WINDOW_ARGS } from "../query/query-flags.ts";
 import { runtime } from "../wire/runtime.ts";
-import { REMOTE_WRITE_ARGS, remoteWriter } from "./remote-write.ts";
+import { createRemoteWriter, REMOTE_WRITE_ARGS } from "./remote-write.ts";
 import {
-  counted,
   FILES_ARG,
   INTERVAL_ARG,
-  intervalMsOf,
-  soundRuleFiles,
-  toolFlags,
+  parseIntervalMs,
+  parseToolFlags,
+  pluralize,
+  readValidRuleFiles,
 } from "./rule-files.ts";
 
 const args: ArgsDef = {
@@ -52,27 +52,30 @@ Examples:
   lokits rules backfill shop.yaml --since 1h --remote-write http://localhost:9090/api/v1/write`,
   },
   args,
-  run: ({ rawArgs }) => run(toolFlags(rawArgs, args)),
+  run: ({ rawArgs }) => run(parseToolFlags(rawArgs, args)),
 });
 
 const STEPS_MAX = 5000;
 const DAY_MS = 86_400_000;
-/** Prometheus refuses what is an hour older than its newest sample, so all rules go through the time side by side. */
-const WRITTEN_MS = 1_800_000;
+/**
+ * Prometheus rejects samples an hour older than its newest, so all rules advance together in
+ * windows of this length.
+ */
+const REMOTE_WRITE_WINDOW_MS = 1_800_000;
 
 async function run(flags: Flags): Promise<number> {
   const now = runtime.clock.now();
   const { start, end = now } = windowOf(flags, now);
   if (start === undefined) throw new UsageError("--from or --since is wanted");
-  const whole = { firstMs: msCeilOf(start), lastMs: msOf(end) };
-  const write = remoteWriter(flags);
-  const recordings = await recordingsOf(flags);
+  const fullRange = { firstMs: msCeilOf(start), lastMs: msOf(end) };
+  const write = createRemoteWriter(flags);
+  const recordings = await loadRecordingRules(flags);
   const lengthMs = recordings.reduce(
     (ms, { intervalMs }) => Math.min(ms, intervalMs * STEPS_MAX),
-    write ? WRITTEN_MS : DAY_MS,
+    write ? REMOTE_WRITE_WINDOW_MS : DAY_MS,
   );
-  const stretches = [...stretchesOf(whole, lengthMs)];
-  const ask = await askerOf(flags);
+  const ranges = [...stretchesOf(fullRange, lengthMs)];
+  const runQuery = await createQuerier(flags);
   const progress = new Progress("backfill", {
     quiet: flags.on("quiet"),
     things: "samples",
@@ -80,68 +83,69 @@ async function run(flags: Flags): Promise<number> {
   });
   let samples = 0;
 
-  async function* seriesOf(
-    some: readonly Recording[],
+  async function* evaluate(
+    selected: readonly Recording[],
     times: readonly Stretch[],
   ): AsyncGenerator<MatrixSeries> {
-    for (const [stretch, recording] of times.flatMap((time) =>
-      some.map((each) => [time, each] as const),
+    for (const [range, recording] of times.flatMap((time) =>
+      selected.map((rule) => [time, rule] as const),
     )) {
-      const series = await recordOver(recording, stretch, async (request) => {
-        const answer = await ask(request);
-        printWarnings(answer);
-        return answer.result;
+      const series = await recordOver(recording, range, async (request) => {
+        const response = await runQuery(request);
+        printWarnings(response);
+        return response.result;
       }).catch((cause) => {
         throw new Error(
-          `${recording.rule.record} from ${new Date(stretch.firstMs).toISOString()}: ${cause.message}`,
+          `${recording.rule.record} from ${new Date(range.firstMs).toISOString()}: ${cause.message}`,
           { cause },
         );
       });
       const count = series.reduce((sum, { values }) => sum + values.length, 0);
       samples += count;
-      progress.add({ bytes: 1, lines: count, total: stretches.length * recordings.length });
+      progress.add({ bytes: 1, lines: count, total: ranges.length * recordings.length });
       yield* series;
     }
   }
 
   try {
-    if (write !== undefined)
-      for (const stretch of stretches) await write(seriesOf(recordings, [stretch]));
-    else await printMetrics(recordings, (some) => seriesOf(some, stretches));
+    if (write !== undefined) for (const range of ranges) await write(evaluate(recordings, [range]));
+    else await printMetrics(recordings, (selected) => evaluate(selected, ranges));
   } finally {
     progress.done();
   }
   if (!flags.on("quiet"))
-    console.error(`${counted(samples, "sample")} of ${counted(recordings.length, "rule")}`);
+    console.error(`${pluralize(samples, "sample")} of ${pluralize(recordings.length, "rule")}`);
   return 0;
 }
 
 async function printMetrics(
   all: readonly Recording[],
-  seriesOf: (some: Recording[]) => AsyncIterable<MatrixSeries>,
+  evaluate: (selected: Recording[]) => AsyncIterable<MatrixSeries>,
 ): Promise<void> {
   const output = new Output();
   for (const name of new Set(all.map(({ rule }) => rule.record))) {
-    for await (const text of openMetrics(seriesOf(all.filter(({ rule }) => rule.record === name))))
+    for await (const text of openMetrics(evaluate(all.filter(({ rule }) => rule.record === name))))
       await output.text(text);
   }
   await output.line("# EOF");
   await output.flush();
 }
 
-async function recordingsOf(flags: Flags): Promise<Recording[]> {
-  const usualMs = intervalMsOf(flags);
-  const recordings = (await soundRuleFiles(flags.positionals))
+async function loadRecordingRules(flags: Flags): Promise<Recording[]> {
+  const defaultIntervalMs = parseIntervalMs(flags);
+  const recordings = (await readValidRuleFiles(flags.positionals))
     .flatMap(({ groups }) => groups)
     .flatMap((group) =>
-      rulesOf(group).map((rule) => ({ rule, intervalMs: group.intervalMs || usualMs })),
+      rulesOf(group).map((rule) => ({ rule, intervalMs: group.intervalMs || defaultIntervalMs })),
     )
     .filter(({ rule }) => rule.record !== "");
   if (recordings.length === 0) throw new Error("the files have no recording rules");
   return recordings;
 }
 
-async function askerOf(flags: Flags): Promise<(request: RangeRequest) => Promise<QueryAnswer>> {
+async function createQuerier(
+  flags: Flags,
+): Promise<(request: RangeRequest) => Promise<QueryAnswer>> {
   const [store, config] = [flags.text("store"), flags.text("config.file")];
   if (store !== undefined || config !== undefined) {
     const { query, tenant } = await bucketQuerier(flags, { store, config });

@@ -4,17 +4,17 @@ import { lintRules } from "../../core/ruler/tools/lint.ts";
 import type { Flags } from "../common/flags.ts";
 import { print } from "../common/output.ts";
 import {
-  counted,
-  errorsOf,
   FILES_ARG,
   type Finding,
-  findingLine,
+  formatFinding,
   INTERVAL_ARG,
-  intervalMsOf,
+  listErrors,
   type NamedFile,
+  parseIntervalMs,
+  parseToolFlags,
+  pluralize,
   REPORT_ARG,
   readRuleFiles,
-  toolFlags,
 } from "./rule-files.ts";
 
 const checkArgs: ArgsDef = { files: FILES_ARG, output: REPORT_ARG };
@@ -30,7 +30,7 @@ Examples:
   lokits rules check shop.yaml --output github`,
   },
   args: checkArgs,
-  run: ({ rawArgs }) => report(toolFlags(rawArgs, checkArgs), errorsOf),
+  run: ({ rawArgs }) => report(parseToolFlags(rawArgs, checkArgs), listErrors),
 });
 
 export const lintCommand: CommandDef = defineCommand({
@@ -43,13 +43,13 @@ Examples:
   },
   args: lintArgs,
   run: ({ rawArgs }) => {
-    const flags = toolFlags(rawArgs, lintArgs);
-    const options = { intervalMs: intervalMsOf(flags), seen: new Map<string, string>() };
+    const flags = parseToolFlags(rawArgs, lintArgs);
+    const options = { intervalMs: parseIntervalMs(flags), seen: new Map<string, string>() };
     return report(flags, (file) =>
       file.problems.length > 0
-        ? errorsOf(file)
-        : lintRules(file, { ...options, path: file.path }).map((doubt) => ({
-            ...doubt,
+        ? listErrors(file)
+        : lintRules(file, { ...options, path: file.path }).map((warning) => ({
+            ...warning,
             file: file.path,
             level: "warn",
           })),
@@ -60,10 +60,10 @@ Examples:
 async function report(flags: Flags, find: (file: NamedFile) => Finding[]): Promise<number> {
   const files = await readRuleFiles(flags.positionals);
   const findings = files.flatMap(find);
-  await print(findings.map((finding) => findingLine(finding, flags.text("output"))));
+  await print(findings.map((finding) => formatFinding(finding, flags.text("output"))));
   const rules = files.flatMap(({ groups }) => groups.flatMap((group) => group.rules));
   console.error(
-    `${counted(rules.length, "rule")} in ${counted(files.length, "file")}, ${counted(findings.length, "problem")}`,
+    `${pluralize(rules.length, "rule")} in ${pluralize(files.length, "file")}, ${pluralize(findings.length, "problem")}`,
   );
   return findings.length > 0 ? 1 : 0;
 }

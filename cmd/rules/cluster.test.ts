@@ -1,4 +1,7 @@
-/** Two processes of `-target=ruler` behind a gateway, their rules in S3: one reads lines itself, one asks the frontend. */
+/**
+ * Tests two `-target=ruler` processes behind a gateway, with rules in S3. One evaluates locally,
+ * the other through the frontend.
+ */
 import assert from "node:assert/strict";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
@@ -8,26 +11,29 @@ import { startS3rver } from "../../scripts/services/s3rver.ts";
 import { inFolder, pushLines, type RunningServer, startServer } from "../testing/process.ts";
 import { eventually } from "../testing/program.ts";
 import {
-  becomes,
+  type ApiAlert,
+  buildServerConfig,
+  eventuallyEquals,
   getJson,
-  type Hook,
-  type ShownAlert,
-  settingsIn,
-  withHook,
+  type Webhook,
+  withWebhook,
   writeJson,
-} from "./testing/peers.ts";
+} from "./testing/services.ts";
 
-/** So many that each of two rulers has some. */
+/** Enough groups that both rulers own some. */
 const NAMES = Array.from({ length: 20 }, (_, at) => `${at} of many`);
 
-test("rulers share the groups, show all of them, and one goes on with the alerts of another that is killed", async () => {
+test("rulers shard the groups, list all alerts, and take over those of a killed ruler", async () => {
   const s3 = await startS3rver();
   await s3.makeBucket("rules");
   await inFolder((folder) =>
-    withHook(async (hook) => {
+    withWebhook(async (hook) => {
       const servers: RunningServer[] = [];
       try {
-        await story(hook, await starter({ folder, hook, servers, endpoint: s3.endpoint }));
+        await runScenario(
+          hook,
+          await createStarter({ folder, hook, servers, endpoint: s3.endpoint }),
+        );
       } finally {
         await Promise.all(
           servers.filter(({ child }) => !child.killed).map((server) => server.stop("SIGKILL")),
@@ -40,13 +46,13 @@ test("rulers share the groups, show all of them, and one goes on with the alerts
 
 type Start = (target: string, ...flags: string[]) => Promise<RunningServer>;
 
-async function story(hook: Hook, start: Start): Promise<void> {
+async function runScenario(hook: Webhook, start: Start): Promise<void> {
   const main = await start("distributor,ingester,querier,query-frontend");
   const [local, remote] = [
     await start("ruler"),
     await start("ruler", "-ruler.evaluation.mode=remote"),
   ];
-  const door = await start(
+  const gateway = await start(
     "gateway",
     `-gateway.ruler-url=${remote.url}`,
     `-gateway.distributor-url=${main.url}`,
@@ -56,9 +62,9 @@ async function story(hook: Hook, start: Start): Promise<void> {
     (
       await (await fetch(`${url}/ruler/ring`, { headers: { Accept: "application/json" } })).text()
     ).match(/ACTIVE/g)?.length;
-  await becomes(() => Promise.all([local, remote].map(members)), [2, 2]);
+  await eventuallyEquals(() => Promise.all([local, remote].map(members)), [2, 2]);
   await eventually(() =>
-    pushLines(door.url, { app: "pay" }, [[BigInt(Date.now()) * 1_000_000n, "timeout"]]),
+    pushLines(gateway.url, { app: "pay" }, [[BigInt(Date.now()) * 1_000_000n, "timeout"]]),
   );
   for (const name of NAMES) {
     const rules = [
@@ -68,51 +74,51 @@ async function story(hook: Hook, start: Start): Promise<void> {
         annotations: { line: "{{ .Lines }}" },
       },
     ];
-    const answer = await fetch(`${door.url}/api/prom/rules/shop`, {
+    const response = await fetch(`${gateway.url}/api/prom/rules/shop`, {
       method: "POST",
       body: JSON.stringify({ name, rules }),
     });
-    assert.equal(answer.status, 202, await answer.text());
+    assert.equal(response.status, 202, await response.text());
   }
-  const shown = () =>
-    getJson<{ data: { alerts: ShownAlert[] } }>(`${door.url}/prometheus/api/v1/alerts`);
-  await becomes(
-    async () => (await shown()).data.alerts.map(({ annotations }) => annotations["line"]),
+  const listAlerts = () =>
+    getJson<{ data: { alerts: ApiAlert[] } }>(`${gateway.url}/prometheus/api/v1/alerts`);
+  await eventuallyEquals(
+    async () => (await listAlerts()).data.alerts.map(({ annotations }) => annotations["line"]),
     NAMES.map(() => "timeout"),
   );
-  const sent = () => hook.requests.flatMap(({ body }): ShownAlert[] => JSON.parse(body));
+  const sent = () => hook.requests.flatMap(({ body }): ApiAlert[] => JSON.parse(body));
   const starts = () =>
     new Set(sent().map(({ labels, startsAt }) => `${labels["alertname"]} ${startsAt}`)).size;
-  await becomes(starts, NAMES.length);
-  const [before, count] = [await shown(), sent().length];
+  await eventuallyEquals(starts, NAMES.length);
+  const [before, count] = [await listAlerts(), sent().length];
   for (const ruler of [local, remote])
     assert.match(ruler.log(), /rule groups at work" groups=[1-9]/);
 
   await local.stop("SIGKILL");
-  // As an operator does who will not wait for its heartbeats to be missed.
+  // Forget the member, as an operator would, instead of waiting for its heartbeat to time out.
   await fetch(`${remote.url}/ruler/ring`, {
     method: "POST",
     body: new URLSearchParams({ forget: "member-1" }),
     redirect: "manual",
   });
-  await becomes(() => sent().length > count, true);
-  await becomes(shown, before);
+  await eventuallyEquals(() => sent().length > count, true);
+  await eventuallyEquals(listAlerts, before);
   assert.equal(await remote.stop(), 0);
   assert.equal(starts(), NAMES.length);
 }
 
-async function starter({
+async function createStarter({
   folder,
   hook,
   servers,
   endpoint,
 }: {
   folder: string;
-  hook: Hook;
+  hook: Webhook;
   servers: RunningServer[];
   endpoint: string;
 }): Promise<Start> {
-  const first = [await freePort(), await freePort()];
+  const seedPorts = [await freePort(), await freePort()];
   const keys = {
     access_key_id: TEST_KEYS.accessKeyId,
     secret_access_key: TEST_KEYS.secretAccessKey,
@@ -127,16 +133,17 @@ async function starter({
   };
   return async (target, ...flags) => {
     const name = `member-${servers.length}`;
-    const [calls, gossip] = servers.length === 0 ? first : [await freePort(), await freePort()];
+    const [grpcPort, gossipPort] =
+      servers.length === 0 ? seedPorts : [await freePort(), await freePort()];
     const file = writeJson(join(folder, name, "lokits.yaml"), {
-      ...settingsIn(folder),
+      ...buildServerConfig(folder),
       target,
       memberlist: {
         bind_addr: ["127.0.0.1"],
         advertise_addr: "127.0.0.1",
-        bind_port: gossip,
-        advertise_port: gossip,
-        join_members: [`127.0.0.1:${first[1]}`],
+        bind_port: gossipPort,
+        advertise_port: gossipPort,
+        join_members: [`127.0.0.1:${seedPorts[1]}`],
       },
       ruler: {
         ...{ storage: { type: "s3", s3 }, enable_sharding: true, ring: { instance_id: name } },
@@ -146,13 +153,16 @@ async function starter({
           resend_delay: "1h",
           alertmanager_url: hook.url,
         },
-        evaluation: { query_frontend: { address: `dns:///127.0.0.1:${first[0]}` } },
+        evaluation: { query_frontend: { address: `dns:///127.0.0.1:${seedPorts[0]}` } },
       },
     });
     servers.push(
-      await startServer([`-config.file=${file}`, `-server.grpc-listen-port=${calls}`, ...flags], {
-        cwd: dirname(file),
-      }),
+      await startServer(
+        [`-config.file=${file}`, `-server.grpc-listen-port=${grpcPort}`, ...flags],
+        {
+          cwd: dirname(file),
+        },
+      ),
     );
     return servers.at(-1)!;
   };

@@ -1,4 +1,4 @@
-/** A server between lines, a real Alertmanager and a real Prometheus. */
+/** Tests the ruler end to end with a real Alertmanager and a real Prometheus. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -6,20 +6,20 @@ import { readAddress } from "../page/state/address.ts";
 import { inFolder, lokits, pushLines, startServer } from "../testing/process.ts";
 import { run, without } from "../testing/program.ts";
 import {
-  becomes,
+  type ApiAlert,
+  buildServerConfig,
+  eventuallyEquals,
   getJson,
-  type Hook,
-  type ShownAlert,
-  settingsIn,
-  valuesIn,
+  queryValues,
+  type Webhook,
   withAlertmanager,
-  withHook,
   withPrometheus,
+  withWebhook,
   writeJson,
-} from "./testing/peers.ts";
+} from "./testing/services.ts";
 
 const count = (word: string) => `sum by (app) (count_over_time({app="pay"} |= "${word}" [1h]))`;
-/** A line ends the trouble, not the time that passes. */
+/** A log line resolves the alert, so the test does not depend on elapsed time. */
 const expr = `${count("timeout")} unless ${count("mended")}`;
 const RULES = [
   {
@@ -34,51 +34,51 @@ const RULES = [
 const skip = without("prometheus-alertmanager", "amtool", "prometheus");
 
 test(
-  "lines become an alert that outlives a kill, is silenced and resolved, and a series that ends",
+  "an alert fires, survives a kill, is silenced and resolves, and its series go stale",
   { skip },
   () =>
     inFolder((cwd) =>
-      withHook((hook) =>
+      withWebhook((hook) =>
         withAlertmanager(cwd, hook, (alertmanager) =>
-          withPrometheus(cwd, (prometheus) => story({ cwd, hook, alertmanager, prometheus })),
+          withPrometheus(cwd, (prometheus) => runScenario({ cwd, hook, alertmanager, prometheus })),
         ),
       ),
     ),
 );
 
-interface Stage {
+interface TestEnvironment {
   readonly cwd: string;
-  readonly hook: Hook;
+  readonly hook: Webhook;
   readonly alertmanager: string;
   readonly prometheus: string;
 }
 
-async function story(stage: Stage): Promise<void> {
-  const { cwd, hook, alertmanager, prometheus } = stage;
-  const flags = [`-config.file=${configOf(stage)}`];
+async function runScenario(environment: TestEnvironment): Promise<void> {
+  const { cwd, hook, alertmanager, prometheus } = environment;
+  const flags = [`-config.file=${writeConfig(environment)}`];
   const amtool = (...args: string[]) =>
     run("amtool", [`--alertmanager.url=${alertmanager}`, "--no-version-check", ...args]);
-  const alerts = () => getJson<ShownAlert[]>(`${alertmanager}/api/v2/alerts`);
-  const heard = (path: string) =>
-    hook.requests.filter((each) => each.path === path).map(({ body }) => JSON.parse(body));
+  const alerts = () => getJson<ApiAlert[]>(`${alertmanager}/api/v2/alerts`);
+  const received = (path: string) =>
+    hook.requests.filter((request) => request.path === path).map(({ body }) => JSON.parse(body));
 
-  const paged = () => heard("/pager").map(({ status }) => status);
+  const paged = () => received("/pager").map(({ status }) => status);
   let server = await startServer(flags, { cwd });
-  const say = (...lines: string[]) =>
+  const push = (...lines: string[]) =>
     pushLines(
       server.url,
       { app: "pay" },
       lines.map((line, at) => [BigInt(Date.now() - 1000 + at) * 1_000_000n, line]),
     );
   try {
-    await say("timeout one", "timeout <two>", "fine", "timeout 서울");
+    await push("timeout one", "timeout <two>", "fine", "timeout 서울");
     const file = writeJson(join(cwd, "shop.yaml"), { groups: [{ name: "pay", rules: RULES }] });
     assert.equal(
       (await lokits(["rules", "sync", file, "--addr", server.url])).stdout,
       "create shop/pay\n",
     );
-    await becomes(paged, ["firing"]);
-    const [first] = (await alerts()) as [ShownAlert];
+    await eventuallyEquals(paged, ["firing"]);
+    const [first] = (await alerts()) as [ApiAlert];
     const { lokits_url: link, ...annotations } = first.annotations;
     assert.deepEqual(first.labels, { alertname: "Timeouts", app: "pay", region: "eu" });
     assert.deepEqual(annotations, {
@@ -86,12 +86,12 @@ async function story(stage: Stage): Promise<void> {
       lokits_sample_lines: "timeout 서울\ntimeout <two>",
     });
     assert.equal(readAddress(new URL(link!).hash).query, '{app="pay"} |= "timeout" | app="pay"');
-    await becomes(() => valuesIn(prometheus, 'pay:timeouts{app="pay"}'), ["3"]);
+    await eventuallyEquals(() => queryValues(prometheus, 'pay:timeouts{app="pay"}'), ["3"]);
 
     await server.stop("SIGKILL");
     // The other version of the Alertmanager's API.
     server = await startServer([...flags, "-ruler.alertmanager-use-v2=false"], { cwd });
-    await becomes(async () => (await alerts())[0]!.endsAt > first.endsAt, true);
+    await eventuallyEquals(async () => (await alerts())[0]!.endsAt > first.endsAt, true);
 
     const silence = await amtool(
       "silence",
@@ -100,14 +100,14 @@ async function story(stage: Stage): Promise<void> {
       "--comment=known",
       "--author=test",
     );
-    await becomes(async () => (await alerts())[0]!.status!.state, "suppressed");
+    await eventuallyEquals(async () => (await alerts())[0]!.status!.state, "suppressed");
     await amtool("silence", "expire", silence.trim());
 
-    await say("mended");
-    await becomes(paged, ["firing", "resolved"]);
-    await becomes(() => valuesIn(prometheus, '{__name__=~"pay:timeouts|ALERTS"}'), []);
-    await becomes(() => Date.parse(heard("/own").at(-1)[0].endsAt) < Date.now(), true);
-    for (const [{ startsAt }] of heard("/own"))
+    await push("mended");
+    await eventuallyEquals(paged, ["firing", "resolved"]);
+    await eventuallyEquals(() => queryValues(prometheus, '{__name__=~"pay:timeouts|ALERTS"}'), []);
+    await eventuallyEquals(() => Date.parse(received("/own").at(-1)[0].endsAt) < Date.now(), true);
+    for (const [{ startsAt }] of received("/own"))
       assert.equal(Date.parse(startsAt), Date.parse(first.startsAt));
     assert.doesNotMatch(server.log(), /level=error/);
   } finally {
@@ -115,9 +115,9 @@ async function story(stage: Stage): Promise<void> {
   }
 }
 
-function configOf({ cwd, hook, alertmanager, prometheus }: Stage): string {
+function writeConfig({ cwd, hook, alertmanager, prometheus }: TestEnvironment): string {
   return writeJson(join(cwd, "lokits.yaml"), {
-    ...settingsIn(cwd),
+    ...buildServerConfig(cwd),
     ruler: {
       ...{
         storage: { local: { writable: true } },

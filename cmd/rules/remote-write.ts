@@ -1,4 +1,4 @@
-/** Where a backfill goes with `--remote-write`. */
+/** Sends backfilled samples to the `--remote-write` endpoint. */
 import type { ArgsDef } from "citty";
 import type { MatrixSeries } from "../../core/model/result.ts";
 import type { Point } from "../../core/ruler/evaluation/moment.ts";
@@ -21,37 +21,37 @@ export const REMOTE_WRITE_ARGS: ArgsDef = {
 };
 
 const SAMPLES_MAX = 2000;
-const TRIES_MAX = 5;
+const ATTEMPTS_MAX = 5;
 
-/** Undefined without the option. */
-export function remoteWriter(
+/** Returns undefined if the flag is not set. */
+export function createRemoteWriter(
   flags: Flags,
-): ((all: AsyncIterable<MatrixSeries>) => Promise<void>) | undefined {
+): ((series: AsyncIterable<MatrixSeries>) => Promise<void>) | undefined {
   if (flags.text("remote-write") === undefined) return undefined;
   const [endpoint, network, tenant] = [
-    endpointOfFlags(flags),
+    parseEndpointFlags(flags),
     rulerNetwork(),
     flags.text("org-id"),
   ];
   const headers = { ...WRITE_HEADERS, ...(tenant && { "x-scope-orgid": tenant }) };
   const send = async (points: readonly Point[]) => {
-    const posted = { headers, body: writeRequest(points), signal: new AbortController().signal };
-    for (let tries = 1; ; tries++) {
-      const failure = await deliver(endpoint, posted, network);
+    const request = { headers, body: writeRequest(points), signal: new AbortController().signal };
+    for (let attempt = 1; ; attempt++) {
+      const failure = await deliver(endpoint, request, network);
       if (failure === undefined) return;
-      const cure = /out of (bounds|order)|too old/.test(failure.text)
+      const hint = /out of (bounds|order)|too old/.test(failure.text)
         ? "; Prometheus takes old samples only within its out_of_order_time_window"
         : "";
-      if (!failure.mayPass || tries === TRIES_MAX)
+      if (!failure.mayPass || attempt === ATTEMPTS_MAX)
         throw new Error(
-          `remote write at ${new Date(points[0]!.timeMs).toISOString()}: ${failure.text}${cure}`,
+          `remote write at ${new Date(points[0]!.timeMs).toISOString()}: ${failure.text}${hint}`,
         );
-      await network.clock.sleep(125 * 2 ** tries);
+      await network.clock.sleep(125 * 2 ** attempt);
     }
   };
-  return async (all) => {
+  return async (series) => {
     const points: Point[] = [];
-    for await (const { labels, times, values } of all) {
+    for await (const { labels, times, values } of series) {
       points.push(...times.map((timeMs, at) => ({ labels, timeMs, value: values[at]! })));
       while (points.length >= SAMPLES_MAX) await send(points.splice(0, SAMPLES_MAX));
     }
@@ -59,7 +59,7 @@ export function remoteWriter(
   };
 }
 
-function endpointOfFlags(flags: Flags): Endpoint {
+function parseEndpointFlags(flags: Flags): Endpoint {
   const http = { bearer_token_file: flags.text("remote-write-token-file") ?? "" };
   try {
     return endpointOf(flags.text("remote-write")!, { http, timeoutMs: 30_000 });

@@ -1,4 +1,4 @@
-/** The files that the tools of `lokits rules` are given, and how what is wrong with them is printed. */
+/** Reads rule files and formats their problems for the `lokits rules` subcommands. */
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { ArgsDef } from "citty";
@@ -32,7 +32,7 @@ export const INTERVAL_ARG = {
   description: "Evaluation interval of groups that set none",
 } as const;
 
-/** A ruler passes over it, and a sync would delete its groups. */
+/** A ruler ignores a second document, so a sync would delete its groups. */
 const SECOND_DOCUMENT = {
   kind: "rule",
   text: "only the first YAML document is read",
@@ -48,8 +48,8 @@ export interface Finding extends Omit<RuleProblem, "kind"> {
   readonly level: "error" | "warn";
 }
 
-/** The first word is the tool's name. */
-export function toolFlags(rawArgs: readonly string[], args: ArgsDef): Flags {
+/** The first argument is the subcommand's name. */
+export function parseToolFlags(rawArgs: readonly string[], args: ArgsDef): Flags {
   const client =
     "addr" in args ? { repeatable: CLIENT_REPEATABLE, environment: CLIENT_ENVIRONMENT } : {};
   const flags = parseFlags(rawArgs.slice(1), { args, ...client });
@@ -57,7 +57,7 @@ export function toolFlags(rawArgs: readonly string[], args: ArgsDef): Flags {
   return flags;
 }
 
-export function intervalMsOf(flags: Flags): number {
+export function parseIntervalMs(flags: Flags): number {
   const ms = Number(
     parseDuration("interval", flags.text("interval") ?? INTERVAL_ARG.default) / 1_000_000n,
   );
@@ -65,22 +65,22 @@ export function intervalMsOf(flags: Flags): number {
   return ms;
 }
 
-/** In a folder, files of tests lie beside those of rules, and are known by their key `tests`. */
-export async function textsOf(
+/** A folder may mix rule files and test files. Test files have a top-level `tests` key. */
+export async function readYamlFiles(
   names: readonly string[],
   kind: "rules" | "tests",
 ): Promise<Map<string, string>> {
   const texts = new Map<string, string>();
   for (const name of names) {
-    const found = await stat(name).catch((cause) => {
+    const stats = await stat(name).catch((cause) => {
       throw cause.code === "ENOENT"
         ? new Error(`${name}: no such file or folder`, { cause })
         : cause;
     });
-    if (!found.isDirectory()) texts.set(name, await readTextFile(name));
-    const inside = found.isDirectory() ? await readdir(name, { recursive: true }) : [];
-    for (const path of inside
-      .filter((each) => /\.ya?ml$/i.test(each) && !/(^|[/\\])\./.test(each))
+    if (!stats.isDirectory()) texts.set(name, await readTextFile(name));
+    const entries = stats.isDirectory() ? await readdir(name, { recursive: true }) : [];
+    for (const path of entries
+      .filter((entry) => /\.ya?ml$/i.test(entry) && !/(^|[/\\])\./.test(entry))
       .sort()) {
       const text = await readTextFile(join(name, path));
       if (/^tests:/m.test(text) === (kind === "tests")) texts.set(join(name, path), text);
@@ -92,48 +92,50 @@ export async function textsOf(
 }
 
 export async function readRuleFiles(names: readonly string[]): Promise<NamedFile[]> {
-  return [...(await textsOf(names, "rules"))].map(([path, text]) => {
+  return [...(await readYamlFiles(names, "rules"))].map(([path, text]) => {
     const file = readRuleFile(text, { mayNameNamespace: true });
     const unread = file.rest === undefined ? [] : [{ ...file.rest, ...SECOND_DOCUMENT }];
     return { path, ...file, problems: [...file.problems, ...unread] };
   });
 }
 
-/** Throws with all problems where there is one. */
-export async function soundRuleFiles(names: readonly string[]): Promise<NamedFile[]> {
+/** Throws one error that lists all problems, if there are any. */
+export async function readValidRuleFiles(names: readonly string[]): Promise<NamedFile[]> {
   const files = await readRuleFiles(names);
-  const lines = files.flatMap(errorsOf).map((finding) => findingLine(finding));
+  const lines = files.flatMap(listErrors).map((finding) => formatFinding(finding));
   if (lines.length > 0) throw new Error(lines.join("\n"));
   return files;
 }
 
-export function errorsOf({ path, problems }: Pick<NamedFile, "path" | "problems">): Finding[] {
+export function listErrors({ path, problems }: Pick<NamedFile, "path" | "problems">): Finding[] {
   return problems
     .map((problem): Finding => ({ ...problem, file: path, level: "error" }))
     .sort((a, b) => a.line - b.line);
 }
 
-export function findingLine(
+export function formatFinding(
   { file, line, column, level, group, rule, text, advice }: Finding,
   mode = "default",
 ): string {
   if (mode === "jsonl")
     return JSON.stringify({ file, line, column, level, group, rule, text, advice });
-  const whose =
+  const prefix =
     group === undefined || text.includes(`group '${group}'`)
       ? ""
       : `group '${group}'${rule ? `, rule '${rule}'` : ""}: `;
-  const said = `${whose}${text}${advice === undefined ? "" : `\n    ${advice}`}`;
+  const message = `${prefix}${text}${advice === undefined ? "" : `\n    ${advice}`}`;
   if (mode === "github")
     return annotation({
       time: 0n,
       labels: Object.entries({ filename: file, level }),
-      line: said,
+      line: message,
       number: line,
     });
-  return terminalText(`${file}:${line}:${column}: ${level === "warn" ? "warning: " : ""}${said}`);
+  return terminalText(
+    `${file}:${line}:${column}: ${level === "warn" ? "warning: " : ""}${message}`,
+  );
 }
 
-export function counted(count: number, what: string): string {
-  return `${count} ${what}${count === 1 ? "" : "s"}`;
+export function pluralize(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }

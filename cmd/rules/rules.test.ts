@@ -1,11 +1,11 @@
-/** The tools of `lokits rules`, as they are typed. */
+/** Tests the `lokits rules` subcommands from the command line. */
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { inFolder, lokits, pushLines, startServer } from "../testing/process.ts";
 import { run, without } from "../testing/program.ts";
-import { becomes, valuesIn, withPrometheus, writeJson } from "./testing/peers.ts";
+import { eventuallyEquals, queryValues, withPrometheus, writeJson } from "./testing/services.ts";
 
 const COUNT = 'sum(count_over_time({app="a"}[1m]))';
 
@@ -14,7 +14,7 @@ test("the unit tests of fixtures/rules pass", async () => {
   assert.deepEqual(done, { code: 0, stdout: "", stderr: "80 tests passed, 0 failed\n" });
 });
 
-test("the manual's test passes over the manual's rules, and says what differs when it does not", () =>
+test("the manual's example test passes, and a failing test prints the difference", () =>
   inFolder(async (cwd) => {
     const example = (page: string) =>
       /```yaml\n(.*?)```/s.exec(readFileSync(join(import.meta.dirname, page), "utf8"))![1]!;
@@ -45,9 +45,9 @@ test("check names file, line, column, group and rule of every problem", () =>
     assert.match(stdout, /^r.yaml:10:3: groupname: "g" is repeated/m);
   }));
 
-test("lint finds what a ruler would take, and leaves sound rules alone", () =>
+test("lint reports valid but suspicious rules, and not correct ones", () =>
   inFolder(async (cwd) => {
-    const doubtful = [
+    const suspicious = [
       { alert: "log query", expr: '{app="a"}' },
       { alert: "never seen", expr: COUNT.replace("1m", "5s") },
       { alert: "with bool", expr: `${COUNT} > bool 1` },
@@ -56,7 +56,7 @@ test("lint finds what a ruler would take, and leaves sound rules alone", () =>
       { alert: "always empty", expr: `${COUNT} > 1`, annotations: { a: "{{ $labels.app }}" } },
       { alert: "same name", expr: COUNT },
     ];
-    const rules = [{ alert: "same name", expr: `(${COUNT} or vector(0)) == 0` }, ...doubtful];
+    const rules = [{ alert: "same name", expr: `(${COUNT} or vector(0)) == 0` }, ...suspicious];
     const { code, stdout } = await lokits([
       "rules",
       "lint",
@@ -70,7 +70,7 @@ test("lint finds what a ruler would take, and leaves sound rules alone", () =>
       .map((line) => JSON.parse(line));
     assert.deepEqual(
       [code, found.map(({ rule, text }) => text.includes(rule) && rule)],
-      [1, doubtful.map(({ alert }) => alert)],
+      [1, suspicious.map(({ alert }) => alert)],
     );
   }));
 
@@ -82,7 +82,7 @@ test("sync changes what diff shows, and other namespaces only with --prune", () 
         rules: [{ record: "r", expr: `vector(${names.length})` }],
       })),
     });
-    // As Kubernetes mounts a ConfigMap.
+    // This is how Kubernetes mounts a ConfigMap.
     const tenant = join(cwd, "lokits-data/rules/fake");
     writeJson(join(tenant, "..2026/other"), groups("o"));
     symlinkSync("..2026", join(tenant, "..data"));
@@ -110,7 +110,7 @@ test("sync changes what diff shows, and other namespaces only with --prune", () 
   }));
 
 test(
-  "a backfill is taken by promtool and by Prometheus",
+  "promtool and Prometheus accept the output of backfill",
   { skip: without("promtool", "prometheus") },
   () =>
     inFolder(async (cwd) => {
@@ -164,8 +164,8 @@ test(
             (await backfill("--remote-write", `${prometheus}/api/v1/write`)).stderr,
             stderr,
           );
-          await becomes(
-            () => valuesIn(prometheus, "sum_over_time(a:lines[1d]) or count_over_time(two[1d])"),
+          await eventuallyEquals(
+            () => queryValues(prometheus, "sum_over_time(a:lines[1d]) or count_over_time(two[1d])"),
             ["4", "121"],
           );
         });

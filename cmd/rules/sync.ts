@@ -1,4 +1,7 @@
-/** `lokits rules diff` and `lokits rules sync`: files against the rules of a server, ours or Loki's. */
+/**
+ * `lokits rules diff` and `lokits rules sync`: compare rule files with a lokits or Loki server, and
+ * update it.
+ */
 import { parse } from "node:path";
 import { type ArgsDef, type CommandDef, defineCommand } from "citty";
 import { printGroup } from "../../core/ruler/rules/print.ts";
@@ -10,8 +13,14 @@ import { excerpt } from "../client/response.ts";
 import type { Flags } from "../common/flags.ts";
 import { print } from "../common/output.ts";
 import { terminalText } from "../common/terminal-text.ts";
-import { type Change, changedLines, changesOf, type Namespaces } from "./changes.ts";
-import { counted, FILES_ARG, type NamedFile, soundRuleFiles, toolFlags } from "./rule-files.ts";
+import { type Change, diffNamespaces, formatDiff, type Namespaces } from "./diff.ts";
+import {
+  FILES_ARG,
+  type NamedFile,
+  parseToolFlags,
+  pluralize,
+  readValidRuleFiles,
+} from "./rule-files.ts";
 
 const PATH = "/loki/api/v1/rules";
 
@@ -42,10 +51,10 @@ Examples:
   },
   args: diffArgs,
   run: async ({ rawArgs }) => {
-    const flags = toolFlags(rawArgs, diffArgs);
+    const flags = parseToolFlags(rawArgs, diffArgs);
     const changes = await plan(flags, new Client(flags));
-    for (const change of changes) await show(flags, change, changedLines(change));
-    console.error(`${counted(changes.length, "group")} to change`);
+    for (const change of changes) await printChange(flags, change, formatDiff(change));
+    console.error(`${pluralize(changes.length, "group")} to change`);
     return changes.length > 0 && flags.on("fail-on-diff") ? 1 : 0;
   },
 });
@@ -61,44 +70,44 @@ Examples:
   },
   args: syncArgs,
   run: async ({ rawArgs }) => {
-    const flags = toolFlags(rawArgs, syncArgs);
+    const flags = parseToolFlags(rawArgs, syncArgs);
     const client = new Client(flags);
     const changes = await plan(flags, client);
     for (const change of changes) {
       await apply(client, change);
-      await show(flags, change, []);
+      await printChange(flags, change, []);
     }
-    console.error(`${counted(changes.length, "group")} changed`);
+    console.error(`${pluralize(changes.length, "group")} changed`);
     return 0;
   },
 });
 
 async function plan(flags: Flags, client: Client): Promise<Change[]> {
-  const files = await soundRuleFiles(flags.positionals);
-  const there = await onServer(client);
-  return changesOf(there, inFiles(files, there), { prunes: flags.on("prune") });
+  const files = await readValidRuleFiles(flags.positionals);
+  const current = await fetchNamespaces(client);
+  return diffNamespaces(current, groupByNamespace(files, current), { prunes: flags.on("prune") });
 }
 
-function inFiles(files: readonly NamedFile[], there: Namespaces): Namespaces {
-  const all = new Map<string, Map<string, string>>();
-  for (const { path, groups, namespace: own } of files) {
-    // In a server's folder a namespace is the whole name of its file.
+function groupByNamespace(files: readonly NamedFile[], current: Namespaces): Namespaces {
+  const namespaces = new Map<string, Map<string, string>>();
+  for (const { path, groups, namespace: declared } of files) {
+    // In a server's rule directory, the namespace is the file name including its extension.
     const { base, name } = parse(path);
-    const namespace = own || (there.has(base) ? base : name);
-    const known = all.get(namespace) ?? new Map<string, string>();
-    all.set(namespace, known);
+    const namespace = declared || (current.has(base) ? base : name);
+    const byName = namespaces.get(namespace) ?? new Map<string, string>();
+    namespaces.set(namespace, byName);
     for (const group of groups) {
-      if (known.has(group.name))
+      if (byName.has(group.name))
         throw new Error(
           `${path}: another file has the group ${group.name} of namespace ${namespace} too`,
         );
-      known.set(group.name, printGroup(group));
+      byName.set(group.name, printGroup(group));
     }
   }
-  return all;
+  return namespaces;
 }
 
-async function onServer(client: Client): Promise<Namespaces> {
+async function fetchNamespaces(client: Client): Promise<Namespaces> {
   const text = await client.send(PATH, {}).then(
     (response) => response.text(),
     (error) => {
@@ -108,7 +117,7 @@ async function onServer(client: Client): Promise<Namespaces> {
   );
   const yaml = new YamlFields(text, { isStrict: false });
   const reader = new GroupReader(yaml, text);
-  const all = yaml
+  const namespaces = yaml
     .entries(yaml.root, "namespaces")
     .map(
       ({ key, value }) =>
@@ -119,32 +128,38 @@ async function onServer(client: Client): Promise<Namespaces> {
     );
   if (yaml.problems.some(({ kind }) => kind !== "rule"))
     throw new Error(`the server's answer is no list of rules: ${excerpt(text)}`);
-  return new Map(all);
+  return new Map(namespaces);
 }
 
 async function apply(client: Client, { action, namespace, group, after }: Change): Promise<void> {
-  // Servers decode names twice, and a part of a path that is only dots would name another route.
-  const part = (name: string) =>
+  // Servers decode names twice, and a path segment of only dots would select another route.
+  const encodeSegment = (name: string) =>
     encodeURIComponent(name.replace(/[%/]/g, encodeURIComponent).replace(/^\.(?=\.?$)/, "%2E"));
   try {
     if (action === "delete")
-      await client.send(`${PATH}/${part(namespace)}/${part(group)}`, { method: "DELETE" });
+      await client.send(`${PATH}/${encodeSegment(namespace)}/${encodeSegment(group)}`, {
+        method: "DELETE",
+      });
     else
-      await client.send(`${PATH}/${part(namespace)}`, {
+      await client.send(`${PATH}/${encodeSegment(namespace)}`, {
         method: "POST",
         body: after,
         headers: { "Content-Type": "application/yaml" },
       });
   } catch (cause) {
-    const [said] = (cause as Error).message.split(" attempts remaining");
-    const cure = /rule local store/.test(said!)
+    const [message] = (cause as Error).message.split(" attempts remaining");
+    const hint = /rule local store/.test(message!)
       ? "; the server only reads its folder of rules, unless ruler.storage.local.writable is set"
       : "";
-    throw new Error(`${action} ${namespace}/${group}: ${said}${cure}`, { cause });
+    throw new Error(`${action} ${namespace}/${group}: ${message}${hint}`, { cause });
   }
 }
 
-async function show(flags: Flags, change: Change, details: readonly string[]): Promise<void> {
+async function printChange(
+  flags: Flags,
+  change: Change,
+  details: readonly string[],
+): Promise<void> {
   if (flags.text("output") === "jsonl") await print([JSON.stringify(change)]);
   else
     await print(

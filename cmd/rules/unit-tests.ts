@@ -7,15 +7,15 @@ import type { Flags } from "../common/flags.ts";
 import { print } from "../common/output.ts";
 import { runtime } from "../wire/runtime.ts";
 import {
-  counted,
-  errorsOf,
   FILES_ARG,
   type Finding,
-  findingLine,
+  formatFinding,
+  listErrors,
+  parseToolFlags,
+  pluralize,
   REPORT_ARG,
   readRuleFiles,
-  textsOf,
-  toolFlags,
+  readYamlFiles,
 } from "./rule-files.ts";
 
 const args: ArgsDef = {
@@ -34,39 +34,41 @@ Examples:
   lokits rules test rules/ --run timeout`,
   },
   args,
-  run: ({ rawArgs }) => run(toolFlags(rawArgs, args)),
+  run: ({ rawArgs }) => run(parseToolFlags(rawArgs, args)),
 });
 
 async function run(flags: Flags): Promise<number> {
   let [passed, failed] = [0, 0];
-  const fails = async (findings: readonly Finding[]) => {
-    await print(findings.map((finding) => findingLine(finding, flags.text("output"))));
+  const reportFailures = async (findings: readonly Finding[]) => {
+    await print(findings.map((finding) => formatFinding(finding, flags.text("output"))));
     if (findings.length > 0) failed++;
     return findings.length > 0;
   };
-  for (const [path, text] of await textsOf(flags.positionals, "tests")) {
-    const own = { path, ...readTestFile(text) };
+  for (const [path, text] of await readYamlFiles(flags.positionals, "tests")) {
+    const testFile = { path, ...readTestFile(text) };
     const files = [
-      own,
+      testFile,
       ...(await readRuleFiles(
-        own.ruleFiles.map((name) => (isAbsolute(name) ? name : join(dirname(path), name))),
+        testFile.ruleFiles.map((name) => (isAbsolute(name) ? name : join(dirname(path), name))),
       )),
     ];
-    if (await fails(files.flatMap(errorsOf))) continue;
+    if (await reportFailures(files.flatMap(listErrors))) continue;
     const groups = files.flatMap((file) => file.groups);
-    for (const test of own.tests.filter(({ name }) => name.includes(flags.text("run") ?? ""))) {
+    for (const test of testFile.tests.filter(({ name }) =>
+      name.includes(flags.text("run") ?? ""),
+    )) {
       const failures = await runTest(test, groups, runtime.clock);
       const findings = failures.map(
-        (each): Finding => ({
-          ...each,
+        (failure): Finding => ({
+          ...failure,
           file: path,
           level: "error",
-          text: `${test.name}: ${each.text}`,
+          text: `${test.name}: ${failure.text}`,
         }),
       );
-      if (!(await fails(findings))) passed++;
+      if (!(await reportFailures(findings))) passed++;
     }
   }
-  console.error(`${counted(passed, "test")} passed, ${failed} failed`);
+  console.error(`${pluralize(passed, "test")} passed, ${failed} failed`);
   return failed > 0 || passed === 0 ? 1 : 0;
 }

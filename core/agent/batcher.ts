@@ -1,6 +1,6 @@
 /**
- * Gathers entries into push requests of a bounded size, one for each tenant. Entries are encoded as they come, so that a
- * batch is held once, as the bytes that will be sent.
+ * Collects entries into size-bounded push requests, one per tenant. Entries are encoded on arrival,
+ * so a batch is held only once, as the bytes to be sent.
  */
 
 import { rawBytes } from "../bytes/raw-text.ts";
@@ -13,24 +13,26 @@ import type { LabelSet } from "./label-set.ts";
 import { TENANT_LABEL } from "./stages/tenant.ts";
 
 export interface Batch {
-  /** By which a server knows it when it comes again. */
+  /** The idempotency key, by which a server recognises a retry. */
   readonly id?: string;
-  /** "" for that of the client. */
+  /** "" means the client's tenant. */
   readonly tenant: string;
   readonly entries: number;
-  /** Bytes of its lines. */
+  /** The total size of the lines. */
   readonly lineBytes: number;
-  /** A `logproto.PushRequest`, packed with snappy. */
+  /** A snappy-compressed `logproto.PushRequest`. */
   readonly body: Uint8Array;
 }
 
-/** Short lines and labels take room that `batchsize` does not count. */
+/** These limits bound per-entry overhead and labels, which `batchsize` does not count. */
 const ENTRIES_MAX = 50_000;
 const STREAMS_MAX = 4000;
 
 interface Stream {
   readonly labels: LabelSet;
-  /** Where its entries lie in the writer: start and end in turn. */
+  /**
+   * The byte ranges of the stream's entries in the writer, as alternating start and end offsets.
+   */
   readonly runs: number[];
   size: number;
   entries: number;
@@ -45,10 +47,10 @@ export class Batcher {
   readonly #streams = new Map<string, Stream>();
   #full: Batch[] = [];
   #entries = 0;
-  /** Of the lines of the open batch. */
+  /** The total size of the lines in the open batch. */
   bytes = 0;
 
-  /** A batch has at most so many bytes of lines, or one line. */
+  /** A batch holds at most `bytesMax` bytes of lines, or a single larger line. */
   constructor(bytesMax = 1 << 20) {
     this.#bytesMax = bytesMax;
   }
@@ -57,7 +59,7 @@ export class Batcher {
     return this.#full.length > 0;
   }
 
-  /** The streams that the open batch would have with this one. */
+  /** Returns how many streams the open batch would have if this one were added. */
   streamsWith(labels: LabelSet): number {
     return this.#streams.size + (this.#streams.has(labels.text) ? 0 : 1);
   }
@@ -67,32 +69,32 @@ export class Batcher {
     if (line.isWellFormed()) this.#line.text(line);
     else this.#line.raw(rawBytes(line));
     const text = this.#line.view();
-    if (!this.#hasRoom(0, text.length)) this.#close();
+    if (!this.#fits(0, text.length)) this.#close();
     const start = this.#writer.size;
     this.#writer.add(time, text, metadata);
-    this.#count(labels, start, 1, text.length);
+    this.#recordEntries(labels, start, 1, text.length);
   }
 
-  /** Lines as they are, a nanosecond apart from `time` on. The bytes are copied. */
+  /** Copies unprocessed lines into the batch, with timestamps one nanosecond apart from `time`. */
   addLines(labels: LabelSet, lines: Lines, time: bigint): void {
     const { starts, ends, count } = lines;
     for (let first = 0, end = 0; first < count; first = end) {
       let bytes = 0;
       for (; end < count; end++) {
-        const more = bytes + ends[end]! - starts[end]!;
-        if (!this.#hasRoom(end - first, more)) break;
-        bytes = more;
+        const nextBytes = bytes + ends[end]! - starts[end]!;
+        if (!this.#fits(end - first, nextBytes)) break;
+        bytes = nextBytes;
       }
       if (end > first) {
         const start = this.#writer.size;
         this.#writer.addLines(lines, first, end, time + BigInt(first));
-        this.#count(labels, start, end - first, bytes);
+        this.#recordEntries(labels, start, end - first, bytes);
       }
       if (end < count) this.#close();
     }
   }
 
-  /** What was gathered. */
+  /** Closes the open batch and returns all completed batches. */
   take(): Batch[] {
     this.#close();
     const batches = this.#full;
@@ -100,13 +102,13 @@ export class Batcher {
     return batches;
   }
 
-  /** For one more entry behind so many, with so many bytes in all. */
-  #hasRoom(entries: number, bytes: number): boolean {
+  /** Whether one more entry fits after `entries` pending ones; `bytes` includes that entry. */
+  #fits(entries: number, bytes: number): boolean {
     const before = this.#entries + entries;
     return before === 0 || (this.bytes + bytes <= this.#bytesMax && before < ENTRIES_MAX);
   }
 
-  #count(labels: LabelSet, start: number, entries: number, bytes: number): void {
+  #recordEntries(labels: LabelSet, start: number, entries: number, bytes: number): void {
     let stream = this.#streams.get(labels.text);
     if (stream === undefined) {
       stream = { labels, runs: [start, start], size: 0, entries: 0, lineBytes: 0 };
@@ -131,25 +133,25 @@ export class Batcher {
       if (streams === undefined) tenants.set(tenant, [stream]);
       else streams.push(stream);
     }
-    for (const [tenant, streams] of tenants) this.#full.push(this.#batchOf(tenant, streams));
+    for (const [tenant, streams] of tenants) this.#full.push(this.#encodeBatch(tenant, streams));
     this.#streams.clear();
     this.#writer.reset();
     [this.bytes, this.#entries] = [0, 0];
   }
 
-  #batchOf(tenant: string, streams: readonly Stream[]): Batch {
-    const [request, head] = [this.#request, new ByteWriter(16)];
+  #encodeBatch(tenant: string, streams: readonly Stream[]): Batch {
+    const [request, header] = [this.#request, new ByteWriter(16)];
     request.reset();
     let [entries, lineBytes] = [0, 0];
     for (const stream of streams) {
       const { runs } = stream;
       const labels = utf8(stream.labels.without(TENANT_LABEL).text);
-      head.reset();
-      head.u8(0x0a);
-      head.uvarint(labels.length);
+      header.reset();
+      header.u8(0x0a);
+      header.uvarint(labels.length);
       request.u8(0x0a);
-      request.uvarint(head.size + labels.length + stream.size);
-      request.raw(head.view());
+      request.uvarint(header.size + labels.length + stream.size);
+      request.raw(header.view());
       request.raw(labels);
       for (let at = 0; at < runs.length; at += 2)
         request.slice(this.#writer.bytes, runs[at]!, runs[at + 1]!);

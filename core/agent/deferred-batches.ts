@@ -1,6 +1,6 @@
 /**
- * Lines that one server refused with 429, kept on disk apart from the queue so that other streams can pass.
- * Each batch is a file named by its number: a queue record followed by its CRC-32C in 8 hex digits.
+ * Stores batches that one server rejected with 429 outside the queue, so that other streams can
+ * proceed. Each batch is a numbered file: a queue record followed by its CRC-32C in 8 hex digits.
  */
 import { crc32c } from "../bytes/crc32c.ts";
 import { fromUtf8 } from "../bytes/text.ts";
@@ -20,10 +20,10 @@ export interface DeferredOptions {
 
 export interface DeferredStream {
   readonly key: string;
-  /** Files that hold lines of it. */
+  /** The number of files with lines of this stream. */
   files: number;
-  /** Refusals since the server last accepted it. */
-  refusals: number;
+  /** Rejections since the server last accepted this stream. */
+  rejections: number;
 }
 
 export interface DeferredFile {
@@ -60,7 +60,7 @@ export class DeferredBatches {
     this.#options = options;
   }
 
-  /** Resolves when the batch is on disk; false when there is no room for it. */
+  /** Resolves when the batch is on disk, or with false if there is no space for it. */
   async add(batch: Batch): Promise<boolean> {
     try {
       if (this.size >= this.#options.sizeMax) throw new Error("they fill wal.max_size");
@@ -94,8 +94,8 @@ export class DeferredBatches {
   async replace(number: number, batch: Batch): Promise<void> {
     const { disk } = this.#options;
     const out = new ByteWriter();
-    for (const piece of encodeRecord({ seq: number, positions: new Map(), batches: [batch] }))
-      out.raw(piece);
+    for (const chunk of encodeRecord({ seq: number, positions: new Map(), batches: [batch] }))
+      out.raw(chunk);
     out.text(checksum(out.view()));
     const temporary = `${number}.new`;
     await disk.remove(temporary);
@@ -123,7 +123,7 @@ export class DeferredBatches {
     if (batch === undefined) this.files.delete(number);
     else {
       const streams = decodeStreams(batch).map(({ key }) => {
-        const stream = this.streams.get(key) ?? { key, files: 0, refusals: 0 };
+        const stream = this.streams.get(key) ?? { key, files: 0, rejections: 0 };
         this.streams.set(key, stream);
         stream.files++;
         return stream;

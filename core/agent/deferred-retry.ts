@@ -1,4 +1,7 @@
-/** Retries deferred batches, oldest first. A refused stream rests until the next round, so its lines stay in order. */
+/**
+ * Retries deferred batches, oldest first. A rejected stream is paused until the next round, so its
+ * lines stay in order.
+ */
 import type { Clock } from "../ports/clock.ts";
 import type { Journal } from "../ports/journal.ts";
 import type { Batch } from "./batcher.ts";
@@ -6,37 +9,37 @@ import type { DeferredBatches, DeferredStream } from "./deferred-batches.ts";
 import { type BatchStream, decodeStreams, subBatch } from "./split-batch.ts";
 
 /** A 429 for some stream of the batch, or for all of its tenant. */
-export type Limited = "stream-limited" | "tenant-limited";
+export type LimitScope = "stream-limited" | "tenant-limited";
 /** After `stopped` the batch must be kept. */
-export type Outcome = "sent" | "dropped" | "stopped" | Limited;
+export type Outcome = "sent" | "dropped" | "stopped" | LimitScope;
 
-export interface RetryParts {
+export interface RetryDeps {
   readonly deferred: DeferredBatches;
   readonly clock: Clock;
   readonly journal: Journal;
-  /** `refusals` is how often these streams were refused before. */
-  send(batch: Batch, refusals: number): Promise<Outcome>;
+  /** `rejections` is how often these streams have been rejected so far. */
+  send(batch: Batch, rejections: number): Promise<Outcome>;
   backoffMs(round: number): number;
 }
 
 export class DeferredRetry {
-  readonly #parts: RetryParts;
-  readonly #resting = new Set<DeferredStream>();
-  /** Rounds since a stream was newly refused. */
+  readonly #deps: RetryDeps;
+  readonly #paused = new Set<DeferredStream>();
+  /** Rounds since a stream was newly rejected. */
   #round = 1;
   #nextRoundMs = Infinity;
   #isStopped = false;
 
-  constructor(parts: RetryParts) {
-    this.#parts = parts;
+  constructor(deps: RetryDeps) {
+    this.#deps = deps;
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    const { deferred, clock, journal } = this.#parts;
-    const isReady = (stream: DeferredStream) => !this.#resting.has(stream);
+    const { deferred, clock, journal } = this.#deps;
+    const isReady = (stream: DeferredStream) => !this.#paused.has(stream);
     while (!signal.aborted && !this.#isStopped) {
       if (clock.ticksMs() >= this.#nextRoundMs) {
-        this.#resting.clear();
+        this.#paused.clear();
         this.#round++;
         this.#nextRoundMs = Infinity;
       }
@@ -49,42 +52,42 @@ export class DeferredRetry {
         if (!streams.some(isReady)) continue;
         await this.#retryFile(number).catch((err) => {
           journal.log("error", "a deferred batch cannot be read or updated", { err });
-          this.#rest(streams);
+          this.#pause(streams);
         });
       }
     }
   }
 
   async #wait(signal: AbortSignal): Promise<void> {
-    const { deferred, clock } = this.#parts;
+    const { deferred, clock } = this.#deps;
     if (this.#nextRoundMs === Infinity) return await deferred.added.next(signal);
-    const over = new AbortController();
+    const controller = new AbortController();
     await Promise.race([
-      clock.sleep(this.#nextRoundMs - clock.ticksMs(), over.signal),
-      deferred.added.next(AbortSignal.any([signal, over.signal])),
+      clock.sleep(this.#nextRoundMs - clock.ticksMs(), controller.signal),
+      deferred.added.next(AbortSignal.any([signal, controller.signal])),
     ]);
-    over.abort();
+    controller.abort();
   }
 
   async #retryFile(number: number): Promise<void> {
-    const { deferred } = this.#parts;
+    const { deferred } = this.#deps;
     const batch = await deferred.read(number);
     if (batch === undefined) return;
     const streams = decodeStreams(batch);
-    const ready = streams.filter(({ key }) => !this.#resting.has(deferred.streams.get(key)!));
+    const ready = streams.filter(({ key }) => !this.#paused.has(deferred.streams.get(key)!));
     const done = new Set(await this.#send(batch, ready));
-    const left = streams.filter((stream) => !done.has(stream));
-    if (left.length === 0) await deferred.remove(number);
-    else if (done.size > 0) await deferred.replace(number, subBatch(batch, left));
+    const remaining = streams.filter((stream) => !done.has(stream));
+    if (remaining.length === 0) await deferred.remove(number);
+    else if (done.size > 0) await deferred.replace(number, subBatch(batch, remaining));
   }
 
   /** Returns the streams that are done. A 429 does not say which stream it is for, so each is then tried alone. */
   async #send(batch: Batch, streams: readonly BatchStream[]): Promise<readonly BatchStream[]> {
     if (this.#isStopped) return [];
-    const { deferred, send } = this.#parts;
+    const { deferred, send } = this.#deps;
     const states = streams.map(({ key }) => deferred.streams.get(key)!);
-    const refusals = Math.min(...states.map((state) => state.refusals));
-    const outcome = await send(subBatch(batch, streams), refusals);
+    const rejections = Math.min(...states.map((state) => state.rejections));
+    const outcome = await send(subBatch(batch, streams), rejections);
     if (outcome === "stream-limited" && streams.length > 1) {
       const done: BatchStream[] = [];
       for (const stream of streams) done.push(...(await this.#send(batch, [stream])));
@@ -93,19 +96,19 @@ export class DeferredRetry {
     // The count stays, so that a stream past its retry limit is dropped as fast as it comes.
     if (outcome === "dropped") return streams;
     if (outcome === "sent") {
-      for (const state of states) state.refusals = 0;
+      for (const state of states) state.rejections = 0;
       return streams;
     }
     this.#isStopped = outcome === "stopped";
-    if (refusals === 0) this.#round = 1;
-    for (const state of states) state.refusals++;
-    this.#rest(states);
+    if (rejections === 0) this.#round = 1;
+    for (const state of states) state.rejections++;
+    this.#pause(states);
     return [];
   }
 
-  #rest(streams: readonly DeferredStream[]): void {
-    const { clock, backoffMs } = this.#parts;
-    for (const stream of streams) this.#resting.add(stream);
+  #pause(streams: readonly DeferredStream[]): void {
+    const { clock, backoffMs } = this.#deps;
+    for (const stream of streams) this.#paused.add(stream);
     this.#nextRoundMs = Math.min(this.#nextRoundMs, clock.ticksMs() + backoffMs(this.#round));
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Entries as a `logproto.Stream` has them, one behind the other in a buffer that is used again.
+ * Encodes the entries of a `logproto.Stream` into a reusable buffer:
  *
- *   2: entry { 1: time { 1: seconds, 2: nanos }, 2: line, 3: metadata { 1: name, 2: value }… }
+ * 2: entry { 1: time { 1: seconds, 2: nanos }, 2: line, 3: metadata { 1: name, 2: value }… }
  */
 import { copyBytes, viewOf } from "../bytes/copy.ts";
 import { ProtoWriter } from "../bytes/proto.ts";
@@ -17,38 +17,43 @@ export interface Lines {
 }
 
 const SECOND_NS = 1_000_000_000n;
-const FIRST_BYTES = 1 << 16;
-/** A buffer that a long line blew up beyond this is not kept. */
-const KEPT_BYTES = 4 << 20;
-/** What an entry takes beside its line and metadata, at most. */
-const HEAD_BYTES_MAX = 32;
+const INITIAL_BYTES = 1 << 16;
+/** A buffer that has grown beyond this size is released on reset. */
+const RETAINED_BYTES_MAX = 4 << 20;
+/** The maximum overhead of an entry, excluding its line and metadata. */
+const HEADER_BYTES_MAX = 32;
 const NO_BYTES = new Uint8Array(0);
 
 export class EntryWriter {
-  bytes = new Uint8Array(FIRST_BYTES);
+  bytes = new Uint8Array(INITIAL_BYTES);
   size = 0;
   /** The second of the last entry, in nanoseconds and as a varint: most entries share it. */
   #second = 0n;
-  #seconds: Uint8Array = Uint8Array.of(0);
+  #encodedSecond: Uint8Array = Uint8Array.of(0);
 
   add(time: bigint, line: Uint8Array, metadata: Labels | undefined): void {
-    const more = metadata === undefined ? NO_BYTES : encodeMetadata(metadata);
-    this.#reserve(HEAD_BYTES_MAX + line.length + more.length);
-    const at = this.#head(this.size, this.#nanosOf(time), line.length, more.length);
+    const encodedMetadata = metadata === undefined ? NO_BYTES : encodeMetadata(metadata);
+    this.#reserve(HEADER_BYTES_MAX + line.length + encodedMetadata.length);
+    const at = this.#writeHeader(
+      this.size,
+      this.#splitTimestamp(time),
+      line.length,
+      encodedMetadata.length,
+    );
     this.bytes.set(line, at);
-    if (more.length > 0) this.bytes.set(more, at + line.length);
-    this.size = at + line.length + more.length;
+    if (encodedMetadata.length > 0) this.bytes.set(encodedMetadata, at + line.length);
+    this.size = at + line.length + encodedMetadata.length;
   }
 
-  /** The rows of [first, end), a nanosecond apart from `time` on. */
+  /** Adds rows [first, end), with timestamps one nanosecond apart from `time`. */
   addLines({ text, starts, ends }: Lines, first: number, end: number, time: bigint): void {
-    this.#reserve(HEAD_BYTES_MAX * (end - first) + ends[end - 1]! - starts[first]!);
+    this.#reserve(HEADER_BYTES_MAX * (end - first) + ends[end - 1]! - starts[first]!);
     const [source, target] = [viewOf(text), viewOf(this.bytes)];
-    let [at, nanos] = [this.size, this.#nanosOf(time)];
+    let [at, nanos] = [this.size, this.#splitTimestamp(time)];
     for (let row = first; row < end; row++, nanos++) {
-      if (nanos === 1e9) nanos = this.#nanosOf(this.#second + SECOND_NS);
+      if (nanos === 1e9) nanos = this.#splitTimestamp(this.#second + SECOND_NS);
       const size = ends[row]! - starts[row]!;
-      at = this.#head(at, nanos, size, 0);
+      at = this.#writeHeader(at, nanos, size, 0);
       copyBytes(source, starts[row]!, ends[row]!, target, at);
       at += size;
     }
@@ -57,16 +62,16 @@ export class EntryWriter {
 
   reset(): void {
     this.size = 0;
-    if (this.bytes.length > KEPT_BYTES) this.bytes = new Uint8Array(FIRST_BYTES);
+    if (this.bytes.length > RETAINED_BYTES_MAX) this.bytes = new Uint8Array(INITIAL_BYTES);
   }
 
-  /** Gives the offset of the line. */
-  #head(at: number, nanos: number, lineSize: number, moreSize: number): number {
+  /** Returns the offset at which the line must be written. */
+  #writeHeader(at: number, nanos: number, lineSize: number, metadataSize: number): number {
     const { bytes } = this;
-    const seconds = this.#seconds;
+    const seconds = this.#encodedSecond;
     const timeSize = 2 + seconds.length + uvarintSize(nanos);
     bytes[at++] = 0x12;
-    at = writeUvarint(bytes, at, 3 + timeSize + uvarintSize(lineSize) + lineSize + moreSize);
+    at = writeUvarint(bytes, at, 3 + timeSize + uvarintSize(lineSize) + lineSize + metadataSize);
     bytes[at++] = 0x0a;
     bytes[at++] = timeSize;
     bytes[at++] = 0x08;
@@ -77,14 +82,14 @@ export class EntryWriter {
     return writeUvarint(bytes, at, lineSize);
   }
 
-  #nanosOf(time: bigint): number {
+  #splitTimestamp(time: bigint): number {
     const since = Number(time - this.#second);
     if (since >= 0 && since < 1e9) return since | 0;
     const nanos = ((time % SECOND_NS) + SECOND_NS) % SECOND_NS;
     this.#second = time - nanos;
     SECONDS.reset();
     SECONDS.uvarint64(this.#second / SECOND_NS);
-    this.#seconds = SECONDS.take();
+    this.#encodedSecond = SECONDS.take();
     return Number(nanos) | 0;
   }
 

@@ -1,75 +1,83 @@
-/** A line on its way through a pipeline. */
+/** A log entry in a pipeline, with the values that stages have extracted from it. */
 import type { Label } from "../model/labels.ts";
 import type { LabelSet } from "./label-set.ts";
 import type { Position } from "./positions.ts";
 
-/** What a stage found; null for an expression that found nothing, which still counts as being there. */
-export type Found = string | number | boolean | null;
+/**
+ * An extracted value. null means that an expression matched nothing; the name still counts as
+ * present.
+ */
+export type ExtractedValue = string | number | boolean | null;
 
-/** Where a line was read, for whoever must know how far all before it is done with. */
+/**
+ * Where a line was read. It keeps a position from advancing past a line that a stage still buffers.
+ */
 export interface Origin {
   readonly reader: Reader;
-  /** The place of the line, which rises from line to line: in a file the offset of its first byte. */
+  /** Increases from line to line. In a file, it is the offset of the line's first byte. */
   readonly start: number;
 }
 
 export interface Reader {
-  /** What the positions file calls it now. */
+  /** The source's current key in the positions file. */
   readonly source: string;
-  /** From where the line at a place is read again; undefined when it cannot be. */
+  /**
+   * Returns the position from which the line at `start` can be read again, or undefined if it
+   * cannot.
+   */
   positionAt(start: number): Position | undefined;
 }
 
-interface Finding {
+interface ExtractedNode {
   readonly name: string;
-  /** undefined for what was there and is gone. */
-  readonly value: Found | undefined;
-  readonly before: Finding | undefined;
+  /** undefined marks a deleted value. */
+  readonly value: ExtractedValue | undefined;
+  readonly previous: ExtractedNode | undefined;
 }
 
 export class Entry {
   labels: LabelSet;
   /** Unix nanoseconds. */
   time: bigint;
-  /** Bytes that are no UTF-8 stand in it as `golang/template/byte-text.ts` has them. */
+  /** Invalid UTF-8 bytes are represented as lone surrogates, so that they survive unchanged. */
   line: string;
   metadata: Label[] | undefined;
   readonly origin: Origin | undefined;
-  /** Labels count as found from the start, those that stages add later do not. */
-  readonly #first: LabelSet;
-  /** What was found last. A list, since a map for each line costs more than most stages. */
-  #found: Finding | undefined;
+  /** The initial labels count as extracted values. Labels added by stages do not. */
+  readonly #initialLabels: LabelSet;
+  /** A linked list, newest first, because a Map per line would cost more than most stages. */
+  #extracted: ExtractedNode | undefined;
 
   constructor(labels: LabelSet, time: bigint, line: string, origin?: Origin) {
     this.labels = labels;
-    this.#first = labels;
+    this.#initialLabels = labels;
     this.time = time;
     this.line = line;
     this.origin = origin;
   }
 
-  /** undefined when nobody found anything of that name. */
-  found(name: string): Found | undefined {
-    for (let each = this.#found; each; each = each.before)
-      if (each.name === name) return each.value;
-    return this.#first.get(name);
+  /** Returns undefined if no value has that name. */
+  getExtracted(name: string): ExtractedValue | undefined {
+    for (let node = this.#extracted; node; node = node.previous)
+      if (node.name === name) return node.value;
+    return this.#initialLabels.get(name);
   }
 
-  find(name: string, value: Found): void {
-    this.#found = { name, value, before: this.#found };
+  setExtracted(name: string, value: ExtractedValue): void {
+    this.#extracted = { name, value, previous: this.#extracted };
   }
 
-  forget(name: string): void {
-    this.#found = { name, value: undefined, before: this.#found };
+  deleteExtracted(name: string): void {
+    this.#extracted = { name, value: undefined, previous: this.#extracted };
   }
 
-  /** What was found as text, without what has none. */
-  texts(): Record<string, string> {
-    const out: Record<string, string> = Object.fromEntries(this.#first.labels);
-    const all: Finding[] = [];
-    for (let each = this.#found; each; each = each.before) all.push(each);
-    for (const { name, value } of all.reverse()) {
-      const text = textOf(value);
+  /** Returns all extracted values as strings, omitting null ones. */
+  extractedStrings(): Record<string, string> {
+    const out: Record<string, string> = Object.fromEntries(this.#initialLabels.labels);
+    const nodes: ExtractedNode[] = [];
+    for (let node = this.#extracted; node; node = node.previous) nodes.push(node);
+    for (const { name, value } of nodes.reverse()) {
+      const text = formatExtracted(value);
       if (text === undefined) delete out[name];
       else out[name] = text;
     }
@@ -77,14 +85,17 @@ export class Entry {
   }
 }
 
-/** Numbers without an exponent, as Go's format 'f' has them. undefined for null and what is not there. */
-export function textOf(value: Found | undefined): string | undefined {
+/**
+ * Formats numbers without an exponent, like Go's 'f' format. Returns undefined for null and
+ * undefined.
+ */
+export function formatExtracted(value: ExtractedValue | undefined): string | undefined {
   if (value === null || value === undefined) return undefined;
-  if (typeof value === "number") return plainNumber(value);
+  if (typeof value === "number") return formatDecimal(value);
   return String(value);
 }
 
-function plainNumber(value: number): string {
+function formatDecimal(value: number): string {
   if (Object.is(value, -0)) return "-0";
   const text = String(value);
   const [, sign = "", digits = "", fraction = "", exponent = "0"] =

@@ -1,11 +1,16 @@
-/** Labels that a client adds to every stream it sends. A stream's own go before. */
+/**
+ * Adds a client's external labels to every stream of a push request. The stream's own labels take
+ * precedence.
+ */
 import { ProtoReader, ProtoWriter } from "../bytes/proto.ts";
 import { snappyDecodeBlock, snappyEncodeBlock } from "../compress/snappy.ts";
 import { parseLabels } from "../distributor/parse-labels.ts";
 import { byName, printLabels } from "../labels/labels.ts";
 import type { Labels } from "../model/labels.ts";
 
-/** A request of ours holds a batch, or one line that is larger. */
+/**
+ * The agent built the request itself, so this limit only has to exceed a batch or a very long line.
+ */
 const REQUEST_BYTES_MAX = 1 << 30;
 
 export function withExternalLabels(body: Uint8Array, external: Labels): Uint8Array {
@@ -15,7 +20,7 @@ export function withExternalLabels(body: Uint8Array, external: Labels): Uint8Arr
     const stream = request.message();
     const written = new ProtoWriter();
     while (stream.next()) {
-      if (stream.number === 1) written.string(1, merged(stream.string(), external));
+      if (stream.number === 1) written.string(1, mergeLabels(stream.string(), external));
       else written.bytes(stream.number, stream.bytes());
     }
     out.message(1, written);
@@ -23,8 +28,10 @@ export function withExternalLabels(body: Uint8Array, external: Labels): Uint8Arr
   return snappyEncodeBlock(out.take());
 }
 
-function merged(text: string, external: Labels): string {
-  const own = parseLabels(text);
-  const names = new Set(own.map(([name]) => name));
-  return printLabels([...own, ...external.filter(([name]) => !names.has(name))].sort(byName));
+function mergeLabels(text: string, external: Labels): string {
+  const streamLabels = parseLabels(text);
+  const names = new Set(streamLabels.map(([name]) => name));
+  return printLabels(
+    [...streamLabels, ...external.filter(([name]) => !names.has(name))].sort(byName),
+  );
 }

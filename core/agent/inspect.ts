@@ -1,4 +1,7 @@
-/** What `-dry-run` and `-inspect` print: entries as they would be sent, and what each stage did to them. */
+/**
+ * Formats the output of `-dry-run` and `-inspect`: entries as they would be sent, and each stage's
+ * changes.
+ */
 import { formatTime } from "../golang/time-layout.ts";
 import { printLabels } from "../labels/labels.ts";
 import type { Entry } from "./entry.ts";
@@ -11,29 +14,29 @@ export type Paint = (colour: keyof typeof COLOURS, text: string) => string;
 const LAYOUT = "2006-01-02T15:04:05.999999999-0700";
 
 export function printEntry({ time, labels, line, metadata }: Entry, paint: Paint): string {
-  const more = metadata === undefined ? "" : `\t${paint("green", printLabels(metadata))}`;
-  return `${paint("blue", formatTime(time, LAYOUT))}\t${paint("yellow", labels.text)}\t${line}${more}\n`;
+  const suffix = metadata === undefined ? "" : `\t${paint("green", printLabels(metadata))}`;
+  return `${paint("blue", formatTime(time, LAYOUT))}\t${paint("yellow", labels.text)}\t${line}${suffix}\n`;
 }
 
-/** The parts of an entry as texts, under the names that promtail shows. */
-type Parts = ReadonlyMap<string, string>;
+/** The fields of an entry as strings, under the names that promtail prints. */
+type Snapshot = ReadonlyMap<string, string>;
 
-export function inspectorOf(write: (text: string) => void, paint: Paint): Inspector {
-  const seen = new WeakMap<Entry, Parts>();
+export function createInspector(write: (text: string) => void, paint: Paint): Inspector {
+  const seen = new WeakMap<Entry, Snapshot>();
   return {
-    before: (_, entry) => void seen.set(entry, partsOf(entry)),
+    before: (_, entry) => void seen.set(entry, takeSnapshot(entry)),
     after: (stage, entry) => {
       write(`[inspect: ${paint("bold", `${stage} stage`)}]: `);
       if (entry === undefined) return write(`${paint("red", "dropped")}\n`);
-      const parts = partsOf(entry);
-      const changes = printChanges(seen.get(entry) ?? parts, parts, paint);
-      seen.set(entry, parts);
+      const snapshot = takeSnapshot(entry);
+      const changes = printChanges(seen.get(entry) ?? snapshot, snapshot, paint);
+      seen.set(entry, snapshot);
       write(changes === "" ? "none\n" : `\n${changes}`);
     },
   };
 }
 
-function printChanges(before: Parts, after: Parts, paint: Paint): string {
+function printChanges(before: Snapshot, after: Snapshot, paint: Paint): string {
   let text = "";
   for (const name of new Set([...after.keys(), ...before.keys()])) {
     const [old, now] = [before.get(name), after.get(name)];
@@ -46,13 +49,13 @@ function printChanges(before: Parts, after: Parts, paint: Paint): string {
   return text;
 }
 
-function partsOf(entry: Entry): Parts {
-  const parts = new Map<string, string>();
-  for (const [name, value] of Object.entries(entry.texts()))
-    parts.set(`Extracted[${JSON.stringify(name)}]`, value);
-  parts.set("Entry.Labels", entry.labels.text);
-  parts.set("Entry.Entry.Timestamp", formatTime(entry.time, LAYOUT));
-  parts.set("Entry.Entry.Line", entry.line);
-  if (entry.metadata) parts.set("Entry.Entry.StructuredMetadata", printLabels(entry.metadata));
-  return parts;
+function takeSnapshot(entry: Entry): Snapshot {
+  const snapshot = new Map<string, string>();
+  for (const [name, value] of Object.entries(entry.extractedStrings()))
+    snapshot.set(`Extracted[${JSON.stringify(name)}]`, value);
+  snapshot.set("Entry.Labels", entry.labels.text);
+  snapshot.set("Entry.Entry.Timestamp", formatTime(entry.time, LAYOUT));
+  snapshot.set("Entry.Entry.Line", entry.line);
+  if (entry.metadata) snapshot.set("Entry.Entry.StructuredMetadata", printLabels(entry.metadata));
+  return snapshot;
 }

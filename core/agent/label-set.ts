@@ -1,18 +1,18 @@
 /**
- * The labels of entries on their way. Sets never change: a label more or less gives another set, which is remembered, so
- * that of a million lines of one stream each has the very same one and nobody compares or prints labels line by line.
+ * An immutable label set. Adding or removing a label returns a cached set, so all lines of a stream
+ * share one object and labels are never compared or formatted per line.
  */
 import { byName, printLabels } from "../labels/labels.ts";
 import type { Label, Labels } from "../model/labels.ts";
 
-/** Sets that one set remembers to lead to: labels may be of any number. */
-const STEPS_MAX = 1000;
+/** Limits the cached sets per label name, since values may have any cardinality. */
+const DERIVED_MAX = 1000;
 
 export class LabelSet {
-  /** By name. Values may be empty, as promtail sends them. */
+  /** Sorted by name. Values may be empty, as in promtail. */
   readonly labels: Labels;
-  /** By name and value; the value is undefined for the set without that name. */
-  #steps: Map<string, Map<string | undefined, LabelSet>> | undefined;
+  /** Derived sets by label name and value. An undefined value means that the label is removed. */
+  #derived: Map<string, Map<string | undefined, LabelSet>> | undefined;
   #text: string | undefined;
 
   private constructor(labels: Labels) {
@@ -23,7 +23,7 @@ export class LabelSet {
     return new LabelSet([...new Map(labels)].sort(byName));
   }
 
-  /** `{app="x", env="prod"}`: equal for equal sets, and what is sent. */
+  /** The canonical form that is sent, such as `{app="x", env="prod"}`. */
   get text(): string {
     this.#text ??= printLabels(this.labels);
     return this.#text;
@@ -35,22 +35,22 @@ export class LabelSet {
   }
 
   with(name: string, value: string): LabelSet {
-    return this.#steps?.get(name)?.get(value) ?? this.#step(name, value);
+    return this.#derived?.get(name)?.get(value) ?? this.#derive(name, value);
   }
 
   without(name: string): LabelSet {
-    return this.#steps?.get(name)?.get(undefined) ?? this.#step(name, undefined);
+    return this.#derived?.get(name)?.get(undefined) ?? this.#derive(name, undefined);
   }
 
-  #step(name: string, value: string | undefined): LabelSet {
+  #derive(name: string, value: string | undefined): LabelSet {
     if (this.get(name) === value) return this;
     const labels = this.labels.filter(([other]) => other !== name);
     if (value !== undefined) labels.push([name, value]);
     const set = new LabelSet(labels.sort(byName));
-    this.#steps ??= new Map();
-    let values = this.#steps.get(name);
-    if (values === undefined || values.size >= STEPS_MAX)
-      this.#steps.set(name, (values = new Map()));
+    this.#derived ??= new Map();
+    let values = this.#derived.get(name);
+    if (values === undefined || values.size >= DERIVED_MAX)
+      this.#derived.set(name, (values = new Map()));
     values.set(value, set);
     return set;
   }

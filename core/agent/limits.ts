@@ -1,4 +1,4 @@
-/** `limits_config`: what an entry must keep within once it is past its pipeline. */
+/** Enforces `limits_config` on entries that leave a pipeline. */
 import { byteSize, sliceBytes } from "../golang/template/byte-text.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Meter } from "../ports/meter.ts";
@@ -10,24 +10,24 @@ import { TENANT_LABEL } from "./stages/tenant.ts";
 import { Tokens } from "./stages/thin.ts";
 
 export class Limits {
-  readonly #world: { readonly clock: Clock; readonly meter: Meter };
+  readonly #deps: { readonly clock: Clock; readonly meter: Meter };
   readonly #clients: AgentConfig["clients"];
-  readonly #tokens: Tokens | undefined;
+  readonly #bucket: Tokens | undefined;
   readonly #waits: boolean;
-  /** Streams of one batch, and bytes of a line; 0 for any. */
+  /** The limits on streams per batch and bytes per line; 0 is unlimited. */
   readonly #streamsMax: number;
   readonly #lineMax: number;
   readonly #truncates: boolean;
-  /** Until then the rate allows no more lines. */
+  /** The rate limit pauses reading until this time. */
   pausedUntilMs = 0;
 
-  constructor({ settings, clients }: AgentConfig, world: { clock: Clock; meter: Meter }) {
+  constructor({ settings, clients }: AgentConfig, deps: { clock: Clock; meter: Meter }) {
     const number = (name: string) => Number(settings[`limits_config.${name}`]);
     const isOn = (name: string) => settings[`limits_config.${name}`] === true;
-    this.#world = world;
+    this.#deps = deps;
     this.#clients = clients;
-    this.#tokens = isOn("readline_rate_enabled")
-      ? new Tokens(number("readline_rate"), number("readline_burst"), world.clock.ticksMs())
+    this.#bucket = isOn("readline_rate_enabled")
+      ? new Tokens(number("readline_rate"), number("readline_burst"), deps.clock.ticksMs())
       : undefined;
     this.#waits = !isOn("readline_rate_drop");
     this.#streamsMax = number("max_streams");
@@ -35,11 +35,11 @@ export class Limits {
     this.#truncates = isOn("max_line_size_truncate");
   }
 
-  get areNone(): boolean {
-    return this.#tokens === undefined && this.#lineMax === 0 && this.#streamsMax === 0;
+  get areDisabled(): boolean {
+    return this.#bucket === undefined && this.#lineMax === 0 && this.#streamsMax === 0;
   }
 
-  /** False for an entry that is dropped, which is counted. A long one may be cut. */
+  /** Returns false and counts the entry if it is dropped. May truncate a long line. */
   admit(entry: Entry, batcher: Batcher): boolean {
     if (!this.#isWithinRate() || !this.#isWithinSize(entry)) return false;
     if (this.#streamsMax === 0 || batcher.streamsWith(entry.labels) <= this.#streamsMax)
@@ -49,32 +49,32 @@ export class Limits {
   }
 
   #isWithinRate(): boolean {
-    if (this.#tokens === undefined) return true;
-    const now = this.#world.clock.ticksMs();
-    const waitMs = this.#tokens.take(now, this.#waits);
-    if (waitMs < 0) countDropped(this.#world, "global_rate_limiter_drop");
+    if (this.#bucket === undefined) return true;
+    const now = this.#deps.clock.ticksMs();
+    const waitMs = this.#bucket.take(now, this.#waits);
+    if (waitMs < 0) countDropped(this.#deps, "global_rate_limiter_drop");
     if (waitMs > 0) this.pausedUntilMs = now + waitMs;
     return waitMs >= 0;
   }
 
   #isWithinSize(entry: Entry): boolean {
-    const most = this.#lineMax;
-    if (most === 0 || entry.line.length * 3 <= most) return true;
+    const limit = this.#lineMax;
+    if (limit === 0 || entry.line.length * 3 <= limit) return true;
     const size = byteSize(entry.line);
-    if (size <= most) return true;
+    if (size <= limit) return true;
     if (this.#truncates) {
-      entry.line = sliceBytes(entry.line, 0, most);
-      this.#count("mutated", "line_too_long", entry, size - most);
+      entry.line = sliceBytes(entry.line, 0, limit);
+      this.#count("mutated", "line_too_long", entry, size - limit);
     } else this.#count("dropped", "line_too_long", entry, size);
     return this.#truncates;
   }
 
-  #count(what: "dropped" | "mutated", reason: string, entry: Entry, bytes: number): void {
-    const { meter } = this.#world;
+  #count(action: "dropped" | "mutated", reason: string, entry: Entry, bytes: number): void {
+    const { meter } = this.#deps;
     for (const { host, tenant } of this.#clients) {
       const labels = { host, reason, tenant: entry.labels.get(TENANT_LABEL) ?? tenant };
-      meter.count(`promtail_${what}_entries_total`, 1, labels);
-      meter.count(`promtail_${what}_bytes_total`, bytes, labels);
+      meter.count(`promtail_${action}_entries_total`, 1, labels);
+      meter.count(`promtail_${action}_bytes_total`, bytes, labels);
     }
   }
 }

@@ -1,4 +1,7 @@
-/** The agent's metrics. Those that promtail has keep its names and labels, so that dashboards and alerts go on working. */
+/**
+ * The agent's metrics. Promtail's keep their names and labels, so that existing dashboards and
+ * alerts work.
+ */
 import type { FamilyInfo, Kind } from "../telemetry/metric-family.ts";
 
 const HELP: Readonly<Record<Kind, Readonly<Record<string, string>>>> = {

@@ -1,16 +1,16 @@
-/** The stages of a scrape config, one after the other. */
+/** Compiles and runs the `pipeline_stages` of a scrape config. */
 import { GoError } from "../golang/go-error.ts";
 import { BadRequest } from "../model/errors.ts";
 import type { Entry } from "./entry.ts";
 import {
-  guarded,
-  type Holding,
-  type MakeStages,
+  type BufferingStage,
+  type CompileStages,
+  catchStageErrors,
   type Next,
   type Stage,
-  type StageWorld,
+  type StageDeps,
 } from "./stage.ts";
-import { isMap, type Plain, type Shape, unknownSettings } from "./stage-config.ts";
+import { isMap, type StageSchema, unknownSettings, type YamlValue } from "./stage-config.ts";
 import { CRI_SHAPE, CriStage } from "./stages/cri.ts";
 import { DOCKER_SHAPE, DockerStage } from "./stages/docker.ts";
 import { DROP_SHAPE, dropStage } from "./stages/drop.ts";
@@ -41,86 +41,90 @@ import { TENANT_SHAPE, tenantStage } from "./stages/tenant.ts";
 import { LIMIT_SHAPE, limitStage, SAMPLING_SHAPE, samplingStage } from "./stages/thin.ts";
 import { TIMESTAMP_SHAPE, timestampStage } from "./stages/timestamp.ts";
 
-interface Kind {
-  /** Settings that are known; undefined where any name may stand. */
-  readonly shape?: Shape;
-  make(config: Plain, world: StageWorld, nested: MakeStages): Stage;
+interface StageType {
+  /** The stage's settings, or undefined if it accepts any key. */
+  readonly shape?: StageSchema;
+  create(config: YamlValue, deps: StageDeps, nested: CompileStages): Stage;
 }
 
-/** Another stage is a file in `stages/` and a line here. */
-const KINDS: Readonly<Record<string, Kind>> = {
-  docker: { shape: DOCKER_SHAPE, make: (config, world) => new DockerStage(config, world) },
-  cri: { shape: CRI_SHAPE, make: (config, world) => new CriStage(config, world) },
-  regex: { shape: REGEX_SHAPE, make: regexStage },
-  json: { shape: JSON_SHAPE, make: jsonStage },
-  logfmt: { shape: LOGFMT_SHAPE, make: logfmtStage },
-  replace: { shape: REPLACE_SHAPE, make: replaceStage },
-  multiline: { shape: MULTILINE_SHAPE, make: (config, world) => new MultilineStage(config, world) },
-  template: { shape: TEMPLATE_SHAPE, make: templateStage },
-  timestamp: { shape: TIMESTAMP_SHAPE, make: timestampStage },
-  output: { shape: OUTPUT_SHAPE, make: outputStage },
-  labels: { make: labelsStage },
-  labeldrop: { make: labelDropStage },
-  labelallow: { make: labelAllowStage },
-  static_labels: { make: staticLabelsStage },
-  structured_metadata: { make: metadataStage },
-  non_indexed_labels: { make: metadataStage },
-  metrics: { make: metricsStage },
-  tenant: { shape: TENANT_SHAPE, make: tenantStage },
-  match: { shape: MATCH_SHAPE, make: matchStage },
-  drop: { shape: DROP_SHAPE, make: dropStage },
-  limit: { shape: LIMIT_SHAPE, make: limitStage },
-  sampling: { shape: SAMPLING_SHAPE, make: samplingStage },
-  pack: { shape: PACK_SHAPE, make: packStage },
-  decolorize: { make: decolorizeStage },
-  geoip: { shape: GEOIP_SHAPE, make: geoipStage },
+/** To add a stage, write a file in `stages/` and register it here. */
+const STAGE_TYPES: Readonly<Record<string, StageType>> = {
+  docker: { shape: DOCKER_SHAPE, create: (config, deps) => new DockerStage(config, deps) },
+  cri: { shape: CRI_SHAPE, create: (config, deps) => new CriStage(config, deps) },
+  regex: { shape: REGEX_SHAPE, create: regexStage },
+  json: { shape: JSON_SHAPE, create: jsonStage },
+  logfmt: { shape: LOGFMT_SHAPE, create: logfmtStage },
+  replace: { shape: REPLACE_SHAPE, create: replaceStage },
+  multiline: { shape: MULTILINE_SHAPE, create: (config, deps) => new MultilineStage(config, deps) },
+  template: { shape: TEMPLATE_SHAPE, create: templateStage },
+  timestamp: { shape: TIMESTAMP_SHAPE, create: timestampStage },
+  output: { shape: OUTPUT_SHAPE, create: outputStage },
+  labels: { create: labelsStage },
+  labeldrop: { create: labelDropStage },
+  labelallow: { create: labelAllowStage },
+  static_labels: { create: staticLabelsStage },
+  structured_metadata: { create: metadataStage },
+  non_indexed_labels: { create: metadataStage },
+  metrics: { create: metricsStage },
+  tenant: { shape: TENANT_SHAPE, create: tenantStage },
+  match: { shape: MATCH_SHAPE, create: matchStage },
+  drop: { shape: DROP_SHAPE, create: dropStage },
+  limit: { shape: LIMIT_SHAPE, create: limitStage },
+  sampling: { shape: SAMPLING_SHAPE, create: samplingStage },
+  pack: { shape: PACK_SHAPE, create: packStage },
+  decolorize: { create: decolorizeStage },
+  geoip: { shape: GEOIP_SHAPE, create: geoipStage },
 };
 
-export const STAGE_NAMES: readonly string[] = Object.keys(KINDS);
+export const STAGE_NAMES: readonly string[] = Object.keys(STAGE_TYPES);
 
-/** Told of each entry before a stage and after it; after it undefined for one that is gone or waits. */
+/** Observes each entry before and after a stage. `after` receives undefined for a dropped entry. */
 export interface Inspector {
   before(stage: string, entry: Entry): void;
   after(stage: string, entry: Entry | undefined): void;
 }
 
-/** Throws GoError in promtail's words for stages that are none. */
-export function compilePipeline(stages: Plain, world: StageWorld, inspector?: Inspector): Pipeline {
-  const list = Array.isArray(stages) ? (stages as readonly Plain[]) : [];
+/** Throws GoError with promtail's messages for invalid stages. */
+export function compilePipeline(
+  stages: YamlValue,
+  deps: StageDeps,
+  inspector?: Inspector,
+): Pipeline {
+  const list = Array.isArray(stages) ? (stages as readonly YamlValue[]) : [];
   return new Pipeline(
-    list.map((each) => compileStage(each, world, inspector)),
+    list.map((definition) => compileStage(definition, deps, inspector)),
     inspector,
   );
 }
 
-interface Named {
+interface NamedStage {
   readonly name: string;
   readonly stage: Stage;
 }
 
-function compileStage(given: Plain, world: StageWorld, inspector?: Inspector): Named {
-  if (!isMap(given)) {
+function compileStage(definition: YamlValue, deps: StageDeps, inspector?: Inspector): NamedStage {
+  if (!isMap(definition)) {
     throw new GoError(
-      `invalid YAML config, make sure each stage of your pipeline is a YAML object (must end with a \`:\`), check stage \`- ${given ?? "<nil>"}\``,
+      `invalid YAML config, make sure each stage of your pipeline is a YAML object (must end with a \`:\`), check stage \`- ${definition ?? "<nil>"}\``,
     );
   }
-  const [first, ...more] = Object.entries(given);
+  const [first, ...more] = Object.entries(definition);
   if (more.length > 0) throw new GoError("pipeline stage must contain only one key");
   const [name, config] = first ?? ["", null];
   try {
-    const kind = Object.hasOwn(KINDS, name) ? KINDS[name] : undefined;
+    const kind = Object.hasOwn(STAGE_TYPES, name) ? STAGE_TYPES[name] : undefined;
     if (name === "eventlogmessage") throw new GoError("lokits does not have Windows events");
     if (kind === undefined) throw new GoError(`Unknown stage type: ${name}`);
-    for (const what of kind.shape === undefined ? [] : unknownSettings(config, kind.shape)) {
-      world.journal.log(
+    for (const setting of kind.shape === undefined ? [] : unknownSettings(config, kind.shape)) {
+      deps.journal.log(
         "warn",
-        `the ${name} stage ignores a setting that it does not know: ${what}`,
+        `the ${name} stage ignores a setting that it does not know: ${setting}`,
       );
     }
-    const nested: MakeStages = (inner) => compilePipeline(inner, world, inspector);
-    const stage = kind.make(config, world, nested);
+    const nested: CompileStages = (inner) => compilePipeline(inner, deps, inspector);
+    const stage = kind.create(config, deps, nested);
     if (typeof stage !== "function") return { name, stage };
-    return { name, stage: guarded(stage, { stage: name, otherwise: true }, world) };
+    return { name, stage: catchStageErrors(stage, { stage: name, otherwise: true }, deps) };
   } catch (error) {
     if (!(error instanceof BadRequest)) throw error;
     throw new GoError(`invalid ${name} stage config: ${error.message}`);
@@ -128,58 +132,57 @@ function compileStage(given: Plain, world: StageWorld, inspector?: Inspector): N
 }
 
 export class Pipeline {
-  readonly #stages: readonly Named[];
+  readonly #stages: readonly NamedStage[];
   readonly #inspector: Inspector | undefined;
-  readonly #holding: readonly { readonly stage: Holding; readonly index: number }[];
+  readonly #buffering: readonly { readonly stage: BufferingStage; readonly index: number }[];
 
-  constructor(stages: readonly Named[], inspector?: Inspector) {
+  constructor(stages: readonly NamedStage[], inspector?: Inspector) {
     this.#stages = stages;
     this.#inspector = inspector;
-    this.#holding = stages.flatMap(({ stage }, index) =>
+    this.#buffering = stages.flatMap(({ stage }, index) =>
       typeof stage === "function" ? [] : [{ stage, index }],
     );
   }
 
-  /** True when lines go through as they are. */
   get isEmpty(): boolean {
     return this.#stages.length === 0;
   }
 
   run(entry: Entry, next: Next): void {
-    this.#from(0, entry, next);
+    this.#runFrom(0, entry, next);
   }
 
-  /** Lets go what waited for long enough. To be called a few times a second. */
+  /** Emits buffered entries whose timeout has passed. Call it a few times a second. */
   tick(next: Next): void {
-    for (const { stage, index } of this.#holding) stage.tick?.(this.#behind(index, next));
+    for (const { stage, index } of this.#buffering) stage.tick?.(this.#continueAfter(index, next));
   }
 
-  /** Nothing more will come. */
+  /** Flushes buffering stages at the end of input. */
   end(next: Next): void {
-    for (const { stage, index } of this.#holding) stage.end?.(this.#behind(index, next));
+    for (const { stage, index } of this.#buffering) stage.end?.(this.#continueAfter(index, next));
   }
 
-  /** Entries that are held back. */
+  /** Yields the entries that stages are buffering. */
   *held(): Iterable<Entry> {
-    for (const { stage } of this.#holding) yield* stage.held();
+    for (const { stage } of this.#buffering) yield* stage.held();
   }
 
-  /** Takes what a stage that holds entries lets go. */
-  #behind(index: number, next: Next): Next {
+  /** Returns the callback that continues the pipeline after a buffering stage. */
+  #continueAfter(index: number, next: Next): Next {
     return (entry) => {
       this.#inspector?.after(this.#stages[index]!.name, entry);
-      this.#from(index + 1, entry, next);
+      this.#runFrom(index + 1, entry, next);
     };
   }
 
-  #from(start: number, entry: Entry, next: Next): void {
+  #runFrom(start: number, entry: Entry, next: Next): void {
     const stages = this.#stages;
     const inspector = this.#inspector;
     for (let index = start; index < stages.length; index++) {
       const { name, stage } = stages[index]!;
       inspector?.before(name, entry);
       if (typeof stage !== "function") {
-        stage.run(entry, this.#behind(index, next));
+        stage.run(entry, this.#continueAfter(index, next));
         return;
       }
       const isKept = stage(entry);

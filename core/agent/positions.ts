@@ -1,4 +1,4 @@
-/** Promtail's positions file: how far each source was read, offsets as texts. */
+/** Parses and formats promtail's positions file, which maps each source to an offset. */
 
 import { compareText } from "../bytes/text.ts";
 import { writeYaml } from "../config/write-yaml.ts";
@@ -6,9 +6,9 @@ import { readYaml } from "../config/yaml.ts";
 import { GoError } from "../golang/go-error.ts";
 
 export interface Position {
-  /** An offset as text, as promtail saves it; "" when the source is done with for good. */
+  /** The offset as a string, as promtail saves it. "" means that the source is finished. */
   readonly offset: string;
-  /** By what the file is known again, should another take its name. */
+  /** Identifies the file, in case another one takes its name. */
   readonly mark: string;
 }
 
@@ -16,20 +16,23 @@ export const FINISHED: Position = { offset: "", mark: "" };
 
 export type Positions = ReadonlyMap<string, string>;
 
-/** What stands for a file that was renamed and may still be written to. The positions file has no place for it. */
+/**
+ * Returns the source key of a renamed file that may still be written to. Such keys are not saved in
+ * the positions file.
+ */
 export function rotatedSource(name: string, identity: string): string {
   return `rotated:${identity}:${name}`;
 }
 
-/** The name that such a file had; undefined for other sources. */
+/** Returns the original name of a rotated source, or undefined for other sources. */
 export function rotatedFrom(source: string): string | undefined {
   return /^rotated:\d+:\d+:([\s\S]*)$/.exec(source)?.[1];
 }
 
-/** Throws GoError when the text is no such file. */
+/** Throws GoError if the text is not a positions file. */
 export function parsePositions(text: string): Map<string, string> {
-  const plain = plainPositions(text);
-  if (plain !== undefined) return plain;
+  const parsed = parsePositionsFast(text);
+  if (parsed !== undefined) return parsed;
   const { root, problems } = readYaml(text);
   if (problems.length > 0)
     throw new GoError(`yaml: line ${problems[0]!.line}: ${problems[0]!.text}`);
@@ -43,11 +46,14 @@ export function parsePositions(text: string): Map<string, string> {
   return positions;
 }
 
-/** A path that YAML takes as it stands. */
+/** A path that needs no quoting in YAML. */
 const PLAIN_PATH = /^\/[\w./@+=-]{0,1000}$/;
 
-/** Fast path: a file as it is written here and by promtail. A reader of all YAML takes many seconds for 50,000 paths. */
-function plainPositions(text: string): Map<string, string> | undefined {
+/**
+ * Parses the layout that lokits and promtail write. The full YAML parser takes many seconds for
+ * 50,000 paths.
+ */
+function parsePositionsFast(text: string): Map<string, string> | undefined {
   const [head, ...lines] = text.trimEnd().split("\n");
   if (head !== "positions:") return undefined;
   const positions = new Map<string, string>();

@@ -1,10 +1,11 @@
 /**
- * What the queue keeps of a moment, as bytes.
+ * The protobuf encoding of a queue record:
  *
- *   record { 1: seq, 2: position { 1: source, 2: offset, 3: mark }…,
- *            3: batch { 1: tenant, 2: entries, 3: bytes of lines, 4: body, 5: id }… }
+ * record { 1: seq, 2: position…, 3: batch… }
+ * position { 1: source, 2: offset, 3: mark }
+ * batch { 1: tenant, 2: entries, 3: bytes of lines, 4: body, 5: id }
  *
- * The version of the folder's `state.json` is that of its records too.
+ * The version in the directory's `state.json` also covers this format.
  */
 import { ProtoReader, ProtoWriter } from "../bytes/proto.ts";
 import { ByteWriter } from "../bytes/writer.ts";
@@ -17,10 +18,10 @@ export interface QueueRecord {
   readonly batches: readonly Batch[];
 }
 
-/** Used again for each: a record may have thousands of positions. */
+/** These buffers are reused, because a record may have thousands of positions. */
 const [OUT, MESSAGE, TEXT] = [new ByteWriter(), new ByteWriter(), new ByteWriter()];
 
-/** Pieces that are the record one after the other. The bodies of its batches are among them, not copied. */
+/** Returns the record as consecutive chunks. Batch bodies are included without copying. */
 export function encodeRecord({ seq, positions, batches }: QueueRecord): Uint8Array[] {
   OUT.reset();
   OUT.raw(new ProtoWriter().uint(1, seq).take());
@@ -31,7 +32,7 @@ export function encodeRecord({ seq, positions, batches }: QueueRecord): Uint8Arr
     });
     moveField(MESSAGE, OUT, 2);
   }
-  const pieces: Uint8Array[] = [OUT.take()];
+  const chunks: Uint8Array[] = [OUT.take()];
   for (const { id = "", tenant, entries, lineBytes, body } of batches) {
     OUT.reset();
     MESSAGE.raw(
@@ -39,15 +40,18 @@ export function encodeRecord({ seq, positions, batches }: QueueRecord): Uint8Arr
     );
     moveField(TEXT, MESSAGE, 4, body.length);
     moveField(MESSAGE, OUT, 3, body.length);
-    pieces.push(OUT.take(), body);
+    chunks.push(OUT.take(), body);
   }
-  return pieces;
+  return chunks;
 }
 
-/** Empties `source` into a field of `target`, of which `more` bytes are still to come. */
-function moveField(source: ByteWriter, target: ByteWriter, field: number, more = 0): void {
+/**
+ * Moves `source` into a field of `target`. The field's length includes `trailingBytes` that are
+ * appended later.
+ */
+function moveField(source: ByteWriter, target: ByteWriter, field: number, trailingBytes = 0): void {
   target.u8(8 * field + 2);
-  target.uvarint(source.size + more);
+  target.uvarint(source.size + trailingBytes);
   target.raw(source.view());
   source.reset();
 }

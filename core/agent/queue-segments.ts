@@ -1,4 +1,7 @@
-/** The finished segments of the queue. Whoever sends reads them one at a time, so that hours of lines take no memory. */
+/**
+ * The closed segments of the queue. Only one is loaded at a time, so a long backlog uses little
+ * memory.
+ */
 import type { Journal } from "../ports/journal.ts";
 import type { LogDisk } from "../ports/log-disk.ts";
 import { segmentName } from "../wal/layout.ts";
@@ -7,7 +10,7 @@ import { decodeRecord, type QueueRecord } from "./queue-record.ts";
 
 interface Segment {
   readonly index: number;
-  /** The number of its last record. */
+  /** The sequence number of the segment's last record. */
   readonly last: number;
   readonly size: number;
   records: readonly QueueRecord[] | undefined;
@@ -29,7 +32,7 @@ export class QueueSegments {
     this.#segments.push(segment);
   }
 
-  /** The first record after one. */
+  /** Returns the first record after `seq`. */
   async after(seq: number): Promise<QueueRecord | undefined> {
     for (const segment of [...this.#segments]) {
       if (segment.last <= seq) continue;
@@ -44,7 +47,10 @@ export class QueueSegments {
     return undefined;
   }
 
-  /** Lets go of those that hold nothing after a record. Gives their bytes, and the last of them. */
+  /**
+   * Drops the segments with no records after `seq`. Returns their total size and the index of the
+   * last.
+   */
   release(seq: number): { readonly size: number; readonly through: number | undefined } {
     let [size, through] = [0, undefined as number | undefined];
     while (this.#segments[0] !== undefined && this.#segments[0].last <= seq) {

@@ -1,4 +1,4 @@
-/** What is put into the queue comes out of it, in order, over crashes, full disks and with a bound. */
+/** Tests the queue's ordering and durability across crashes, full disks and its size limit. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SILENT } from "../ports/journal.ts";
@@ -13,7 +13,7 @@ function batch(line: string) {
   return { tenant: "", entries: 1, lineBytes: line.length, body: new TextEncoder().encode(line) };
 }
 
-function lineOf(record: QueueRecord | undefined): string | undefined {
+function decodeLine(record: QueueRecord | undefined): string | undefined {
   return record && new TextDecoder().decode(record.batches[0]?.body);
 }
 
@@ -27,7 +27,7 @@ async function open(disk: SimDisk, sizeMax = 1 << 20) {
   return { queue, left, clock };
 }
 
-test("records survive a loss of power, with how far their sources were read", async () => {
+test("records and their positions survive a power loss", async () => {
   const disk = new SimDisk({ seed: 3 });
   const { queue } = await open(disk);
   const lines = Array.from({ length: 20 }, (_, index) => `line ${index}`);
@@ -36,18 +36,18 @@ test("records survive a loss of power, with how far their sources were read", as
   }
   disk.crash("power");
   const { queue: next, left } = await open(disk);
-  assert.deepEqual(left.map(lineOf), lines);
+  assert.deepEqual(left.map(decodeLine), lines);
   assert.deepEqual(left.at(-1)!.positions.get("a.log"), { offset: "19", mark: "1:2:3" });
   const read: (string | undefined)[] = [];
   for (let seq = 0; seq < next.seq; ) {
     const record = await next.after(seq, NEVER);
-    read.push(lineOf(record));
+    read.push(decodeLine(record));
     seq = record!.seq;
   }
   assert.deepEqual(read, lines);
 });
 
-test("what was sent and saved goes from the disk, and numbers go on", async () => {
+test("released records are deleted, and sequence numbers continue after a restart", async () => {
   const disk = new SimDisk();
   const { queue } = await open(disk);
   for (let index = 0; index < 10; index++) await queue.put([batch(`line ${index}`)], new Map());
@@ -61,7 +61,7 @@ test("what was sent and saved goes from the disk, and numbers go on", async () =
   assert.equal(next.seq, 11);
 });
 
-test("whoever puts into a full queue waits, in order, until there is room", async () => {
+test("puts into a full queue wait for space and complete in order", async () => {
   const { queue } = await open(new SimDisk(), 300);
   const put: number[] = [];
   for (let index = 0; index < 6; index++) {
@@ -70,14 +70,14 @@ test("whoever puts into a full queue waits, in order, until there is room", asyn
   await settle(5000);
   const first = put.length;
   assert.ok(first > 0 && first < 6, `${first} of 6 had room`);
-  queue.passed(first);
+  queue.markSent(first);
   await queue.release(first);
   await settle(5000);
   assert.ok(put.length > first);
   assert.deepEqual(put, put.toSorted());
 });
 
-test("a stop lets nobody wait, and nothing in that comes after what was left out", async () => {
+test("stopWaiting() rejects a blocked put and all later ones", async () => {
   const disk = new SimDisk();
   const { queue } = await open(disk, 150);
   assert.equal(await queue.put([batch("x".repeat(200))], new Map()), true);
@@ -89,13 +89,13 @@ test("a stop lets nobody wait, and nothing in that comes after what was left out
   assert.equal(await queue.put([batch("later")], new Map()), false);
 });
 
-test("on a disk that takes nothing lines go on as they are sent", async () => {
+test("on a full disk, a put completes once its record is sent from memory", async () => {
   const disk = new SimDisk({ capacity: 10 });
   const { queue, clock } = await open(disk);
   const put = queue.put([batch("from memory")], new Map());
   await clock.advance(10);
-  assert.equal(lineOf(await queue.after(0, NEVER)), "from memory");
-  queue.passed(1);
+  assert.equal(decodeLine(await queue.after(0, NEVER)), "from memory");
+  queue.markSent(1);
   await clock.advance(2000);
   assert.equal(await put, true);
 });

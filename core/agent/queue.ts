@@ -1,9 +1,10 @@
 /**
- * What was read and not yet taken by every server, on disk. A record has the batches of a moment and how far the
- * sources were read for them, so that after a crash the same bytes are sent again and reading goes on behind them.
+ * The disk queue of batches that not every server has accepted yet. A record holds the batches of
+ * one flush and their source positions, so after a crash the same bytes are resent and reading
+ * resumes after them.
  *
- * The records lie in segments of core/wal. A segment goes when every client has sent what is in it and the positions
- * were saved that cover it.
+ * Records are stored in WAL segments. A segment is deleted once every client has sent it and its
+ * positions are saved.
  */
 import { ByteWriter } from "../bytes/writer.ts";
 import { Changes } from "../concurrency/changes.ts";
@@ -22,52 +23,54 @@ export interface QueueOptions {
   readonly disk: LogDisk;
   readonly clock: Clock;
   readonly journal: Journal;
-  /** Bytes that may wait. */
+  /** The size limit in bytes. */
   readonly sizeMax: number;
   readonly segmentSize?: number;
 }
 
-/** Also what is held in memory of them: those of the open segment and of one that is read. */
+/** This also bounds memory, which holds the open segment and the one being read. */
 const SEGMENT_SIZE = 2 << 20;
 
 /** A record of the open segment. */
-interface Fresh {
+interface OpenRecord {
   readonly record: QueueRecord;
   readonly size: number;
-  /** False until it is on disk, or the disk has refused it and it may go without. */
+  /**
+   * Whether the record may be sent: it is on disk, or the write failed and it is sent from memory.
+   */
   isReady: boolean;
 }
 
-/** Waits between tries to write to a disk that takes nothing. */
+/** The delay between attempts after a failed write. */
 const RETRY_MS = 1000;
 
 export class Queue {
   readonly #options: QueueOptions;
   readonly #wal: WalWriter;
   readonly #segments: QueueSegments;
-  /** In order. */
-  #open: Fresh[] = [];
+  /** The records of the open segment, in order. */
+  #open: OpenRecord[] = [];
   #openSize = 0;
   #seq = 0;
   #size = 0;
   /** Everything up to here has been sent. */
   #sent = 0;
-  /** Writes reach the disk in order: a position is never there without the lines before it. */
+  /** Chains the writes, so that a position never reaches the disk without the lines before it. */
   #written = Promise.resolve(true);
-  readonly #writing = new ByteWriter();
-  /** Whoever puts waits for room in order, too. */
-  readonly #door = new Semaphore(1);
-  /** Between records and segments. */
-  readonly #turn = new Semaphore(1);
+  readonly #writeBuffer = new ByteWriter();
+  /** Makes puts wait for space in order. */
+  readonly #putLock = new Semaphore(1);
+  /** Serialises appending records with rolling and releasing segments. */
+  readonly #segmentLock = new Semaphore(1);
   #isClosing = false;
-  #isOver = false;
+  #hasRejected = false;
   readonly #changes = new Changes();
 
-  /** Gives the records that are left, in order, to `visit`. */
+  /** Passes the records of the previous run to `visit`, in order. */
   static async open(options: QueueOptions, visit: (record: QueueRecord) => void): Promise<Queue> {
     const { disk, clock, journal } = options;
-    const own = { sync: "commit", segmentSize: 1 << 30, clock, journal } as const;
-    const queue = new Queue(options, await WalWriter.open(disk, own));
+    const walOptions = { sync: "commit", segmentSize: 1 << 30, clock, journal } as const;
+    const queue = new Queue(options, await WalWriter.open(disk, walOptions));
     for (const { index } of segmentsIn(await disk.list(""))) {
       for (const record of await queue.#segments.read(index)) {
         queue.#seq = Math.max(queue.#seq, record.seq);
@@ -86,45 +89,45 @@ export class Queue {
     this.#segments = new QueueSegments(options.disk, options.journal);
   }
 
-  /** The number of the last record. */
+  /** The sequence number of the last record. */
   get seq(): number {
     return this.#seq;
   }
 
-  /** Bytes that wait on the disk. */
+  /** The bytes queued on disk. */
   get size(): number {
     return this.#size;
   }
 
-  /** Numbers go on from here, where the segments that had them are gone. */
+  /** Continues numbering after `seq`, whose segments may already be deleted. */
   startAfter(seq: number): void {
     this.#seq = Math.max(this.#seq, seq);
   }
 
   /**
-   * Resolves when the record is on disk, or sent. Waits while there is no room, and tries again while the disk takes
-   * nothing: whoever reads waits with it, and no line is lost that its source still has. False when the queue is closed
-   * before there is room.
+   * Resolves when the record is on disk or sent. Blocks while the queue is full and retries failed
+   * writes; this backpressure leaves unread lines in their source. Returns false if the queue
+   * closes before there is space.
    */
   async put(batches: readonly Batch[], positions: ReadonlyMap<string, Position>): Promise<boolean> {
-    const write = await this.#door.through(async () => {
-      while (!this.#hasRoom && !this.#isClosing) await this.#changes.next();
-      // What comes later may not go where something was left out.
-      this.#isOver ||= !this.#hasRoom;
-      return this.#isOver
+    const write = await this.#putLock.through(async () => {
+      while (!this.#hasSpace && !this.#isClosing) await this.#changes.next();
+      // Once a put is rejected, later ones must be too, or their positions would skip its lines.
+      this.#hasRejected ||= !this.#hasSpace;
+      return this.#hasRejected
         ? undefined
-        : await this.#turn.through(() => this.#add(batches, positions));
+        : await this.#segmentLock.through(() => this.#add(batches, positions));
     });
     return write !== undefined && (await write.done);
   }
 
-  /** The record after one that was sent; waits for it. Undefined when the signal ends the waiting. */
+  /** Waits for the record after `seq`. Returns undefined if the signal aborts. */
   async after(seq: number, signal: AbortSignal): Promise<QueueRecord | undefined> {
     while (!signal.aborted) {
       const open = this.#open;
       const found = await this.#segments.after(seq);
       if (found !== undefined) return found;
-      // What was open may have become a segment meanwhile.
+      // The open segment may have been closed meanwhile.
       if (open !== this.#open) continue;
       const next = this.#open.find(({ record }) => record.seq > seq);
       if (next?.isReady) return next.record;
@@ -133,16 +136,21 @@ export class Queue {
     return undefined;
   }
 
-  /** Every client has sent the records up to here: those that the disk refused need it no more. */
-  passed(seq: number): void {
+  /**
+   * Records that every client has sent up to `seq`. Failed writes of those records need no retry.
+   */
+  markSent(seq: number): void {
     this.#sent = Math.max(this.#sent, seq);
     this.#changes.tell();
   }
 
-  /** Lets go what lies in finished segments up to a record, which all have sent and whose positions are saved. */
+  /**
+   * Deletes the closed segments up to `seq`, which must be sent by all clients and have their
+   * positions saved.
+   */
   release(seq: number): Promise<void> {
-    return this.#turn.through(async () => {
-      // An idle agent leaves a small folder.
+    return this.#segmentLock.through(async () => {
+      // Roll the open segment too, so that an idle agent uses little disk space.
       if (this.#openSize > 0 && seq >= this.#seq) await this.#roll();
       const { size, through } = this.#segments.release(seq);
       if (through === undefined) return;
@@ -152,7 +160,7 @@ export class Queue {
     });
   }
 
-  /** Nobody waits for room any more. */
+  /** Unblocks the puts that are waiting for space. */
   stopWaiting(): void {
     this.#isClosing = true;
     this.#changes.tell();
@@ -162,55 +170,58 @@ export class Queue {
     return this.#wal.close();
   }
 
-  get #hasRoom(): boolean {
+  get #hasSpace(): boolean {
     return this.#size < this.#options.sizeMax;
   }
 
-  /** In an object, since a promise would be waited for. */
+  /** The promise is wrapped in an object so that it is not awaited under the lock. */
   async #add(
     batches: readonly Batch[],
     positions: ReadonlyMap<string, Position>,
   ): Promise<{ readonly done: Promise<boolean> }> {
     if (this.#openSize >= (this.#options.segmentSize ?? SEGMENT_SIZE)) await this.#roll();
     const record = { seq: ++this.#seq, positions, batches };
-    const pieces = encodeRecord(record);
-    const size = pieces.reduce((sum, { length }) => sum + length, 0);
-    const fresh = { record, size, isReady: false };
-    this.#open.push(fresh);
+    const chunks = encodeRecord(record);
+    const size = chunks.reduce((sum, { length }) => sum + length, 0);
+    const pending = { record, size, isReady: false };
+    this.#open.push(pending);
     this.#openSize += size;
     this.#size += size;
-    this.#written = this.#written.then((isWhole) => isWhole && this.#write(fresh, pieces));
+    this.#written = this.#written.then((succeeded) => succeeded && this.#write(pending, chunks));
     return { done: this.#written };
   }
 
-  /** False when the queue is closed while neither the disk nor the servers take it. */
-  async #write(fresh: Fresh, pieces: readonly Uint8Array[]): Promise<boolean> {
-    this.#writing.reset();
-    for (const piece of pieces) this.#writing.raw(piece);
+  /** Returns false if the queue closes before the record is written or sent. */
+  async #write(pending: OpenRecord, chunks: readonly Uint8Array[]): Promise<boolean> {
+    this.#writeBuffer.reset();
+    for (const chunk of chunks) this.#writeBuffer.raw(chunk);
     const { journal, clock } = this.#options;
-    for (let isLast = false; fresh.record.seq > this.#sent; ) {
+    for (let isLast = false; pending.record.seq > this.#sent; ) {
       if (isLast) return false;
       const wasFailing = this.#wal.failing;
       try {
-        await this.#wal.log(this.#writing.view());
+        await this.#wal.log(this.#writeBuffer.view());
         break;
       } catch (error) {
         const text = "the queue cannot be written, lines go on as they are sent";
         if (!wasFailing) journal.log("error", text, { err: error });
-        this.#makeReady(fresh);
+        this.#makeReady(pending);
         isLast = this.#isClosing;
-        if (fresh.record.seq <= this.#sent) break;
-        const over = new AbortController();
-        await Promise.race([clock.sleep(RETRY_MS, over.signal), this.#changes.next(over.signal)]);
-        over.abort();
+        if (pending.record.seq <= this.#sent) break;
+        const controller = new AbortController();
+        await Promise.race([
+          clock.sleep(RETRY_MS, controller.signal),
+          this.#changes.next(controller.signal),
+        ]);
+        controller.abort();
       }
     }
-    this.#makeReady(fresh);
+    this.#makeReady(pending);
     return true;
   }
 
-  #makeReady(fresh: Fresh): void {
-    fresh.isReady = true;
+  #makeReady(pending: OpenRecord): void {
+    pending.isReady = true;
     this.#changes.tell();
   }
 
@@ -226,7 +237,7 @@ export class Queue {
       this.#options.journal.log("error", "the queue cannot begin a segment", { err: error });
       // On a full disk the records have been sent from memory.
       this.#open = this.#open.filter(({ record }) => record.seq > this.#sent);
-      const size = this.#open.reduce((sum, each) => sum + each.size, 0);
+      const size = this.#open.reduce((sum, pending) => sum + pending.size, 0);
       this.#size -= this.#openSize - size;
       this.#openSize = size;
     }

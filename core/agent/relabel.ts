@@ -1,5 +1,5 @@
-/** Prometheus' relabelling: rules that change, keep or drop the labels of a target, one after the other. */
-// MD5 is what Prometheus' hashmod is defined by: https://github.com/paulmillr/noble-hashes.
+/** Prometheus relabelling: a sequence of rules that change, keep or drop a target's labels. */
+// Prometheus defines hashmod in terms of MD5.
 import { md5 } from "@noble/hashes/legacy.js";
 import { utf8 } from "../bytes/text.ts";
 import { GoError } from "../golang/go-error.ts";
@@ -7,7 +7,7 @@ import { toLower, toUpper } from "../golang/letter-case.ts";
 import { quote } from "../golang/quote.ts";
 import { compileRegex, type Regex } from "../regex/regex.ts";
 
-/** Labels of a target by name. None is empty. */
+/** A target's labels by name. No value is empty. */
 export type TargetLabels = ReadonlyMap<string, string>;
 
 const ACTIONS = [
@@ -25,7 +25,7 @@ const ACTIONS = [
 ] as const;
 type Action = (typeof ACTIONS)[number];
 
-/** A rule as it is written; what is left out is undefined. */
+/** A rule as written in the configuration, before defaults are applied. */
 export interface RelabelConfig {
   readonly source_labels?: readonly string[];
   readonly separator?: string;
@@ -47,10 +47,10 @@ export interface RelabelRule {
 }
 
 const NAME = /^[a-zA-Z_][a-zA-Z0-9_]*$/;
-/** A name with places for groups in it. */
+/** A label name that may contain capture group references. */
 const TARGET = compileRegex("^(?:(?:[a-zA-Z_]|\\$(?:\\{\\w+\\}|\\w+))+\\w*)+$");
 
-/** Throws GoError in Prometheus' words. */
+/** Throws GoError with Prometheus' messages. */
 export function compileRelabel(config: RelabelConfig): RelabelRule {
   const action = (config.action ?? "replace").toLowerCase() as Action;
   if (!ACTIONS.includes(action)) {
@@ -63,14 +63,14 @@ export function compileRelabel(config: RelabelConfig): RelabelRule {
   if (modulus === 0 && action === "hashmod") {
     throw new GoError("relabel configuration for hashmod requires non-zero modulus");
   }
-  const isChange = ["replace", "hashmod", "lowercase", "uppercase", "keepequal", "dropequal"];
-  if (isChange.includes(action) && target === "") {
+  const targetActions = ["replace", "hashmod", "lowercase", "uppercase", "keepequal", "dropequal"];
+  if (targetActions.includes(action) && target === "") {
     throw new GoError(`relabel configuration for ${action} action requires 'target_label' value`);
   }
-  const wrongTarget = () =>
+  const invalidTarget = () =>
     new GoError(`${quote(target)} is invalid 'target_label' for ${action} action`);
-  if (action === "replace" && !TARGET.test(target)) throw wrongTarget();
-  if (isChange.slice(1).includes(action) && !NAME.test(target)) throw wrongTarget();
+  if (action === "replace" && !TARGET.test(target)) throw invalidTarget();
+  if (targetActions.slice(1).includes(action) && !NAME.test(target)) throw invalidTarget();
   const isCase = action === "lowercase" || action === "uppercase";
   if (isCase && replacement !== "$1") {
     throw new GoError(`'replacement' can not be set for ${action} action`);
@@ -78,11 +78,11 @@ export function compileRelabel(config: RelabelConfig): RelabelRule {
   if (action === "labelmap" && !TARGET.test(replacement)) {
     throw new GoError(`${quote(replacement)} is invalid 'replacement' for labelmap action`);
   }
-  const given = (names: readonly (keyof RelabelConfig)[]) =>
+  const hasAny = (names: readonly (keyof RelabelConfig)[]) =>
     names.some((name) => config[name] !== undefined);
   if (
     (action === "keepequal" || action === "dropequal") &&
-    given(["regex", "modulus", "separator", "replacement"])
+    hasAny(["regex", "modulus", "separator", "replacement"])
   ) {
     throw new GoError(
       `${action} action requires only 'source_labels' and \`target_label\`, and no other fields`,
@@ -90,7 +90,7 @@ export function compileRelabel(config: RelabelConfig): RelabelRule {
   }
   if (
     (action === "labeldrop" || action === "labelkeep") &&
-    given(["source_labels", "target_label", "modulus", "separator", "replacement"])
+    hasAny(["source_labels", "target_label", "modulus", "separator", "replacement"])
   ) {
     throw new GoError(`${action} action requires only 'regex', and no other fields`);
   }
@@ -162,7 +162,7 @@ function apply(rule: RelabelRule, labels: Map<string, string>): boolean {
   }
 }
 
-/** `$1`, `${1}`, `${name}` and `$$`, as Go's Regexp.Expand has them. */
+/** Expands `$1`, `${1}`, `${name}` and `$$` like Go's Regexp.Expand. */
 function expand(text: string, regex: Regex, groups: readonly (string | undefined)[]): string {
   if (!text.includes("$")) return text;
   return text.replace(/\$(?:\$|\{(\w+)\}|(\w+))/g, (_, braced?: string, bare?: string) => {

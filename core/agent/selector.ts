@@ -1,4 +1,4 @@
-/** The selector of `match`: a log query of LogQL, asked line by line. */
+/** Compiles the selector of a `match` stage: a LogQL log query that is evaluated per line. */
 
 import { rawBytes } from "../bytes/raw-text.ts";
 import { labelsOf } from "../labels/labels.ts";
@@ -12,42 +12,42 @@ import type { ByteSearch } from "../ports/byte-search.ts";
 import type { Entry } from "./entry.ts";
 import type { LabelSet } from "./label-set.ts";
 
-export type Selects = (entry: Entry) => boolean;
+export type EntryPredicate = (entry: Entry) => boolean;
 
-/** Throws BadRequest when the text is no log query. */
-export function compileSelector(text: string, search: ByteSearch): Selects {
+/** Throws BadRequest if the text is not a log query. */
+export function compileSelector(text: string, search: ByteSearch): EntryPredicate {
   const query = parseLineTest(text);
   const matchers = query.matchers.map(compileMatcher);
-  const isOne = labelTest(matchers);
+  const matchesLabels = compileLabelTest(matchers);
   const filters = query.stages.filter((stage) => stage.kind === "line-filter");
   if (filters.length < query.stages.length) {
-    const passes = pipelineTest(query, search);
-    return (entry) => isOne(entry.labels) && passes(entry);
+    const passes = compilePipelineTest(query, search);
+    return (entry) => matchesLabels(entry.labels) && passes(entry);
   }
-  if (filters.length === 0) return (entry) => isOne(entry.labels);
+  if (filters.length === 0) return (entry) => matchesLabels(entry.labels);
   const tests = (filters as LineFilterStage[]).map((stage) => compileLineFilter(stage, search));
-  return (entry) => isOne(entry.labels) && passesAll(tests, rawBytes(entry.line));
+  return (entry) => matchesLabels(entry.labels) && passesAll(tests, rawBytes(entry.line));
 }
 
 function passesAll(filters: readonly LineFilter[], text: Uint8Array): boolean {
   return filters.every(({ test, wanted }) => test.test(text, 0, text.length) === wanted);
 }
 
-/** Sets are few and lines many, so the answer for a set is kept. */
-function labelTest(matchers: readonly CompiledMatcher[]): (labels: LabelSet) => boolean {
-  const known = new WeakMap<LabelSet, boolean>();
+/** Caches the result per label set, since there are far fewer sets than lines. */
+function compileLabelTest(matchers: readonly CompiledMatcher[]): (labels: LabelSet) => boolean {
+  const cache = new WeakMap<LabelSet, boolean>();
   return (labels) => {
-    let answer = known.get(labels);
-    if (answer === undefined) {
-      answer = matchers.every(({ name, test }) => test(labels.get(name) ?? ""));
-      known.set(labels, answer);
+    let matches = cache.get(labels);
+    if (matches === undefined) {
+      matches = matchers.every(({ name, test }) => test(labels.get(name) ?? ""));
+      cache.set(labels, matches);
     }
-    return answer;
+    return matches;
   };
 }
 
-/** For queries with parsers and filters of labels. */
-function pipelineTest(query: LogExpr, search: ByteSearch): Selects {
+/** Handles queries with parsers or label filters. */
+function compilePipelineTest(query: LogExpr, search: ByteSearch): EntryPredicate {
   const pipeline = compilePipeline(query, { search });
   const streams = new WeakMap<LabelSet, ReturnType<typeof pipeline.forStream>>();
   return ({ labels, line, time }) => {

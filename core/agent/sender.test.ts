@@ -1,4 +1,4 @@
-/** What promtail 2.9.1 did when a server refused, and what is done here: fixtures/promtail/behaviour.json. */
+/** Compares retries with those recorded from promtail 2.9.1 in fixtures/promtail/behaviour.json. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -27,29 +27,29 @@ interface Recorded {
 const FILE = join(import.meta.dirname, "../../fixtures/promtail/behaviour.json");
 const RUNS = JSON.parse(readFileSync(FILE, "utf8")) as Recorded[];
 
-/** Promtail drops lines for these; here they wait for whoever mends the address or the sign-in. */
-const WAITS_HERE = ["the server answers 401 always", "the server answers 404 always"];
+/** Promtail drops lines in these cases. lokits retries until the URL or credentials are fixed. */
+const RETRIED_BY_LOKITS = ["the server answers 401 always", "the server answers 404 always"];
 
 for (const { name, tries, metrics, steps } of RUNS) {
   if (!Array.isArray(tries) || steps.includes("SIGTERM")) continue;
   test(name, async () => {
-    const statuses = tries.map((each) => Number(each.split(":")[0]));
+    const statuses = tries.map((attempt) => Number(attempt.split(":")[0]));
     const drops = name.includes("drop_rate_limited");
-    const { asked, printed } = await given(statuses, drops);
+    const { asked: requests, printed } = await runSender(statuses, drops);
     if (statuses[0] === 413) {
       // Promtail drops the batch; here its halves are tried.
-      assert.deepEqual(asked, ["l1,l2", "l1", "l2", "l3"]);
+      assert.deepEqual(requests, ["l1,l2", "l1", "l2", "l3"]);
       return;
     }
-    if (WAITS_HERE.includes(name)) {
-      assert.deepEqual(asked.slice(0, 3), ["l1,l2", "l1,l2", "l1,l2"]);
+    if (RETRIED_BY_LOKITS.includes(name)) {
+      assert.deepEqual(requests.slice(0, 3), ["l1,l2", "l1,l2", "l1,l2"]);
       return;
     }
     assert.deepEqual(
-      asked.map((lines, index) => `${statuses[index]}:${lines}`),
+      requests.map((lines, index) => `${statuses[index]}:${lines}`),
       tries,
     );
-    // Bytes are those of other labels there.
+    // The recording used other labels, so byte counts differ.
     for (const line of metrics ?? []) {
       if (line.includes("bytes")) continue;
       assert.ok(printed.includes(line.replace("{{host}}", "server")), `${line}\n${printed}`);
@@ -57,13 +57,13 @@ for (const { name, tries, metrics, steps } of RUNS) {
   });
 }
 
-test("a tenant that alone is refused holds up no other; a sign-in that is refused loses nothing", async () => {
-  for (const [tenants, isMended, wanted] of [
+test("a denied tenant blocks no other, and denied credentials lose no lines", async () => {
+  for (const [tenants, hasValidCredentials, expected] of [
     [["", "good"], true, ["good"]],
     [["good", "bad", "good", "bad"], true, ["good", "good"]],
     [["good", "bad", "good"], false, []],
   ] as const) {
-    const [clock, journal, taken] = [new SimClock(), SILENT, [] as string[]];
+    const [clock, journal, accepted] = [new SimClock(), SILENT, [] as string[]];
     const queue = await Queue.open(
       { disk: new SimDisk(), clock, journal, sizeMax: 1 << 20 },
       () => {},
@@ -75,21 +75,22 @@ test("a tenant that alone is refused holds up no other; a sign-in that is refuse
       ...{ clock, journal, random: new Random(1), meter: new Metrics() },
       config: readAgentConfig("clients: [{url: 'http://server/push'}]").clients[0]!,
       post: async (sent, { tenant }) => {
-        if (!isMended || tenant !== "good") return { status: tenant ? 403 : 401, text: "no" };
-        if (snappyDecodeBlock(sent, 10).length > 0) taken.push(tenant);
+        if (!hasValidCredentials || tenant !== "good")
+          return { status: tenant ? 403 : 401, text: "no" };
+        if (snappyDecodeBlock(sent, 10).length > 0) accepted.push(tenant);
         return { status: 204, text: "" };
       },
     });
-    const ending = new AbortController();
-    const running = sender.run(queue, { done: 0, sent: () => {}, signal: ending.signal });
+    const controller = new AbortController();
+    const running = sender.run(queue, { done: 0, sent: () => {}, signal: controller.signal });
     await clock.advance(60_000);
-    ending.abort();
+    controller.abort();
     await running;
-    assert.deepEqual([taken, sender.dropped], [wanted, wanted.length]);
+    assert.deepEqual([accepted, sender.dropped], [expected, expected.length]);
   }
 });
 
-async function given(statuses: readonly number[], drops: boolean) {
+async function runSender(statuses: readonly number[], drops: boolean) {
   const clock = new SimClock();
   const config = readAgentConfig(`clients:
 - url: http://server/push
@@ -105,7 +106,7 @@ async function given(statuses: readonly number[], drops: boolean) {
     for (const line of lines) batcher.add(new Entry(labels, clock.now(), line));
     return queue.put(batcher.take(), new Map());
   };
-  const [asked, meter] = [[] as string[], new Metrics()];
+  const [requests, meter] = [[] as string[], new Metrics()];
   const sender = new Sender({
     config: config.clients[0]!,
     clock,
@@ -114,17 +115,17 @@ async function given(statuses: readonly number[], drops: boolean) {
     meter,
     post: async (body) => {
       const text = new TextDecoder("latin1").decode(snappyDecodeBlock(body, 1000));
-      asked.push([...text.matchAll(/l\d/g)].join(","));
-      return { status: statuses[asked.length - 1] ?? 204, text: "no" };
+      requests.push([...text.matchAll(/l\d/g)].join(","));
+      return { status: statuses[requests.length - 1] ?? 204, text: "no" };
     },
   });
-  const ending = new AbortController();
-  const running = sender.run(queue, { done: 0, sent: () => {}, signal: ending.signal });
+  const controller = new AbortController();
+  const running = sender.run(queue, { done: 0, sent: () => {}, signal: controller.signal });
   await put("l1", "l2");
   await clock.advance(50);
   await put("l3");
   await clock.advance(60_000);
-  ending.abort();
+  controller.abort();
   await running;
-  return { asked, printed: meter.print() };
+  return { asked: requests, printed: meter.print() };
 }

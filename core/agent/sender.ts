@@ -1,7 +1,7 @@
 /**
- * Sends what the queue has to one server, a batch at a time. What is refused for now is tried again after waits that are
- * random within a range that doubles; what is refused for good is dropped and counted. A batch that gets 429 while
- * other streams wait is deferred, and one that gets 413 is halved.
+ * Sends queued batches to one server, one at a time. Temporary failures are retried with jittered
+ * exponential backoff; permanent ones are dropped and counted. A batch that gets 429 while other
+ * streams wait is deferred, and one that gets 413 is halved.
  */
 import type { Clock, Random } from "../ports/clock.ts";
 import type { Journal } from "../ports/journal.ts";
@@ -9,25 +9,25 @@ import type { Meter } from "../ports/meter.ts";
 import type { Batch } from "./batcher.ts";
 import type { ClientConfig } from "./config/client.ts";
 import type { DeferredBatches } from "./deferred-batches.ts";
-import { DeferredRetry, type Limited, type Outcome } from "./deferred-retry.ts";
+import { DeferredRetry, type LimitScope, type Outcome } from "./deferred-retry.ts";
 import { withExternalLabels } from "./external-labels.ts";
 import type { Queue } from "./queue.ts";
 import type { QueueRecord } from "./queue-record.ts";
 import { decodeStreams, halveBatch, subBatch } from "./split-batch.ts";
 
-/** What a server answered; a status of -1 when it gave none. */
-export interface Answer {
+/** The result of one push. The status is -1 if there was no response. */
+export interface PushResult {
   readonly status: number;
-  /** `400 Bad Request`, and the first line of its text or why there was no answer. */
+  /** The status with the first line of the body, or the reason why there was no response. */
   readonly text: string;
 }
 
 /** Never rejects. */
 export type Post = (
   body: Uint8Array,
-  of: { readonly tenant: string; readonly id: string },
+  metadata: { readonly tenant: string; readonly id: string },
   signal: AbortSignal,
-) => Promise<Answer>;
+) => Promise<PushResult>;
 
 export interface SenderOptions {
   readonly config: ClientConfig;
@@ -36,9 +36,9 @@ export interface SenderOptions {
   readonly random: Random;
   readonly journal: Journal;
   readonly meter: Meter;
-  /** Somebody waits for the end: a wrong address or sign-in is final. */
-  readonly isAttended?: boolean;
-  /** The run must end: sending stops where it would go on trying, and the lines stay queued. */
+  /** A user is waiting for the run to end, so a wrong URL or credential is a permanent failure. */
+  readonly isInteractive?: boolean;
+  /** For `-once`: stop instead of retrying indefinitely, and leave the lines queued. */
   readonly isOnce?: boolean;
   readonly deferred?: DeferredBatches;
 }
@@ -48,34 +48,39 @@ interface Attempt {
   /** The record that the batch belongs to. */
   readonly from?: { readonly queue: Queue; readonly seq: number };
   /** Set for a deferred batch, whose 429s are returned and not retried here. */
-  readonly refusals?: number;
+  readonly rejections?: number;
 }
 
-/** Tries in a run that must end, unless `max_retries` is set. Promtail's default: some eight minutes. */
-export const DEFAULT_TRIES = 10;
+/**
+ * The attempts in a finite run, unless `max_retries` is set. This is promtail's default, about
+ * eight minutes.
+ */
+export const DEFAULT_ATTEMPTS = 10;
 /** A single 429 is not worth a write to the disk. */
 const TRIES_BEFORE_DEFERRING = 2;
-const ROOM_POLL_MS = 100;
+const SPACE_POLL_MS = 100;
 
-/** Nobody there, or too much at once. */
-const PASSING: ReadonlySet<number> = new Set([-1, 408, 429]);
-/** A way or a sign-in that is wrong until somebody mends it. Promtail drops lines for these. */
-const MENDABLE: ReadonlySet<number> = new Set([301, 302, 303, 307, 308, 401, 403, 404, 405, 407]);
+/** No response, a timeout or a rate limit. */
+const TRANSIENT_STATUSES: ReadonlySet<number> = new Set([-1, 408, 429]);
+/** A wrong URL or credential, which an operator can fix. Promtail drops lines for these. */
+const MISCONFIGURED_STATUSES: ReadonlySet<number> = new Set([
+  301, 302, 303, 307, 308, 401, 403, 404, 405, 407,
+]);
 
-/** A push without streams, in snappy, and what servers say to one that they let in: Loki 3 says 422. */
+/** An empty snappy push, and the statuses which show that it was authorised. Loki 3 returns 422. */
 const EMPTY_PUSH = Uint8Array.of(0);
-const LET_IN: ReadonlySet<number> = new Set([200, 204, 422]);
+const AUTHORIZED_STATUSES: ReadonlySet<number> = new Set([200, 204, 422]);
 
 export class Sender {
-  /** Whose batch was taken last. */
+  /** The tenant of the last accepted batch. */
   #lastTenant: string | undefined;
   #hasHalved = false;
   /** Up to this record, the queue holds only this stream or tenant. */
   #searched: { key: string | undefined; through: number } = { key: undefined, through: 0 };
   readonly #options: SenderOptions;
-  /** Entries that were given up. */
+  /** The number of dropped entries. */
   dropped = 0;
-  /** Whether the last try was in vain. */
+  /** Whether the last attempt failed. */
   isFailing = false;
   /** With `isOnce`: nothing more is sent. */
   hasGivenUp = false;
@@ -83,13 +88,15 @@ export class Sender {
   constructor(options: SenderOptions) {
     this.#options = options;
     const { host, tenant } = options.config;
-    // An alert on a rate misses the first rise of a series that was not there before.
+    // Initialise the series, because rate() misses the first increase of a new one.
     for (const reason of ["ingester_error", "rate_limited", "stream_limited", "line_too_long"])
       options.meter.count("promtail_dropped_entries_total", 0, { host, reason, tenant });
     options.meter.count("promtail_sent_entries_total", 0, { host });
   }
 
-  /** The records after `done`, until the signal ends it; what is under way then stays in the queue. */
+  /**
+   * Sends the records after `done` until the signal aborts. A record in flight then stays queued.
+   */
   async run(
     queue: Queue,
     {
@@ -109,7 +116,7 @@ export class Sender {
     }
   }
 
-  /** Runs beside `run`, until the signal ends it. */
+  /** Runs alongside `run` until the signal aborts. */
   async retryDeferred(signal: AbortSignal): Promise<void> {
     const { deferred, clock, journal } = this.#options;
     if (deferred === undefined) return;
@@ -117,42 +124,46 @@ export class Sender {
       deferred,
       clock,
       journal,
-      send: (batch, refusals) => this.#deliver(batch, { signal, refusals }),
-      backoffMs: (round) => this.#waitMs(round),
+      send: (batch, rejections) => this.#deliver(batch, { signal, rejections }),
+      backoffMs: (round) => this.#backoffMs(round),
     }).run(signal);
   }
 
-  /** False when the signal ended the tries. */
+  /** Returns false if the signal aborted the attempts. */
   async send(batch: Batch, signal: AbortSignal): Promise<boolean> {
     return (await this.#deliver(batch, { signal })) !== "stopped";
   }
 
-  /** Queued lines follow the deferred lines of their stream: a server refuses what comes too far out of order. */
+  /**
+   * New lines of a deferred stream are deferred too, because a server rejects lines that are too
+   * far out of order.
+   */
   async #route(batch: Batch, attempt: Attempt): Promise<Outcome> {
     const { deferred, clock } = this.#options;
     if (!attempt.from || !deferred?.streams.size) return await this.#deliver(batch, attempt);
     const streams = decodeStreams(batch);
     while (!attempt.signal.aborted && !this.hasGivenUp) {
-      const held = streams.filter(({ key }) => deferred.streams.has(key));
+      const blocked = streams.filter(({ key }) => deferred.streams.has(key));
       const free = streams.filter(({ key }) => !deferred.streams.has(key));
-      if (held.length === 0 || (await deferred.add(subBatch(batch, held))))
+      if (blocked.length === 0 || (await deferred.add(subBatch(batch, blocked))))
         return free.length === 0 ? "sent" : await this.#deliver(subBatch(batch, free), attempt);
-      await clock.sleep(ROOM_POLL_MS, attempt.signal);
+      await clock.sleep(SPACE_POLL_MS, attempt.signal);
     }
     return "stopped";
   }
 
   async #deliver(batch: Batch, attempt: Attempt): Promise<Outcome> {
-    const { config, journal, meter, isAttended = false, isOnce = false } = this.#options;
-    const { signal, from, refusals } = attempt;
+    const { config, journal, meter, isInteractive = false, isOnce = false } = this.#options;
+    const { signal, from, rejections } = attempt;
     const { host } = config;
     const tenant = batch.tenant || config.tenant;
     const body =
       config.externalLabels.length === 0
         ? batch.body
         : withExternalLabels(batch.body, config.externalLabels);
-    if (refusals === undefined) meter.count("promtail_encoded_bytes_total", body.length, { host });
-    for (let tries = 1 + (refusals ?? 0), isOtherLetIn = false; !this.hasGivenUp; tries++) {
+    if (rejections === undefined)
+      meter.count("promtail_encoded_bytes_total", body.length, { host });
+    for (let tries = 1 + (rejections ?? 0), isOtherAuthorized = false; !this.hasGivenUp; tries++) {
       const { status, text } = await this.#post({ ...batch, tenant, body }, signal);
       if (signal.aborted && status === -1) break;
       this.isFailing = false;
@@ -160,32 +171,35 @@ export class Sender {
       if (status === 413 && batch.entries > 1) return await this.#sendHalves(batch, attempt);
       const fields = { host, status, tenant, error: text };
       const isDenied = status === 401 || status === 403;
-      const isFinal = isAttended || (isDenied && isOtherLetIn);
-      const isLater = PASSING.has(status) || status >= 500 || (!isFinal && MENDABLE.has(status));
-      if (isLater) meter.count("promtail_batch_retries_total", 1, { host, tenant });
+      const isFinal = isInteractive || (isDenied && isOtherAuthorized);
+      const isRetryable =
+        TRANSIENT_STATUSES.has(status) ||
+        status >= 500 ||
+        (!isFinal && MISCONFIGURED_STATUSES.has(status));
+      if (isRetryable) meter.count("promtail_batch_retries_total", 1, { host, tenant });
       const isLast = config.triesMax > 0 && tries >= config.triesMax;
-      if (!isLater || isLast || (status === 429 && config.dropsRateLimited)) {
+      if (!isRetryable || isLast || (status === 429 && config.dropsRateLimited)) {
         journal.log("error", "final error sending batch", fields);
         const reason = status === 429 ? "rate_limited" : "ingester_error";
-        const why = { host, reason, tenant };
-        meter.count("promtail_dropped_bytes_total", body.length, why);
-        meter.count("promtail_dropped_entries_total", batch.entries, why);
+        const labels = { host, reason, tenant };
+        meter.count("promtail_dropped_bytes_total", body.length, labels);
+        meter.count("promtail_dropped_entries_total", batch.entries, labels);
         this.dropped += batch.entries;
         return "dropped";
       }
-      // One more try follows at once, since the sign-in may have been mended just now.
-      isOtherLetIn = isDenied && (await this.#letsInAnother(tenant, from?.queue, signal));
-      if (isOtherLetIn) continue;
+      // Retry once more before dropping, since the credentials may have been fixed just now.
+      isOtherAuthorized = isDenied && (await this.#acceptsOtherTenant(tenant, from?.queue, signal));
+      if (isOtherAuthorized) continue;
       const isExhausted =
-        tries >= DEFAULT_TRIES && config.http["backoff_config.max_retries"] === undefined;
-      if (isOnce && (MENDABLE.has(status) || isExhausted)) {
+        tries >= DEFAULT_ATTEMPTS && config.http["backoff_config.max_retries"] === undefined;
+      if (isOnce && (MISCONFIGURED_STATUSES.has(status) || isExhausted)) {
         journal.log("error", "giving up, unsent lines stay queued for the next run", fields);
         this.hasGivenUp = true;
         break;
       }
       journal.log("warn", "error sending batch, will retry", fields);
       const limited = status === 429 ? limitScope(text) : undefined;
-      if (limited && refusals !== undefined) return limited;
+      if (limited && rejections !== undefined) return limited;
       this.isFailing = true;
       if (await this.#waitOrDefer(batch, attempt, tries, limited)) return "sent";
       if (signal.aborted) break;
@@ -193,13 +207,13 @@ export class Sender {
     return "stopped";
   }
 
-  async #post({ id = "", tenant, body, entries }: Batch, signal: AbortSignal): Promise<Answer> {
+  async #post({ id = "", tenant, body, entries }: Batch, signal: AbortSignal): Promise<PushResult> {
     const { config, post, clock, meter } = this.#options;
     const { host } = config;
     const startMs = clock.ticksMs();
-    const answer = await post(body, { tenant, id }, signal);
-    const { status } = answer;
-    if (signal.aborted && status === -1) return answer;
+    const result = await post(body, { tenant, id }, signal);
+    const { status } = result;
+    if (signal.aborted && status === -1) return result;
     const seconds = (clock.ticksMs() - startMs) / 1000;
     meter.observe("promtail_request_duration_seconds", seconds, { host, status_code: `${status}` });
     if (status >= 200 && status < 300) {
@@ -207,7 +221,7 @@ export class Sender {
       meter.count("promtail_sent_entries_total", entries, { host });
       this.#lastTenant = tenant;
     }
-    return answer;
+    return result;
   }
 
   async #sendHalves(batch: Batch, attempt: Attempt): Promise<Outcome> {
@@ -235,18 +249,18 @@ export class Sender {
     batch: Batch,
     { signal, from }: Attempt,
     tries: number,
-    limited: Limited | undefined,
+    limited: LimitScope | undefined,
   ): Promise<boolean> {
     const { deferred, clock } = this.#options;
-    const over = new AbortController();
-    const waiting = AbortSignal.any([signal, over.signal]);
-    const backoff = clock.sleep(this.#waitMs(tries), waiting).then(() => over.abort());
+    const controller = new AbortController();
+    const waiting = AbortSignal.any([signal, controller.signal]);
+    const backoff = clock.sleep(this.#backoffMs(tries), waiting).then(() => controller.abort());
     if (deferred && from && limited && tries >= TRIES_BEFORE_DEFERRING) {
       if (
-        (await this.#holdsUpOthers(batch, limited, from, waiting)) &&
+        (await this.#blocksOthers(batch, limited, from, waiting)) &&
         (await deferred.add(batch))
       ) {
-        over.abort();
+        controller.abort();
         this.isFailing = false;
         return true;
       }
@@ -255,45 +269,59 @@ export class Sender {
     return false;
   }
 
-  /** Waits until the queue has lines that the limit may not hold for. False when the signal comes first. */
-  async #holdsUpOthers(
+  /**
+   * Waits until the queue has lines to which the limit may not apply. Returns false if the signal
+   * aborts first.
+   */
+  async #blocksOthers(
     batch: Batch,
-    limited: Limited,
+    limited: LimitScope,
     { queue, seq }: NonNullable<Attempt["from"]>,
     signal: AbortSignal,
   ): Promise<boolean> {
-    const keys = (each: Batch) =>
-      limited === "tenant-limited" ? [each.tenant] : decodeStreams(each).map(({ key }) => key);
-    const own = keys(batch)[0];
-    const through = Math.max(seq - 1, this.#searched.key === own ? this.#searched.through : 0);
-    this.#searched = { key: own, through };
+    const keys = (candidate: Batch) =>
+      limited === "tenant-limited"
+        ? [candidate.tenant]
+        : decodeStreams(candidate).map(({ key }) => key);
+    const limitedKey = keys(batch)[0];
+    const through = Math.max(
+      seq - 1,
+      this.#searched.key === limitedKey ? this.#searched.through : 0,
+    );
+    this.#searched = { key: limitedKey, through };
     for (;;) {
       const record = await queue.after(this.#searched.through, signal);
       if (record === undefined) return false;
-      if (record.batches.flatMap(keys).some((key) => key !== own)) return true;
+      if (record.batches.flatMap(keys).some((key) => key !== limitedKey)) return true;
       this.#searched.through = record.seq;
     }
   }
 
-  /** Stages take tenants from lines. Where the sign-in is good and a tenant is not, to wait would hold up all others. */
-  async #letsInAnother(
-    refused: string,
+  /**
+   * Stages can take tenants from lines. If the credentials work and only one tenant is denied,
+   * retrying it would block all others.
+   */
+  async #acceptsOtherTenant(
+    denied: string,
     queue: Queue | undefined,
     signal: AbortSignal,
   ): Promise<boolean> {
     const { config, post } = this.#options;
     const newest = await queue?.after(queue.seq - 1, signal);
     const waiting = newest?.batches.map(({ tenant }) => tenant || config.tenant) ?? [];
-    const others = [...new Set([this.#lastTenant ?? refused, ...waiting])].filter(
-      (tenant) => tenant !== refused,
+    const others = [...new Set([this.#lastTenant ?? denied, ...waiting])].filter(
+      (tenant) => tenant !== denied,
     );
     for (const tenant of others.slice(0, 3))
-      if (LET_IN.has((await post(EMPTY_PUSH, { tenant, id: "" }, signal)).status)) return true;
+      if (AUTHORIZED_STATUSES.has((await post(EMPTY_PUSH, { tenant, id: "" }, signal)).status))
+        return true;
     return false;
   }
 
-  /** 100–200, 200–400, 400–800 ms and so on, up to the longest. */
-  #waitMs(tries: number): number {
+  /**
+   * Returns a random delay in a range that doubles (100–200 ms, 200–400 ms, …), up to the maximum.
+   */
+  #backoffMs(tries: number): number {
     const { config, random } = this.#options;
     const { minBackoffMs: min, maxBackoffMs: max } = config;
     const low = Math.min(max, min * 2 ** Math.min(tries - 1, 40));
@@ -302,6 +330,6 @@ export class Sender {
   }
 }
 
-function limitScope(answer: string): Limited {
-  return /ingestion rate limit/i.test(answer) ? "tenant-limited" : "stream-limited";
+function limitScope(message: string): LimitScope {
+  return /ingestion rate limit/i.test(message) ? "tenant-limited" : "stream-limited";
 }

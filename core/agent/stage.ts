@@ -1,75 +1,78 @@
-/** What stages are, and what they may know of the world. */
+/** The types and dependencies of pipeline stages. */
 import type { Functions } from "../golang/template/sprig/sprig.ts";
 import type { ByteSearch } from "../ports/byte-search.ts";
 import type { Clock, Random } from "../ports/clock.ts";
 import type { Journal } from "../ports/journal.ts";
 import type { Meter } from "../ports/meter.ts";
 import type { Entry } from "./entry.ts";
-import type { OwnMetrics } from "./own-metrics.ts";
-import type { Plain } from "./stage-config.ts";
+import type { PipelineMetrics } from "./pipeline-metrics.ts";
+import type { YamlValue } from "./stage-config.ts";
 
-/** Takes what a stage lets go. */
+/** Receives the entries that a stage emits. */
 export type Next = (entry: Entry) => void;
 
-/** A stage that keeps or drops an entry at once, after changing what it will. */
-export type Step = (entry: Entry) => boolean;
+/** A stage that may modify an entry, and returns whether to keep it. */
+export type SimpleStage = (entry: Entry) => boolean;
 
-/** A stage that may hold entries, or make one of several. */
-export interface Holding {
+/** A stage that may buffer entries or merge several into one. */
+export interface BufferingStage {
   run(entry: Entry, next: Next): void;
-  /** Lets go what has been held for long enough. */
+  /** Emits the entries whose timeout has passed. */
   tick?(next: Next): void;
-  /** Lets go what is worth it when nothing more will come. */
+  /** Emits the entries that can be completed at the end of input. */
   end?(next: Next): void;
-  /** The entries that are held, whose lines must be read again should this process die. */
+  /** Returns the buffered entries, whose lines must be read again after a crash. */
   held(): Iterable<Entry>;
 }
 
-export type Stage = Step | Holding;
+export type Stage = SimpleStage | BufferingStage;
 
-/** Makes the stages within a stage. */
-export type MakeStages = (stages: Plain) => Required<Holding>;
+/** Compiles a nested pipeline. */
+export type CompileStages = (stages: YamlValue) => Required<BufferingStage>;
 
-/** Where a network's address lies. */
+/** Looks up the location of an IP address. */
 export type GeoLookup = (address: string) => unknown;
 
-export interface StageWorld {
+export interface StageDeps {
   readonly clock: Clock;
   readonly random: Random;
   readonly search: ByteSearch;
   readonly meter: Meter;
   readonly journal: Journal;
   readonly functions: Functions;
-  readonly metrics: OwnMetrics;
-  /** Opens a database of places. Throws when there is none. */
-  readonly openPlaces: (path: string) => GeoLookup;
-  /** Told how long whoever reads must wait before the next line. */
+  readonly metrics: PipelineMetrics;
+  /** Throws if the database cannot be opened. */
+  readonly openGeoIpDatabase: (path: string) => GeoLookup;
+  /** Pauses the job's sources before their next line. */
   readonly pause: (ms: number) => void;
 }
 
-/** Gives `otherwise` for a line that a step fails on, such as JSON nested past the stack: it must not cost those around it. */
-export function guarded(
-  step: Step,
+/**
+ * Returns `otherwise` if the stage throws, for example on deeply nested JSON, so that one line
+ * cannot affect the others.
+ */
+export function catchStageErrors(
+  step: SimpleStage,
   { stage, otherwise }: { stage: string; otherwise: boolean },
-  { journal, meter }: StageWorld,
-): Step {
-  let isTold = false;
+  { journal, meter }: StageDeps,
+): SimpleStage {
+  let hasLogged = false;
   return (entry) => {
     try {
       return step(entry);
     } catch (error) {
-      if (!isTold)
+      if (!hasLogged)
         journal.log("warn", "a stage failed on a line and was skipped", {
           stage,
           error: String(error),
         });
-      isTold = true;
+      hasLogged = true;
       meter.count("lokits_agent_stage_failures_total", 1, { stage });
       return otherwise;
     }
   };
 }
 
-export function countDropped({ meter }: Pick<StageWorld, "meter">, reason: string): void {
+export function countDropped({ meter }: Pick<StageDeps, "meter">, reason: string): void {
   meter.count("logentry_dropped_lines_total", 1, { reason });
 }

@@ -1,4 +1,4 @@
-/** What promtail 2.9.1 made of small pipelines and relabellings, and what is made of them here. */
+/** Compares pipelines and relabelling with results recorded from promtail 2.9.1. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -13,8 +13,8 @@ import { Random } from "../sim/random.ts";
 import { Metrics } from "../telemetry/metrics.ts";
 import { readAgentConfig } from "./config/config.ts";
 import { Entry } from "./entry.ts";
-import { OwnMetrics } from "./own-metrics.ts";
 import { compilePipeline } from "./pipeline.ts";
+import { PipelineMetrics } from "./pipeline-metrics.ts";
 import { TENANT_LABEL } from "./stages/tenant.ts";
 import { targetOf } from "./target.ts";
 
@@ -47,51 +47,54 @@ const DIR = "/tmp/promtail";
 const FILE = join(import.meta.dirname, "../../fixtures/promtail/stages.json");
 const RECORDED = JSON.parse(readFileSync(FILE, "utf8").replaceAll("{{dir}}", DIR)) as Recorded[];
 
-/** When those were recorded that depend on the year. */
+/** The time of the recording, which matters for timestamps without a year. */
 const NOW = BigInt(Date.parse("2026-12-18T10:00:00Z")) * 1_000_000n;
 const HOUR = 3_600_000_000_000n;
 
-/** Promtail's selectors know less than LogQL: these are refused there and work here. */
-const LIFTED: Readonly<Record<string, string>> = {
+/**
+ * Promtail's selectors support only part of LogQL. It rejects these cases, which work in lokits.
+ */
+const EXTENDED_SELECTORS: Readonly<Record<string, string>> = {
   "a parser in the selector": '{"level":"error"}',
   "the ip filter": "from 10.1.2.3",
 };
 
 for (const recorded of RECORDED) {
   test(`${recorded.group}: ${recorded.name}`, async () => {
-    const lifted = recorded.group === "match" ? LIFTED[recorded.name] : undefined;
-    if (recorded.refused !== undefined && lifted === undefined) {
+    const extendedMatch =
+      recorded.group === "match" ? EXTENDED_SELECTORS[recorded.name] : undefined;
+    if (recorded.refused !== undefined && extendedMatch === undefined) {
       await assert.rejects(run(recorded), (error: Error) => {
-        assert.equal(error.message, refusalOf(recorded.refused!));
+        assert.equal(error.message, extractError(recorded.refused!));
         return true;
       });
       return;
     }
     const { streams, metrics } = await run(recorded);
-    if (lifted !== undefined) {
+    if (extendedMatch !== undefined) {
       const hit = streams.find(({ stream }) => stream["hit"] === "1");
       assert.deepEqual(
         hit?.values.map(([, line]) => line),
-        [lifted],
+        [extendedMatch],
       );
       return;
     }
-    const wanted = recorded.streams!.map(({ raw: _, ...stream }) => stream);
-    assert.deepEqual(sorted(streams), sorted(wanted));
+    const expected = recorded.streams!.map(({ raw: _, ...stream }) => stream);
+    assert.deepEqual(sortStreams(streams), sortStreams(expected));
     const printed = metrics.split("\n");
     for (const line of recorded.metrics ?? [])
       assert.ok(
-        printed.some((own) => own === line || own === `# ${line}`),
+        printed.some((actual) => actual === line || actual === `# ${line}`),
         `${line}\n${metrics}`,
       );
   });
 }
 
-/** The words without what logged them and what stands around them. */
-function refusalOf(text: string): string {
+/** Extracts the bare error message from promtail's output. */
+function extractError(text: string): string {
   const [, quoted] = /error="((?:[^"\\]|\\.)*)"/.exec(text) ?? [];
-  const words = quoted === undefined ? text : (JSON.parse(`"${quoted}"`) as string);
-  return words
+  const message = quoted === undefined ? text : (JSON.parse(`"${quoted}"`) as string);
+  return message
     .replace("failed to make file target manager: ", "")
     .replace(/^Unable to parse config: \S+ /, "")
     .replace(/\. Use `-config\.expand-env=true` flag .*$/s, "")
@@ -100,18 +103,18 @@ function refusalOf(text: string): string {
 
 async function run(recorded: Recorded): Promise<{ streams: Stream[]; metrics: string }> {
   const labels = { job: "t", __path__: `${DIR}/app.log`, ...recorded.labels };
-  const own = recorded.config.split("\n").map((line) => `  ${line}`);
+  const indented = recorded.config.split("\n").map((line) => `  ${line}`);
   const config = readAgentConfig(
     `clients: [{url: "http://server/push"}]
 scrape_configs:
 - job_name: t
   static_configs: [{labels: ${JSON.stringify(labels)}}]
-${own.join("\n")}
+${indented.join("\n")}
 `,
   );
   const scrape = config.scrapes[0]!;
   const clock = new SimClock(NOW, 10);
-  const [meter, metrics] = [new Metrics(), new OwnMetrics(clock)];
+  const [meter, metrics] = [new Metrics(), new PipelineMetrics(clock)];
   const random = new Random(1);
   const pipeline = compilePipeline(scrape.stages, {
     clock,
@@ -121,7 +124,7 @@ ${own.join("\n")}
     journal: SILENT,
     functions: sprigFunctions({ random, environment: { CASE_ENV: "from the environment" } }),
     metrics,
-    openPlaces: () => () => undefined,
+    openGeoIpDatabase: () => () => undefined,
     pause: () => {},
   });
   const discovered = new Map(scrape.statics[0]!.labels);
@@ -131,7 +134,7 @@ ${own.join("\n")}
   const base = target.labels.with("filename", target.path);
   const entries: Entry[] = [];
   const next = (entry: Entry) => void entries.push(entry);
-  for (const line of linesOf(recorded)) {
+  for (const line of inputLines(recorded)) {
     pipeline.run(new Entry(base, clock.now(), line), next);
     await clock.advance(0.001);
   }
@@ -140,18 +143,18 @@ ${own.join("\n")}
     pipeline.tick(next);
   }
   pipeline.end(next);
-  const streams = streamsOf(entries, recorded.client?.tenant_id);
+  const streams = groupStreams(entries, recorded.client?.tenant_id);
   return { streams, metrics: metrics.print() + meter.print() };
 }
 
-/** Whole lines only. */
-function linesOf({ lines, input_base64: input }: Recorded): string[] {
+/** Returns only complete lines. */
+function inputLines({ lines, input_base64: input }: Recorded): string[] {
   if (input !== undefined) return rawText(fromBase64(input)!).split("\n").slice(0, -1);
-  const long = (_: string, char: string, count: string) => char.repeat(Number(count));
-  return lines!.map((line) => line.replace(/\{\{(.)\*(\d+)\}\}/g, long));
+  const expand = (_: string, char: string, count: string) => char.repeat(Number(count));
+  return lines!.map((line) => line.replace(/\{\{(.)\*(\d+)\}\}/g, expand));
 }
 
-function streamsOf(entries: readonly Entry[], defaultTenant: string | undefined): Stream[] {
+function groupStreams(entries: readonly Entry[], defaultTenant: string | undefined): Stream[] {
   const streams = new Map<string, Stream & { values: Line[] }>();
   for (const { labels, time, line, metadata } of entries) {
     const tenant = labels.get(TENANT_LABEL) ?? defaultTenant;
@@ -174,7 +177,7 @@ function streamsOf(entries: readonly Entry[], defaultTenant: string | undefined)
   return [...streams.values()];
 }
 
-function sorted(streams: readonly Stream[]): Stream[] {
+function sortStreams(streams: readonly Stream[]): Stream[] {
   const key = ({ tenant, stream }: Stream) =>
     `${tenant} ${JSON.stringify(Object.entries(stream).sort())}`;
   return [...streams].sort((a, b) => (key(a) < key(b) ? -1 : 1));

@@ -1,7 +1,7 @@
 /** The targets of all scrape configs, as they were found last: those that are read, and why others are not. */
 import type { Meter } from "../ports/meter.ts";
 import type { ScrapeConfig } from "./config/config.ts";
-import type { Job } from "./intake.ts";
+import type { Job } from "./processor.ts";
 import type { TargetLabels } from "./relabel.ts";
 import { type Target, targetOf } from "./target.ts";
 

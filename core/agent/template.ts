@@ -5,7 +5,7 @@ import { runTemplate } from "../golang/template/run.ts";
 import { regexCache } from "../golang/template/template.ts";
 import type { Value } from "../golang/template/values.ts";
 import { BadRequest } from "../model/errors.ts";
-import type { StageWorld } from "./stage.ts";
+import type { StageDeps } from "./stage.ts";
 
 const NAME = "pipeline_template";
 
@@ -13,7 +13,7 @@ const NAME = "pipeline_template";
 export type Fill = (data: Readonly<Record<string, Value>>) => string | undefined;
 
 /** Throws TemplateError in Go's words when the text is no template. */
-export function compileFill(text: string, { clock, functions }: StageWorld): Fill {
+export function compileFill(text: string, { clock, functions }: StageDeps): Fill {
   const trees = parseTemplate(NAME, text, functions.has);
   const source = { name: NAME, text, trees };
   const regex = regexCache();

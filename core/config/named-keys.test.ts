@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { test } from "node:test";
-import { TREE as AGENT } from "../agent/config/config.ts";
+import { AGENT_KEY_TREE as AGENT } from "../agent/config/config.ts";
 import { KEYS, keysIn } from "./keys.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");

@@ -10,7 +10,7 @@ import { readFileSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { settingsIn, withHook, writeJson } from "../../cmd/rules/testing/peers.ts";
+import { buildServerConfig, withWebhook, writeJson } from "../../cmd/rules/testing/services.ts";
 import { inFolder, type RunningServer, startServer } from "../../cmd/testing/process.ts";
 import { corpus, START_MS } from "./corpus.ts";
 import { Lokits, stopServer } from "./fleet/subjects.ts";
@@ -28,13 +28,13 @@ const [GROUPS, ROUNDS] = [Number(values.groups), Number(values.rounds)];
 const PODS = [...new Set([...corpus({ ...LOAD, lines: 5000 })].map(({ labels }) => labels["pod"]))];
 
 await inFolder((cwd) =>
-  withHook(async ({ url, requests }) => {
+  withWebhook(async ({ url, requests }) => {
     const writer = await (await Lokits.open()).start({ folder: join(cwd, "writer") });
     await postCorpus(writer.pushUrl);
     await stopServer(writer);
     renameSync(join(cwd, "writer/bucket"), join(cwd, "chunks"));
     const file = writeJson(join(cwd, "lokits.yaml"), {
-      ...settingsIn(cwd),
+      ...buildServerConfig(cwd),
       // The rules look at the middle of the load.
       limits_config: {
         ruler_evaluation_delay_duration: `${Date.now() - START_MS - 3 * 3_600_000}ms`,

@@ -1,140 +1,150 @@
 /**
- * The agent under one configuration. A source waits while its lines cannot be put away, so nothing grows.
+ * Runs the agent with one configuration. Sources block while the sink is full, so memory stays
+ * bounded.
  *
- *   sources ─► intake: pipeline, limits, batches ─► outlet: the queue and its senders, or a bucket
+ * sources ─► processor (pipeline, limits, batching) ─► sink (disk queue and senders, or a bucket)
  */
 import { collectGarbage } from "../../../adapters/bun/garbage.ts";
 import { checkClients } from "../../../core/agent/config/client.ts";
 import type { AgentConfig } from "../../../core/agent/config/config.ts";
 import type { Entry } from "../../../core/agent/entry.ts";
-import { Intake, type Put } from "../../../core/agent/intake.ts";
 import { AGENT_FAMILIES } from "../../../core/agent/metric-families.ts";
-import { OwnMetrics } from "../../../core/agent/own-metrics.ts";
-import type { ShownTarget } from "../../../core/agent/pages.ts";
 import type { Inspector } from "../../../core/agent/pipeline.ts";
+import { PipelineMetrics } from "../../../core/agent/pipeline-metrics.ts";
+import { EntryProcessor, type Put } from "../../../core/agent/processor.ts";
+import type { TargetStatus } from "../../../core/agent/status-pages.ts";
 import type { Journal } from "../../../core/ports/journal.ts";
 import { Metrics } from "../../../core/telemetry/metrics.ts";
 import { runtime } from "../../wire/runtime.ts";
-import { jobsOf } from "./jobs.ts";
-import type { BucketPlace } from "./outlets/bucket.ts";
-import { Delivery } from "./outlets/delivery.ts";
-import { direct } from "./outlets/direct.ts";
-import { nowhere, type Outlet } from "./outlets/outlet.ts";
+import { createJobs } from "./jobs.ts";
+import type { BucketOptions } from "./sinks/bucket.ts";
+import { createDirectSink } from "./sinks/direct.ts";
+import { QueuedSink } from "./sinks/queued.ts";
+import { createDryRunSink, type Sink } from "./sinks/sink.ts";
 import { openSources, type Sources } from "./sources/open-sources.ts";
 
 export interface AgentOptions {
   readonly config: AgentConfig;
   readonly journal: Journal;
   readonly meter: Metrics;
-  /** To end when what there is now was read. */
+  /** Exit after reading the input that exists now. */
   readonly isOnce?: boolean;
-  readonly bucket?: BucketPlace | undefined;
-  /** Takes the lines where none are to be sent. */
+  readonly bucket?: BucketOptions | undefined;
+  /** In a dry run, receives the entries instead of the clients. */
   readonly show?: ((entry: Entry) => void) | undefined;
   readonly inspector?: Inspector | undefined;
-  /** Told of lines as they are put away. */
+  /** Called as lines are passed to the sink. */
   readonly progress?: (lines: number, bytes: number) => void;
 }
 
-interface Parts extends Sources {
-  readonly intake: Intake;
-  readonly outlet: Outlet;
-  readonly metrics: OwnMetrics;
+interface AgentDeps extends Sources {
+  readonly processor: EntryProcessor;
+  readonly sink: Sink;
+  readonly metrics: PipelineMetrics;
 }
 
-/** A look at stages that wait, and at batches. */
-const TURN_MS = 50;
+/** The interval at which buffering stages and batches are checked for timeouts. */
+const TICK_MS = 50;
 
 export class Agent {
   readonly config: AgentConfig;
   readonly #options: AgentOptions;
-  readonly #parts: Parts;
+  readonly #deps: AgentDeps;
 
-  /** Throws in promtail's words for what it would refuse, too. What is opened must be run. */
+  /**
+   * Rejects an invalid configuration with promtail's messages. The caller must call `run`, which
+   * releases the resources.
+   */
   static async open(options: AgentOptions): Promise<Agent> {
     const { config, journal, meter, show, isOnce = false, progress } = options;
     const { clock, random } = runtime;
-    const metrics = new OwnMetrics(clock);
-    const jobs = jobsOf(config, { ...options, metrics });
-    const outlet = await openOutlet(options);
+    const metrics = new PipelineMetrics(clock);
+    const jobs = createJobs(config, { ...options, metrics });
+    const sink = await openSink(options);
     const put: Put = (batches, positions) => {
       for (const { entries, lineBytes } of batches) progress?.(entries, lineBytes);
-      // All that stages made of these lines is garbage now, and young garbage is cheap to find.
+      // The stages' temporary objects are garbage now, and a young-generation collection is cheap.
       collectGarbage(false);
-      return outlet.put(batches, positions);
+      return sink.put(batches, positions);
     };
-    const intake = new Intake(
+    const processor = new EntryProcessor(
       jobs.map(({ job }) => job),
       { config, clock, random, meter, show, put },
     );
     try {
-      const isBehind = () => outlet.isBehind?.() ?? false;
-      const parts = { intake, isBehind, saved: outlet.saved, isOnce, clock, journal, meter };
-      const sources = await openSources(jobs, config.settings, parts);
-      return new Agent(options, { ...sources, intake, outlet, metrics });
+      const isBehind = () => sink.isBehind?.() ?? false;
+      const deps = { processor, isBehind, saved: sink.saved, isOnce, clock, journal, meter };
+      const sources = await openSources(jobs, config.settings, deps);
+      return new Agent(options, { ...sources, processor, sink, metrics });
     } catch (error) {
-      outlet.hurry?.();
-      await outlet.close();
+      sink.beginShutdown?.();
+      await sink.close();
       throw error;
     }
   }
 
-  private constructor(options: AgentOptions, parts: Parts) {
+  private constructor(options: AgentOptions, deps: AgentDeps) {
     this.config = options.config;
     this.#options = options;
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
-  /** Until the signal ends it, or the sources have no more. What was read is then on disk, and mostly sent. */
+  /**
+   * Runs until the signal aborts or the sources end. By then, everything read is on disk and
+   * usually sent.
+   */
   async run(stop: AbortSignal): Promise<void> {
-    const { sources, intake, outlet } = this.#parts;
-    const over = new AbortController();
-    const signal = AbortSignal.any([stop, over.signal]);
-    const hurry = () => outlet.hurry?.();
-    if (stop.aborted) hurry();
-    stop.addEventListener("abort", hurry);
-    const reading = this.#read(signal).finally(() => over.abort());
-    reading.catch(hurry);
+    const { sources, processor, sink } = this.#deps;
+    const finished = new AbortController();
+    const signal = AbortSignal.any([stop, finished.signal]);
+    const beginShutdown = () => sink.beginShutdown?.();
+    if (stop.aborted) beginShutdown();
+    stop.addEventListener("abort", beginShutdown);
+    const reading = this.#read(signal).finally(() => finished.abort());
+    reading.catch(beginShutdown);
     try {
-      while (!signal.aborted && !intake.isRefused) {
-        await runtime.clock.sleep(TURN_MS, signal);
-        await intake.tick();
+      while (!signal.aborted && !processor.isRejected) {
+        await runtime.clock.sleep(TICK_MS, signal);
+        await processor.tick();
       }
-      over.abort();
+      finished.abort();
       await reading;
     } finally {
-      await intake.end();
+      await processor.end();
       for (const source of sources) source.close?.();
-      await outlet.close();
+      await sink.close();
     }
   }
 
-  targets(): ShownTarget[] {
-    return this.#parts.sources.flatMap((source) => source.targets());
+  targets(): TargetStatus[] {
+    return this.#deps.sources.flatMap((source) => source.targets());
   }
 
   printMetrics(): string {
-    const now = new Metrics(AGENT_FAMILIES);
-    for (const source of this.#parts.sources) source.measure?.(now);
-    return this.#options.meter.print() + now.print() + this.#parts.metrics.print();
+    const gauges = new Metrics(AGENT_FAMILIES);
+    for (const source of this.#deps.sources) source.measure?.(gauges);
+    return this.#options.meter.print() + gauges.print() + this.#deps.metrics.print();
   }
 
   async #read(signal: AbortSignal): Promise<void> {
-    const { sources, discoveries } = this.#parts;
-    // Each has a signal of its own: more than ten listeners of one are warned of.
-    const finding = Promise.all(discoveries.map((each) => each.run?.(AbortSignal.any([signal]))));
-    if (this.#options.isOnce) await finding;
-    await Promise.all([finding, ...sources.map((each) => each.run(AbortSignal.any([signal])))]);
+    const { sources, discoveries } = this.#deps;
+    // Each task gets its own signal, because more than ten listeners on one signal trigger a
+    // warning.
+    const discovering = Promise.all(
+      discoveries.map((task) => task.run?.(AbortSignal.any([signal]))),
+    );
+    if (this.#options.isOnce) await discovering;
+    await Promise.all([discovering, ...sources.map((task) => task.run(AbortSignal.any([signal])))]);
   }
 }
 
-async function openOutlet(options: AgentOptions): Promise<Outlet> {
+async function openSink(options: AgentOptions): Promise<Sink> {
   const { config, show, bucket } = options;
-  if (show !== undefined) return nowhere(options);
+  if (show !== undefined) return createDryRunSink(options);
   if (bucket !== undefined)
-    return await (await import("./outlets/bucket.ts")).intoBucket(bucket, options);
+    return await (await import("./sinks/bucket.ts")).openBucketSink(bucket, options);
   checkClients(config.clients);
   return config.settings["target_config.stdin"] === true
-    ? direct(options)
-    : await Delivery.open(options);
+    ? createDirectSink(options)
+    : await QueuedSink.open(options);
 }

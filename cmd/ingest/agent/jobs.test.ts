@@ -1,44 +1,48 @@
-/** Pipelines with what the world gives them: a database of places, and lines that nobody meant. */
+/**
+ * Tests pipelines with their real dependencies, such as a GeoIP database, and with malformed lines.
+ */
 import assert from "node:assert/strict";
 import { appendFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
-import { given } from "./testing/given.ts";
+import { withHarness } from "./testing/harness.ts";
 
-/** Short texts and small maps in the data format of MaxMind DB; a number is of one byte. */
+/** Encodes short strings, small maps and one-byte numbers in the MaxMind DB format. */
 function encode(value: string | number | object): number[] {
   if (typeof value === "number") return [0xa1, value];
   if (typeof value === "string") return [0x40 + value.length, ...Buffer.from(value)];
   return [0xe0 + Object.keys(value).length, ...Object.entries(value).flat().flatMap(encode)];
 }
 
-/** A tree of one node: the lower half of all addresses has the record. */
-function databaseOf(record: object): Uint8Array {
+/** Builds a one-node search tree that maps the lower half of all addresses to the record. */
+function buildDatabase(record: object): Uint8Array {
   const tree = [0, 0, 17, 0, 0, 1, ...new Uint8Array(16)];
-  const about = encode({ node_count: 1, record_size: 24, ip_version: 4, build_epoch: 1 });
+  const metadata = encode({ node_count: 1, record_size: 24, ip_version: 4, build_epoch: 1 });
   return Uint8Array.from([
     ...tree,
     ...encode(record),
     ...Buffer.from("\xab\xcd\xefMaxMind.com", "latin1"),
-    ...about,
+    ...metadata,
   ]);
 }
 
 test("geoip labels the addresses that its database knows", () =>
-  given(async ({ folder, log, run, came, server }) => {
+  withHarness(async ({ folder, log, run, expectLines, server }) => {
     writeFileSync(
       `${folder}/db`,
-      databaseOf({ city: { names: { en: "Oslo" } }, postal: { code: "0150" } }),
+      buildDatabase({ city: { names: { en: "Oslo" } }, postal: { code: "0150" } }),
     );
     writeFileSync(log, "10.1.2.3\n203.0.113.1\nunknown\n");
     const scrape = `pipeline_stages:
   - regex: {expression: "(?P<ip>.*)"}
   - geoip: {db: ${folder}/db, db_type: city, source: ip}`;
-    await run(() => came("10.1.2.3", "203.0.113.1", "unknown"), { scrape });
-    assert.deepEqual(server.of('geoip_city_name="Oslo", geoip_postal_code="0150"'), ["10.1.2.3"]);
+    await run(() => expectLines("10.1.2.3", "203.0.113.1", "unknown"), { scrape });
+    assert.deepEqual(server.received('geoip_city_name="Oslo", geoip_postal_code="0150"'), [
+      "10.1.2.3",
+    ]);
   }));
 
-test("no line is too odd to come out of a pipeline", () =>
-  given(async ({ log, run, came }) => {
+test("malformed lines pass through a pipeline unchanged", () =>
+  withHarness(async ({ log, run, expectLines }) => {
     const deep = `{"a":${"[".repeat(100_000)}${"]".repeat(100_000)}}`;
     const lines = [
       deep,
@@ -57,28 +61,28 @@ test("no line is too odd to come out of a pipeline", () =>
   - template: {source: b, template: "{{ div 1 .size }}{{ fromJson .Entry | toJson }}"}
   - metrics: {a: {type: histogram, config: {buckets: [1]}}}
   - match: {selector: '{job="t"} | json | a > 1', stages: [structured_metadata: {a: }]}`;
-    await run(() => came(...lines), { scrape });
+    await run(() => expectLines(...lines), { scrape });
   }));
 
-test("docker joins the parts of a split line for each stream, unless told not to", () =>
-  given(async ({ log, once, server }) => {
-    const parts = [
+test("the docker stage joins partial lines per stream, unless disabled", () =>
+  withHarness(async ({ log, once, server }) => {
+    const partialLines = [
       { log: "a".repeat(16_384), stream: "stdout" },
       { log: "x\n", stream: "stderr" },
       { log: "end\n", stream: "stdout" },
     ];
     for (const settings of ["{}", "{join_partial_lines: false}"]) {
-      for (const part of parts) appendFileSync(log, `${JSON.stringify(part)}\n`);
+      for (const part of partialLines) appendFileSync(log, `${JSON.stringify(part)}\n`);
       await once({ scrape: `pipeline_stages: [docker: ${settings}]` });
     }
     assert.deepEqual(
-      server.of("stdout").map(({ length }) => length),
+      server.received("stdout").map(({ length }) => length),
       [16_388, 16_384, 4],
     );
   }));
 
 test("replace extracts the first match, kb is 1,024 bytes, and a time must fit 64 bits", () =>
-  given(async ({ log, once, came, server }) => {
+  withHarness(async ({ log, once, expectLines, server }) => {
     const kept = ["1700000000000000000 id=a id=b", "9223372036854775808", "x".repeat(1024)];
     writeFileSync(log, [...kept, "x".repeat(1025)].join("\n"));
     const scrape = `pipeline_stages:
@@ -88,13 +92,13 @@ test("replace extracts the first match, kb is 1,024 bytes, and a time must fit 6
   - regex: {expression: "^(?P<time>[0-9]+)"}
   - timestamp: {source: time, format: UnixNs}`;
     await once({ scrape });
-    await came(...kept);
+    await expectLines(...kept);
     assert.deepEqual(server.lines[0]!.metadata, ["id", "a"]);
     assert.equal(server.lines[1]!.time, 1700000000000000001n);
   }));
 
 test("an invalid JMESPath expression is named with its job", () =>
-  given(({ once }) =>
+  withHarness(({ once }) =>
     assert.rejects(
       once({ scrape: "pipeline_stages: [json: {expressions: {a: thumbs-up}}]" }),
       /write '"thumbs-up"' \(job t\)/,

@@ -1,51 +1,51 @@
-/** A scrape config at work: its pipeline, with what stages may know of the world. */
-import { openPlaces } from "../../../adapters/mmdb/places.ts";
+/** Builds a job for each scrape config by compiling its pipeline with the real dependencies. */
+import { openGeoIpDatabase } from "../../../adapters/mmdb/geoip.ts";
 import type { AgentConfig, ScrapeConfig } from "../../../core/agent/config/config.ts";
-import type { Job } from "../../../core/agent/intake.ts";
-import { OwnMetrics } from "../../../core/agent/own-metrics.ts";
 import { compilePipeline, type Inspector } from "../../../core/agent/pipeline.ts";
-import type { StageWorld } from "../../../core/agent/stage.ts";
+import { PipelineMetrics } from "../../../core/agent/pipeline-metrics.ts";
+import type { Job } from "../../../core/agent/processor.ts";
+import type { StageDeps } from "../../../core/agent/stage.ts";
 import { sprigFunctions } from "../../../core/golang/template/sprig/sprig.ts";
 import { type Journal, SILENT } from "../../../core/ports/journal.ts";
 import { type Meter, UNMETERED } from "../../../core/ports/meter.ts";
 import { runtime } from "../../wire/runtime.ts";
-import { LineCutter } from "./files/line-cutter.ts";
-import { reasonOf } from "./sources/source.ts";
+import { LineSplitter } from "./files/line-splitter.ts";
+import { errorMessage } from "./sources/source.ts";
 
-export interface JobParts {
+export interface JobDeps {
   readonly journal: Journal;
   readonly meter: Meter;
-  readonly metrics: OwnMetrics;
+  readonly metrics: PipelineMetrics;
   readonly inspector?: Inspector | undefined;
 }
 
-/** Throws in promtail's words for stages that are none. */
-export function jobsOf(
+/** Rejects invalid stages with promtail's messages. */
+export function createJobs(
   { scrapes }: AgentConfig,
-  parts: JobParts,
+  deps: JobDeps,
 ): { job: Job; scrape: ScrapeConfig }[] {
   return scrapes.map((scrape) => {
     try {
-      LineCutter.of(scrape.encoding);
-      return { job: jobOf(scrape, parts), scrape };
+      LineSplitter.of(scrape.encoding);
+      return { job: createJob(scrape, deps), scrape };
     } catch (error) {
       throw new Error(
-        `failed to make file target manager: ${reasonOf(error)} (job ${scrape.jobName})`,
+        `failed to make file target manager: ${errorMessage(error)} (job ${scrape.jobName})`,
         { cause: error },
       );
     }
   });
 }
 
-/** Throws what a start would. */
+/** Throws the errors that starting the jobs would. */
 export function checkJobs(config: AgentConfig, journal = SILENT): void {
-  jobsOf(config, { journal, meter: UNMETERED, metrics: new OwnMetrics(runtime.clock) });
+  createJobs(config, { journal, meter: UNMETERED, metrics: new PipelineMetrics(runtime.clock) });
 }
 
-function jobOf({ jobName, stages }: ScrapeConfig, parts: JobParts): Job {
+function createJob({ jobName, stages }: ScrapeConfig, deps: JobDeps): Job {
   const { clock, random, search } = runtime;
-  const { journal, meter, metrics, inspector } = parts;
-  const world: StageWorld = {
+  const { journal, meter, metrics, inspector } = deps;
+  const stageDeps: StageDeps = {
     clock,
     random,
     search,
@@ -53,12 +53,12 @@ function jobOf({ jobName, stages }: ScrapeConfig, parts: JobParts): Job {
     journal,
     metrics,
     functions: sprigFunctions({ random, environment: process.env }),
-    openPlaces,
+    openGeoIpDatabase,
     pause: (ms) => {
       job.pausedUntilMs = Math.max(job.pausedUntilMs, clock.ticksMs() + ms);
     },
   };
-  const pipeline = compilePipeline(stages, world, inspector);
+  const pipeline = compilePipeline(stages, stageDeps, inspector);
   const job: Job = { name: jobName, pipeline, pausedUntilMs: 0 };
   return job;
 }

@@ -1,15 +1,15 @@
-/** What the agent's own server answers. */
+/** The HTTP routes of the agent's status server. */
 import { printAgentConfig } from "../../../core/agent/config/config.ts";
-import { discoveryPage, targetsPage } from "../../../core/agent/pages.ts";
+import { renderDiscoveryPage, renderTargetsPage } from "../../../core/agent/status-pages.ts";
 import { contentTypeOf } from "../../../core/telemetry/exposition.ts";
 import type { Agent } from "./agent.ts";
-import type { Answerer } from "./listener.ts";
-import { reasonOf } from "./sources/source.ts";
+import type { RequestHandler } from "./http-server.ts";
+import { errorMessage } from "./sources/source.ts";
 
-export interface Served {
-  /** Another after each reload. */
+export interface ReloadableAgent {
+  /** The current agent, which each reload replaces. */
   readonly agent: Agent;
-  /** Rejects when the configuration stays as it was. */
+  /** Rejects if the new configuration was not applied. */
   reload(): Promise<void>;
 }
 
@@ -19,23 +19,29 @@ const HTML = "text/html; charset=utf-8";
 
 const PAGES = new Map<string, (agent: Agent) => Response>([
   ["/", () => new Response(null, { status: 303, headers: { Location: "targets" } })],
-  ["/ready", (agent) => (isReady(agent) ? answer(200, "Ready") : answer(500, NOT_READY))],
-  ["/targets", (agent) => answer(200, targetsPage(agent.targets()), HTML)],
-  ["/service-discovery", (agent) => answer(200, discoveryPage(agent.targets()), HTML)],
-  ["/config", (agent) => answer(200, printAgentConfig(agent.config))],
-  ["/metrics", (agent) => answer(200, agent.printMetrics(), contentTypeOf("text"))],
+  [
+    "/ready",
+    (agent) => (isReady(agent) ? createResponse(200, "Ready") : createResponse(500, NOT_READY)),
+  ],
+  ["/targets", (agent) => createResponse(200, renderTargetsPage(agent.targets()), HTML)],
+  [
+    "/service-discovery",
+    (agent) => createResponse(200, renderDiscoveryPage(agent.targets()), HTML),
+  ],
+  ["/config", (agent) => createResponse(200, printAgentConfig(agent.config))],
+  ["/metrics", (agent) => createResponse(200, agent.printMetrics(), contentTypeOf("text"))],
 ]);
 
-export function agentRoutes(served: Served): Answerer {
+export function agentRoutes(reloader: ReloadableAgent): RequestHandler {
   return async ({ method }, path) => {
-    const { agent } = served;
-    const reloads =
+    const { agent } = reloader;
+    const isReload =
       path === "/reload" && agent.config.settings["server.enable_runtime_reload"] === true;
-    if (!reloads) return PAGES.get(path)?.(agent) ?? answer(404, "404 page not found\n");
-    if (method !== "POST" && method !== "GET") return answer(405, "want POST\n");
-    return await served.reload().then(
-      () => answer(200, ""),
-      (error) => answer(500, `failed to reload config: ${reasonOf(error)}\n`),
+    if (!isReload) return PAGES.get(path)?.(agent) ?? createResponse(404, "404 page not found\n");
+    if (method !== "POST" && method !== "GET") return createResponse(405, "want POST\n");
+    return await reloader.reload().then(
+      () => createResponse(200, ""),
+      (error) => createResponse(500, `failed to reload config: ${errorMessage(error)}\n`),
     );
   };
 }
@@ -45,7 +51,11 @@ function isReady(agent: Agent): boolean {
   return !isChecked || agent.targets().some((target) => target.isReady);
 }
 
-function answer(status: number, text: string, type = "text/plain; charset=utf-8"): Response {
+function createResponse(
+  status: number,
+  text: string,
+  type = "text/plain; charset=utf-8",
+): Response {
   const headers = {
     "Content-Type": type,
     "Content-Security-Policy": "default-src 'none'; style-src 'unsafe-inline'",

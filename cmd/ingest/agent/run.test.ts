@@ -1,4 +1,4 @@
-/** The agent as users start it: its modes, its refusals, its pages. */
+/** Tests the agent from the command line: its modes, error messages and status pages. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { appendFileSync, openSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { until } from "../../../adapters/bun/testing/until.ts";
 import { begin, lokits } from "../../testing/process.ts";
-import { given, type World } from "./testing/given.ts";
-import { configOf, type GivenConfig } from "./testing/running-agent.ts";
+import { type Harness, withHarness } from "./testing/harness.ts";
+import { buildConfig, type TestConfig } from "./testing/running-agent.ts";
 
 const STAGES = `pipeline_stages:
   - logfmt: {mapping: {at: , level: , id: , team: }}
@@ -17,13 +17,16 @@ const STAGES = `pipeline_stages:
   - structured_metadata: {id: }
   - tenant: {source: team}`;
 
-function flagOf({ folder, server }: World, more: Partial<GivenConfig> = {}): string {
-  writeFileSync(join(folder, "promtail.yaml"), configOf({ folder, url: server.url, ...more }));
+function writeConfig({ folder, server }: Harness, overrides: Partial<TestConfig> = {}): string {
+  writeFileSync(
+    join(folder, "promtail.yaml"),
+    buildConfig({ folder, url: server.url, ...overrides }),
+  );
   return `-config.file=${folder}/promtail.yaml`;
 }
 
-test("-stdin needs no file, and fails when lines are refused", () =>
-  given(async ({ server }) => {
+test("-stdin needs no configuration file, and fails when lines are rejected", () =>
+  withHarness(async ({ server }) => {
     const args = [
       "ingest",
       "--stdin",
@@ -32,19 +35,19 @@ test("-stdin needs no file, and fails when lines are refused", () =>
       "-client.external-labels=a=b,c=d",
     ];
     assert.equal((await lokits(args, { stdin: "l1\r\nl2" })).code, 0);
-    assert.deepEqual(server.of(`{a="b", c="d", hostname="${hostname()}", job="stdin"}`), [
+    assert.deepEqual(server.received(`{a="b", c="d", hostname="${hostname()}", job="stdin"}`), [
       "l1",
       "l2",
     ]);
-    server.answer = () => new Response("who?", { status: 401 });
+    server.respond = () => new Response("who?", { status: 401 });
     const { code, stderr } = await lokits(args, { stdin: "l3\n" });
     assert.equal(code, 1);
     assert.match(stderr, /\(401\): who\?/);
   }));
 
 test("-dry-run and -inspect print, and neither send nor write", () =>
-  given(async (world) => {
-    const flag = flagOf(world, { scrape: STAGES, client: "bearer_token: hush" });
+  withHarness(async (harness) => {
+    const flag = writeConfig(harness, { scrape: STAGES, client: "bearer_token: hush" });
     const stdin = "at=2020-01-02T03:04:05Z level=warn\n";
     const { stdout } = await lokits(["ingest", flag, "-stdin", "-dry-run", "-inspect"], { stdin });
     assert.match(stdout, /^Clients configured:\n-+\nurl: /);
@@ -58,94 +61,104 @@ test("-dry-run and -inspect print, and neither send nor write", () =>
 [inspect: tenant stage]: none
 2020-01-02T03:04:05+0000\t{job="t", level="warn"}\t${stdin}`,
     );
-    assert.deepEqual([world.server.tries, readdirSync(world.folder)], [[], ["promtail.yaml"]]);
+    assert.deepEqual(
+      [harness.server.requests, readdirSync(harness.folder)],
+      [[], ["promtail.yaml"]],
+    );
   }));
 
-test("-once sends what is there and ends", () =>
-  given(async (world) => {
-    writeFileSync(world.log, "l1\nl2");
-    const { code, stderr } = await lokits(["ingest", flagOf(world), "-once"]);
-    assert.deepEqual([code, stderr, world.server.of()], [0, "2 lines ingested\n", ["l1", "l2"]]);
+test("-once sends the existing lines and exits", () =>
+  withHarness(async (harness) => {
+    writeFileSync(harness.log, "l1\nl2");
+    const { code, stderr } = await lokits(["ingest", writeConfig(harness), "-once"]);
+    assert.deepEqual(
+      [code, stderr, harness.server.received()],
+      [0, "2 lines ingested\n", ["l1", "l2"]],
+    );
   }));
 
-test("--store writes old lines into a bucket, with tenants and metadata, and goes on the next time", () =>
-  given(async (world) => {
-    const store = ["--store", `file://${world.folder}/bucket`];
-    const args = ["ingest", flagOf(world, { scrape: STAGES }), ...store];
+test("--store writes old lines with tenants and metadata to a bucket, and resumes on the next run", () =>
+  withHarness(async (harness) => {
+    const store = ["--store", `file://${harness.folder}/bucket`];
+    const args = ["ingest", writeConfig(harness, { scrape: STAGES }), ...store];
     const [late, early] = [
       "at=2024-05-02T00:00:00Z team=b id=7\n",
       "at=2024-05-01T00:00:00Z team=b id=7\n",
     ];
-    writeFileSync(world.log, `${late}at=2024-05-01T00:00:00Z id=7\nteam=b id=8\n`);
+    writeFileSync(harness.log, `${late}at=2024-05-01T00:00:00Z id=7\nteam=b id=8\n`);
     assert.equal((await lokits(args)).stderr, "3 lines ingested\n");
-    appendFileSync(world.log, early);
+    appendFileSync(harness.log, early);
     assert.equal((await lokits(args)).stderr, "1 lines ingested\n");
     const span = ["--from", "2024-04-30T00:00:00Z", "--to", "2024-05-03T00:00:00Z", "-o", "raw"];
     const found = await lokits(["query", '{job="t"} | id="7"', "--org-id", "b", ...span, ...store]);
-    assert.deepEqual([found.stdout, world.server.tries], [late + early, []]);
+    assert.deepEqual([found.stdout, harness.server.requests], [late + early, []]);
   }));
 
-test("-check-syntax names what is wrong", () =>
-  given(async (world) => {
-    const refusals = [
+test("-check-syntax reports configuration errors", () =>
+  withHarness(async (harness) => {
+    const cases = [
       [{ client: "batchsiz: 1" }, /field batchsiz not found.*batchsize/],
       [{ scrape: "kafka: {}" }, /has kafka, which lokits does not have/],
       [{ scrape: "pipeline_stages: [regex: {}]" }, /invalid regex stage config/],
     ] as const;
-    for (const [more, words] of refusals) {
-      const { code, stdout } = await lokits(["ingest", flagOf(world, more), "-check-syntax"]);
+    for (const [overrides, expected] of cases) {
+      const { code, stdout } = await lokits([
+        "ingest",
+        writeConfig(harness, overrides),
+        "-check-syntax",
+      ]);
       assert.equal(code, 1);
-      assert.match(stdout, words);
+      assert.match(stdout, expected);
     }
   }));
 
-test("pages, metrics, and reloads that lose and repeat nothing", () =>
-  given(async (world) => {
-    const { folder, log, came, server } = world;
-    const own = [
+test("the agent serves pages and metrics, and reloads without losing or repeating lines", () =>
+  withHarness(async (harness) => {
+    const { folder, log, expectLines, server } = harness;
+    const serverFlags = [
       "disable=false",
       "http-listen-address=127.0.0.1",
       "http-listen-port=0",
       "enable-runtime-reload",
     ];
-    const flag = flagOf(world, {
+    const flag = writeConfig(harness, {
       client: "bearer_token: hush",
       scrape: "relabel_configs: [{target_label: odd, replacement: <b>}]",
     });
     const child = begin(
-      ["ingest", flag, ...own.map((each) => `-server.${each}`)],
+      ["ingest", flag, ...serverFlags.map((name) => `-server.${name}`)],
       openSync(`${folder}/said`, "w"),
     );
-    const said = () => readFileSync(`${folder}/said`, "utf8");
-    const ask = async (path: string, method = "GET") => {
-      const answer = await fetch(/http=(\S+)/.exec(said())![1] + path, { method });
-      return `${answer.status} ${await answer.text()}`;
+    const readOutput = () => readFileSync(`${folder}/said`, "utf8");
+    const request = async (path: string, method = "GET") => {
+      const response = await fetch(/http=(\S+)/.exec(readOutput())![1] + path, { method });
+      return `${response.status} ${await response.text()}`;
     };
     try {
-      await until("it runs", () => said().includes("Starting"));
-      assert.match(await ask("/ready"), /^500 Not ready/);
+      await until("it runs", () => readOutput().includes("Starting"));
+      assert.match(await request("/ready"), /^500 Not ready/);
       writeFileSync(log, "l1\n");
-      await came("l1");
-      assert.equal(await ask("/ready"), "200 Ready");
+      await expectLines("l1");
+      assert.equal(await request("/ready"), "200 Ready");
       assert.match(
-        await ask("/"),
+        await request("/"),
         /t \(1\/1 ready\).*odd=&quot;&lt;b&gt;.*app.log: at byte 3 of 3/s,
       );
-      assert.match(await ask("/service-discovery"), /1\/1 active.*__path__=/s);
-      assert.match(await ask("/metrics"), /^promtail_read_lines_total\{path=".*app.log"\} 1$/m);
-      assert.match(await ask("/config"), /bearer_token: .?\*{8}/);
+      assert.match(await request("/service-discovery"), /1\/1 active.*__path__=/s);
+      assert.match(await request("/metrics"), /^promtail_read_lines_total\{path=".*app.log"\} 1$/m);
+      assert.match(await request("/config"), /bearer_token: .?\*{8}/);
       assert.equal(
-        await ask("/reload", "POST"),
+        await request("/reload", "POST"),
         "500 failed to reload config: config has not changed\n",
       );
-      flagOf(world, { source: "syslog: {listen_address: nowhere}" });
-      assert.match(await ask("/reload", "POST"), /^500 .*want host:port/);
-      flagOf(world, { scrape: "pipeline_stages: [static_labels: {new: one}]" });
+      writeConfig(harness, { source: "syslog: {listen_address: nowhere}" });
+      assert.match(await request("/reload", "POST"), /^500 .*want host:port/);
+      writeConfig(harness, { scrape: "pipeline_stages: [static_labels: {new: one}]" });
       child.kill("SIGHUP");
-      await until("it is reloaded", () => said().includes("was reloaded"));
+      await until("it is reloaded", () => readOutput().includes("was reloaded"));
       appendFileSync(log, "l2\n");
-      await came("l1", "l2");
-      assert.deepEqual(server.of('new="one"'), ["l2"]);
+      await expectLines("l1", "l2");
+      assert.deepEqual(server.received('new="one"'), ["l2"]);
       child.kill("SIGTERM");
       assert.deepEqual(await once(child, "exit"), [0, null]);
     } finally {
@@ -153,8 +166,8 @@ test("pages, metrics, and reloads that lose and repeat nothing", () =>
     }
   }));
 
-test("an Alloy configuration is named, with how to point Alloy at lokits", () =>
-  given(async ({ folder }) => {
+test("an Alloy configuration is rejected with advice on pointing Alloy at lokits", () =>
+  withHarness(async ({ folder }) => {
     const text =
       '// logs\nlocal.file_match "app" {\n  path_targets = [{"__path__" = "app.log"}]\n}\n';
     writeFileSync(`${folder}/config.alloy`, text);

@@ -1,4 +1,6 @@
-/** `lokits ingest` with promtail's configuration: its flags, its modes, its words. */
+/**
+ * The agent's entry point: runs `lokits ingest` with promtail's configuration, flags and messages.
+ */
 import { watchGarbage } from "../../../adapters/bun/garbage.ts";
 import { ALLOY_ADVICE, isAlloyConfig } from "../../../core/agent/config/alloy.ts";
 import {
@@ -7,8 +9,8 @@ import {
   printClient,
   readAgentConfig,
 } from "../../../core/agent/config/config.ts";
-import { agentFlagsPage, readAgentFlags } from "../../../core/agent/config/flags.ts";
-import { inspectorOf, printEntry } from "../../../core/agent/inspect.ts";
+import { formatAgentUsage, readAgentFlags } from "../../../core/agent/config/flags.ts";
+import { createInspector, printEntry } from "../../../core/agent/inspect.ts";
 import { AGENT_FAMILIES } from "../../../core/agent/metric-families.ts";
 import { ConfigError } from "../../../core/config/config-error.ts";
 import { expandEnvironment } from "../../../core/config/expand.ts";
@@ -23,53 +25,57 @@ import { stderrJournal } from "../../wire/telemetry/journal.ts";
 import { gaugeProcess } from "../../wire/telemetry/metrics.ts";
 import { readTextFile } from "../../wire/text-file.ts";
 import { Agent, type AgentOptions } from "./agent.ts";
-import { firstOf } from "./chosen.ts";
+import { findFirstExisting } from "./detect-mode.ts";
+import { openListener } from "./http-server.ts";
 import { checkJobs } from "./jobs.ts";
-import { openListener } from "./listener.ts";
-import { Reloading } from "./reloading.ts";
+import { Reloader } from "./reloader.ts";
 import { agentRoutes } from "./routes.ts";
-import { reasonOf } from "./sources/source.ts";
+import { errorMessage } from "./sources/source.ts";
 import { openTerminal } from "./terminal.ts";
 
-/** Less than a server lets lie: an agent runs on every machine, and nobody waits for its answers. */
-const GARBAGE = { grownBytes: 12 << 20, pauseMs: 150 };
+/**
+ * Collect garbage sooner than the server does: an agent runs on every machine and is not
+ * latency-sensitive.
+ */
+const GC_OPTIONS = { grownBytes: 12 << 20, pauseMs: 150 };
 
-type Given = ReturnType<typeof readAgentFlags>;
+type ParsedFlags = ReturnType<typeof readAgentFlags>;
 
-/** Gives the exit code. */
+/** Returns the exit code. */
 export async function runAgent(rawArgs: readonly string[]): Promise<number> {
-  // Whoever read our log may have gone, and a stop in order matters more than its last lines.
+  // The reader of stderr may have exited, and a clean shutdown matters more than the last log
+  // lines.
   process.stderr.on("error", () => {});
-  let given: Given;
+  let parsed: ParsedFlags;
   let config: AgentConfig;
   try {
-    given = readAgentFlags(rawArgs);
-    const flags = given.process;
-    if (isOn(flags.help) || isOn(flags.h)) return said(agentFlagsPage(), 0);
-    if (isOn(flags.version)) return said(`lokits, version ${VERSION}`, 0);
-    config = await load(given);
+    parsed = readAgentFlags(rawArgs);
+    const flags = parsed.process;
+    if (isOn(flags.help) || isOn(flags.h)) return printResult(formatAgentUsage(), 0);
+    if (isOn(flags.version)) return printResult(`lokits, version ${VERSION}`, 0);
+    config = await load(parsed);
     if (isOn(flags["print-config-stderr"])) console.error(`---\n${printAgentConfig(config)}`);
     if (isOn(flags["check-syntax"])) {
-      if (!flags["config.file"]) return said("Invalid config file", 1);
+      if (!flags["config.file"]) return printResult("Invalid config file", 1);
       checkJobs(config, stderrJournal("warn"));
-      return said("Valid config file! No syntax issues found", 0);
+      return printResult("Valid config file! No syntax issues found", 0);
     }
   } catch (error) {
     if (!(error instanceof ConfigError))
-      return said(`Unable to parse config: ${reasonOf(error)}`, 1);
+      return printResult(`Unable to parse config: ${errorMessage(error)}`, 1);
     console.error(error.message);
     return 2;
   }
-  return await start(config, given);
+  return await start(config, parsed);
 }
 
-function said(text: string, code: number): number {
+function printResult(text: string, code: number): number {
   console.log(text);
   return code;
 }
 
-async function load({ layer, process: flags }: Given): Promise<AgentConfig> {
-  const name = firstOf(flags["config.file"] ?? "");
+async function load({ layer, process: flags }: ParsedFlags): Promise<AgentConfig> {
+  const name = findFirstExisting(flags["config.file"] ?? "");
   if (name === "") return readAgentConfig("", layer);
   const text = await readTextFile(name);
   const expands = isOn(flags["config.expand-env"]);
@@ -79,45 +85,45 @@ async function load({ layer, process: flags }: Given): Promise<AgentConfig> {
     if (isAlloyConfig(text)) throw new Error(`${name}: ${ALLOY_ADVICE}`, { cause: error });
     const hint =
       ". Use `-config.expand-env=true` flag if you want to expand environment variables in your config file";
-    throw new Error(`${name}: ${reasonOf(error)}${expands ? "" : hint}`, { cause: error });
+    throw new Error(`${name}: ${errorMessage(error)}${expands ? "" : hint}`, { cause: error });
   }
 }
 
-async function start(config: AgentConfig, given: Given): Promise<number> {
+async function start(config: AgentConfig, parsed: ParsedFlags): Promise<number> {
   const { settings } = config;
   const format = settings["server.log_format"] === "json" ? "json" : "logfmt";
   const journal = stderrJournal(settings["server.log_level"] as Level, format);
-  if (isOn(given.process["log-config-reverse-order"]))
+  if (isOn(parsed.process["log-config-reverse-order"]))
     for (const line of printAgentConfig(config).trimEnd().split("\n").reverse())
       journal.log("info", line);
-  const ending = new AbortController();
-  const free = onStop(["SIGINT", "SIGTERM"], () => ending.abort(INTERRUPTED));
+  const controller = new AbortController();
+  const removeSignalHandlers = onStop(["SIGINT", "SIGTERM"], () => controller.abort(INTERRUPTED));
   chooseProxies();
-  watchGarbage(ending.signal, GARBAGE);
+  watchGarbage(controller.signal, GC_OPTIONS);
   const options = {
     config,
     journal,
-    meter: openMeter(),
-    ...modesOf(config, given, () => ending.abort(0)),
+    meter: createMetrics(),
+    ...resolveModes(config, parsed, () => controller.abort(0)),
   };
   try {
-    if (options.isOnce) return await runOnce(options, ending.signal);
-    await serve(options, () => load(given), ending.signal);
+    if (options.isOnce) return await runOnce(options, controller.signal);
+    await serve(options, () => load(parsed), controller.signal);
     return 0;
   } catch (error) {
-    journal.log("error", "error creating promtail", { error: reasonOf(error) });
+    journal.log("error", "error creating promtail", { error: errorMessage(error) });
     return 1;
   } finally {
-    free();
+    removeSignalHandlers();
   }
 }
 
-function modesOf(
+function resolveModes(
   { settings, clients }: AgentConfig,
-  { process: flags }: Given,
-  gone: () => void,
+  { process: flags }: ParsedFlags,
+  onOutputClosed: () => void,
 ): Partial<AgentOptions> {
-  const { write, paint } = openTerminal(gone);
+  const { write, paint } = openTerminal(onOutputClosed);
   const [{ store }, isDry] = [flags, isOn(flags["dry-run"])];
   if (isDry)
     write(
@@ -130,18 +136,21 @@ function modesOf(
         ? undefined
         : { store, config: flags["store-config"], tenant: flags["org-id"] },
     show: isDry ? (entry) => write(printEntry(entry, paint)) : undefined,
-    inspector: isOn(flags.inspect) ? inspectorOf(write, paint) : undefined,
+    inspector: isOn(flags.inspect) ? createInspector(write, paint) : undefined,
   };
 }
 
-function openMeter(): Metrics {
+function createMetrics(): Metrics {
   const meter = new Metrics(AGENT_FAMILIES);
   meter.gauge("promtail_build_info", 1, { version: VERSION });
   meter.onPrint(gaugeProcess);
   return meter;
 }
 
-/** Fails when anything could not be read or delivered, after all the rest. */
+/**
+ * Processes all that it can, then returns a non-zero code if anything could not be read or
+ * delivered.
+ */
 async function runOnce(options: AgentOptions, signal: AbortSignal): Promise<number> {
   const bar = new Progress("ingest", { quiet: options.inspector !== undefined });
   let [count, errors] = [0, 0];
@@ -157,7 +166,7 @@ async function runOnce(options: AgentOptions, signal: AbortSignal): Promise<numb
     bar.add({ lines, bytes, total: 0 });
   };
   const agent = await Agent.open({ ...options, journal, progress });
-  await agent.run(signal).catch((error) => journal.log("error", reasonOf(error)));
+  await agent.run(signal).catch((error) => journal.log("error", errorMessage(error)));
   bar.done();
   const end = signal.aborted
     ? "read, then interrupted"
@@ -174,23 +183,23 @@ async function serve(
   signal: AbortSignal,
 ): Promise<void> {
   const { config, journal, show } = options;
-  const agents = new Reloading(await Agent.open(options), options, load);
-  const refused = async (error: unknown) => {
-    // A dry run may stand beside the agent whose configuration it tries.
-    if (show !== undefined) return void journal.log("warn", reasonOf(error));
-    await agents.run(AbortSignal.abort());
+  const reloader = new Reloader(await Agent.open(options), options, load);
+  const onListenError = async (error: unknown) => {
+    // A dry run may run next to the real agent, which already holds the port.
+    if (show !== undefined) return void journal.log("warn", errorMessage(error));
+    await reloader.run(AbortSignal.abort());
     throw error;
   };
   const server =
     config.settings["server.disable"] === true
       ? undefined
-      : await openListener(config.settings, agentRoutes(agents), journal).catch(refused);
-  // The log has been told of a failure.
-  const reload = () => void agents.reload().catch(() => {});
+      : await openListener(config.settings, agentRoutes(reloader), journal).catch(onListenError);
+  // The reloader has already logged any failure.
+  const reload = () => void reloader.reload().catch(() => {});
   process.on("SIGHUP", reload);
   journal.log("info", "Starting lokits ingest", { version: VERSION });
   try {
-    await agents.run(signal);
+    await reloader.run(signal);
   } finally {
     process.off("SIGHUP", reload);
     await server?.stop(1000);

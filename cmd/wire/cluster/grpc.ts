@@ -1,7 +1,7 @@
 /** gRPC as the configuration wants it: what this process serves to other roles, and how it calls them. */
 
 import { readFile } from "node:fs/promises";
-import type { Authenticate } from "../../../adapters/grpc/listen.ts";
+import type { Authenticate } from "../../../adapters/grpc/server.ts";
 import { MEMBER_HEADER } from "../../../core/auth/cluster-secret.ts";
 import { Throttle } from "../../../core/auth/throttle.ts";
 import type { Config } from "../../../core/config/config.ts";
@@ -31,7 +31,7 @@ export async function serveGrpc(
   telemetry: Telemetry,
 ): Promise<RpcListener> {
   const number = (key: string) => config.number(`server.${key}`);
-  const { listenGrpc } = await import("../../../adapters/grpc/listen.ts");
+  const { listenGrpc } = await import("../../../adapters/grpc/server.ts");
   const tls = await serverTls(config);
   const hostname = config.text("server.grpc_listen_address") || (await wildcardHost());
   const authenticate = await memberCheck(config, telemetry);

@@ -13,7 +13,7 @@ import { configOf } from "../../../fixtures/ruler/world.ts";
 import { isolateAwsEnvironment } from "../../../scripts/services/aws-environment.ts";
 import { startTokenServer, stsResponse } from "../../../scripts/services/token-server.ts";
 import { HttpClient } from "../../common/http-client.ts";
-import { withHook } from "../../rules/testing/peers.ts";
+import { withWebhook } from "../../rules/testing/services.ts";
 import { inFolder } from "../../testing/process.ts";
 import { checkRuler } from "./ruler-check.ts";
 import { rulerNetwork } from "./ruler-network.ts";
@@ -36,7 +36,7 @@ async function post(ruler: object) {
 
 test("each way to sign in becomes its header", () =>
   inFolder((folder) =>
-    withHook(async ({ url, requests }) => {
+    withWebhook(async ({ url, requests }) => {
       writeFileSync(join(folder, "token"), "filed\n");
       const written = (client: object) => ({
         remote_write: { enabled: true, client: { url, ...client } },
@@ -70,7 +70,7 @@ test("each way to sign in becomes its header", () =>
   ));
 
 test("a redirect is not followed, nor tried again", () =>
-  withHook(async ({ url, requests }) => {
+  withWebhook(async ({ url, requests }) => {
     assert.deepEqual(await post({ webhook_url: `${url}/moved` }), {
       status: 307,
       text: "bad response status 307: redirects are not followed",

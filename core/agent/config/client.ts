@@ -1,4 +1,4 @@
-/** A server that lines are sent to, as a block of `clients` describes it. */
+/** Parses and validates the `clients` blocks, each of which describes a server to push to. */
 import { utf8 } from "../../bytes/text.ts";
 import { xxhash64 } from "../../bytes/xxhash64.ts";
 import { maskUrls } from "../../config/mask.ts";
@@ -6,27 +6,27 @@ import type { Item } from "../../config/value.ts";
 import type { YamlNode } from "../../config/yaml.ts";
 import { GoError } from "../../golang/go-error.ts";
 import type { Label } from "../../model/labels.ts";
-import { labelsAt, msOf, nodeAt, textOf } from "./raw.ts";
+import { asMillis, asString, nodeAt, readLabels } from "./values.ts";
 
 export interface ClientConfig {
-  /** The user's, or a hash of what tells it from others. */
+  /** The configured name, or a hash of the settings that identify the client. */
   readonly name: string;
   readonly url: string;
-  /** With its port, as metrics name it. */
+  /** Host and port, used as a metric label. */
   readonly host: string;
   readonly batchWaitMs: number;
   readonly batchBytes: number;
   readonly timeoutMs: number;
   readonly minBackoffMs: number;
   readonly maxBackoffMs: number;
-  /** Tries of a batch in all; 0 for as many as it takes. */
+  /** The total number of attempts per batch; 0 is unlimited. */
   readonly triesMax: number;
   readonly tenant: string;
   readonly externalLabels: readonly Label[];
   readonly headers: Readonly<Record<string, string>>;
   readonly httpHeaders: readonly HttpHeader[];
   readonly dropsRateLimited: boolean;
-  /** Sign-in, certificates and proxy: keys of Prometheus by their path in the block. */
+  /** Prometheus' authentication, TLS and proxy settings, keyed by their path in the block. */
   readonly http: Item;
 }
 
@@ -57,13 +57,13 @@ function readHttpHeaders(node: YamlNode | undefined): HttpHeader[] {
   });
 }
 
-export function clientOf(item: Item, node: YamlNode | undefined): ClientConfig {
+export function parseClient(item: Item, node: YamlNode | undefined): ClientConfig {
   if (item["stream_lag_labels"] !== undefined) {
     throw new GoError(
       "client config stream_lag_labels is deprecated in favour of the config file options block field, and will be ignored",
     );
   }
-  const url = textOf(item["url"]);
+  const url = asString(item["url"]);
   if (url === "") throw new GoError("client needs target URL");
   if (!/^https?:\/\//i.test(url) || !URL.canParse(url)) {
     throw new GoError(
@@ -77,20 +77,27 @@ export function clientOf(item: Item, node: YamlNode | undefined): ClientConfig {
       value.kind === "scalar" ? value.text : "",
     ]),
   );
-  const tenant = textOf(item["tenant_id"]);
-  const externalLabels = labelsAt(nodeAt(node, "external_labels"));
-  const signIn = Object.entries(item).filter(([path]) => /auth|bearer/.test(path));
+  const tenant = asString(item["tenant_id"]);
+  const externalLabels = readLabels(nodeAt(node, "external_labels"));
+  const authSettings = Object.entries(item).filter(([path]) => /auth|bearer/.test(path));
   const httpHeaders = readHttpHeaders(nodeAt(node, "http_headers"));
-  const own = JSON.stringify([url, tenant, externalLabels, headers, signIn, ...httpHeaders]);
+  const identity = JSON.stringify([
+    url,
+    tenant,
+    externalLabels,
+    headers,
+    authSettings,
+    ...httpHeaders,
+  ]);
   return {
-    name: textOf(item["name"]) || xxhash64(utf8(own)).toString(16).slice(-6),
+    name: asString(item["name"]) || xxhash64(utf8(identity)).toString(16).slice(-6),
     url,
     host: new URL(url).host,
-    batchWaitMs: msOf(item["batchwait"]),
+    batchWaitMs: asMillis(item["batchwait"]),
     batchBytes: Number(item["batchsize"]),
-    timeoutMs: msOf(item["timeout"]),
-    minBackoffMs: msOf(item["backoff_config.min_period"]),
-    maxBackoffMs: msOf(item["backoff_config.max_period"]),
+    timeoutMs: asMillis(item["timeout"]),
+    minBackoffMs: asMillis(item["backoff_config.min_period"]),
+    maxBackoffMs: asMillis(item["backoff_config.max_period"]),
     triesMax: Number(item["backoff_config.max_retries"] ?? 0),
     tenant,
     externalLabels,
@@ -101,11 +108,13 @@ export function clientOf(item: Item, node: YamlNode | undefined): ClientConfig {
   };
 }
 
-/** Throws GoError unless there are some, and none twice. */
+/** Throws GoError if there are no clients or two have the same name. */
 export function checkClients(clients: readonly ClientConfig[]): void {
   if (clients.length === 0) throw new GoError("at least one client config must be provided");
   const names = clients.map(({ name }) => name);
-  const twice = names.find((name, index) => names.indexOf(name) !== index);
-  if (twice === undefined) return;
-  throw new GoError(`duplicate client configs are not allowed, found duplicate for name: ${twice}`);
+  const duplicate = names.find((name, index) => names.indexOf(name) !== index);
+  if (duplicate === undefined) return;
+  throw new GoError(
+    `duplicate client configs are not allowed, found duplicate for name: ${duplicate}`,
+  );
 }

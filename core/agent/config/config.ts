@@ -1,4 +1,4 @@
-/** Promtail's configuration as the agent's parts want it. */
+/** Parses promtail's configuration file and flags into an AgentConfig. */
 import { readFileLayer } from "../../config/file.ts";
 import { keysIn, treeOf } from "../../config/keys.ts";
 import { printedItem } from "../../config/print.ts";
@@ -8,13 +8,13 @@ import { readYaml, type YamlNode } from "../../config/yaml.ts";
 import { GoError } from "../../golang/go-error.ts";
 import type { Label } from "../../model/labels.ts";
 import { compileRelabel, type RelabelConfig, type RelabelRule } from "../relabel.ts";
-import { type Plain, plainOf } from "../stage-config.ts";
-import { type ClientConfig, clientOf } from "./client.ts";
-import { itemsOf, labelsAt, msOf, nodeAt, textOf, textsOf } from "./raw.ts";
-import { CLIENT, PROMTAIL } from "./rows.ts";
-import { ABSENT } from "./scrape-rows.ts";
+import { toYamlValue, type YamlValue } from "../stage-config.ts";
+import { type ClientConfig, parseClient } from "./client.ts";
+import { CLIENT, PROMTAIL } from "./keys.ts";
+import { UNSUPPORTED_SOURCES } from "./scrape-keys.ts";
+import { asItems, asMillis, asString, asStrings, nodeAt, readLabels } from "./values.ts";
 
-export const TREE = treeOf(PROMTAIL);
+export const AGENT_KEY_TREE = treeOf(PROMTAIL);
 
 export interface StaticConfig {
   readonly labels: readonly Label[];
@@ -22,7 +22,7 @@ export interface StaticConfig {
 
 export interface ScrapeConfig {
   readonly jobName: string;
-  readonly stages: Plain;
+  readonly stages: YamlValue;
   readonly relabel: readonly RelabelRule[];
   readonly statics: readonly StaticConfig[];
   readonly fileDiscovery: readonly Item[];
@@ -46,47 +46,53 @@ export interface SourceConfig {
 }
 
 export interface AgentConfig {
-  /** Of the file. */
+  /** The text of the configuration file. */
   readonly text: string;
   /** Everything outside of lists, by path, defaults included. */
   readonly settings: Item;
   readonly clients: readonly ClientConfig[];
   readonly scrapes: readonly ScrapeConfig[];
-  /** Whether the user has said where positions are kept. */
-  readonly namesPositions: boolean;
+  /** Whether `positions.filename` was set explicitly. */
+  readonly hasPositionsFile: boolean;
 }
 
 const NO_FLAGS: Layer = new Map();
 
-/** Flags go over what the file says. Throws GoError in the words of promtail. */
+/** Flags override the file. Throws GoError with promtail's messages. */
 export function readAgentConfig(text: string, flags: Layer = NO_FLAGS): AgentConfig {
-  const { layer, problems, broken } = readFileLayer(text, TREE);
+  const { layer, problems, broken } = readFileLayer(text, AGENT_KEY_TREE);
   if (problems.length > 0) {
-    const lines = problems.map(({ line, text: what }) => `line ${line}: ${inOurWords(what)}`);
+    const lines = problems.map(
+      ({ line, text: message }) => `line ${line}: ${toPromtailMessage(message)}`,
+    );
     const all = lines.map((line) => `  ${line}`).join("\n");
     throw new GoError(broken ? `yaml: ${lines.join("; ")}` : `yaml: unmarshal errors:\n${all}`);
   }
   const { root } = readYaml(text);
   const settings: Record<string, Value> = {};
-  for (const key of keysIn(TREE)) {
+  for (const key of keysIn(AGENT_KEY_TREE)) {
     const value = flags.get(key.path) ?? layer.get(key.path) ?? key.initial;
     if (value !== undefined) settings[key.path] = value;
   }
-  const single = Object.entries(settings).filter(([path]) => path.startsWith("client."));
-  const clients = itemsOf(settings["clients"]).map((item, index) =>
-    clientOf(item, nodeAt(root, "clients", index)),
+  const singleClientSettings = Object.entries(settings).filter(([path]) =>
+    path.startsWith("client."),
+  );
+  const clients = asItems(settings["clients"]).map((item, index) =>
+    parseClient(item, nodeAt(root, "clients", index)),
   );
   if (layer.has("client.url") || flags.has("client.url")) {
-    const item = Object.fromEntries(single.map(([path, value]) => [path.slice(7), value]));
-    clients.unshift(clientOf(item, nodeAt(root, "client")));
+    const item = Object.fromEntries(
+      singleClientSettings.map(([path, value]) => [path.slice(7), value]),
+    );
+    clients.unshift(parseClient(item, nodeAt(root, "client")));
   }
-  const common = labelsOfFlag(flags.get("client.external_labels"));
-  const scrapes = itemsOf(settings["scrape_configs"]).map((item, index) =>
-    scrapeOf(item, nodeAt(root, "scrape_configs", index)),
+  const common = parseLabelsFlag(flags.get("client.external_labels"));
+  const scrapes = asItems(settings["scrape_configs"]).map((item, index) =>
+    parseScrapeConfig(item, nodeAt(root, "scrape_configs", index)),
   );
   if (scrapes.length === 0 && settings["target_config.stdin"] === true)
-    scrapes.push(scrapeOf({ job_name: "stdin" }, undefined));
-  const level = textOf(settings["server.log_level"]);
+    scrapes.push(parseScrapeConfig({ job_name: "stdin" }, undefined));
+  const level = asString(settings["server.log_level"]);
   if (!/^(debug|info|warn|error)$/.test(level))
     throw new GoError(`unrecognized log level "${level}", want debug, info, warn or error`);
   return {
@@ -97,13 +103,13 @@ export function readAgentConfig(text: string, flags: Layer = NO_FLAGS): AgentCon
       externalLabels: [...new Map([...common, ...client.externalLabels])],
     })),
     scrapes,
-    namesPositions: layer.has("positions.filename") || flags.has("positions.filename"),
+    hasPositionsFile: layer.has("positions.filename") || flags.has("positions.filename"),
   };
 }
 
-/** As YAML, with secrets masked. */
+/** Formats the configuration as YAML, with secrets masked. */
 export function printAgentConfig({ settings }: AgentConfig): string {
-  return writeYaml(printedItem([...keysIn(TREE)], settings));
+  return writeYaml(printedItem([...keysIn(AGENT_KEY_TREE)], settings));
 }
 
 export function printClient({ http }: ClientConfig): string {
@@ -111,25 +117,25 @@ export function printClient({ http }: ClientConfig): string {
 }
 
 /** `-client.external-labels=a=b,c=d` */
-function labelsOfFlag(value: Value | undefined): Label[] {
-  const texts = typeof value === "string" ? [value] : textsOf(value);
+function parseLabelsFlag(value: Value | undefined): Label[] {
+  const texts = typeof value === "string" ? [value] : asStrings(value);
   return texts
     .flatMap((text) => text.split(","))
     .filter(Boolean)
     .map((text) => {
-      const cut = text.indexOf("=");
+      const equals = text.indexOf("=");
       if (!/^[a-zA-Z_]\w*=/.test(text))
         throw new GoError(`-client.external-labels has "${text}", want name=value`);
-      return [text.slice(0, cut), text.slice(cut + 1)];
+      return [text.slice(0, equals), text.slice(equals + 1)];
     });
 }
 
-function inOurWords(text: string): string {
+function toPromtailMessage(text: string): string {
   return text.replace("type loki.Config", "type config.Config");
 }
 
-/** A target for each address; without any it is this machine. */
-export function targetGroup(
+/** Returns one target per address, or one for localhost if there are none. */
+export function expandTargetGroup(
   addresses: readonly string[],
   labels: readonly Label[],
 ): StaticConfig[] {
@@ -138,15 +144,15 @@ export function targetGroup(
   }));
 }
 
-function scrapeOf(item: Item, node: YamlNode | undefined): ScrapeConfig {
-  const jobName = textOf(item["job_name"]);
-  const absent = ABSENT.find((name) => nodeAt(node, name) !== undefined);
-  if (absent !== undefined) {
-    throw new GoError(`scrape config "${jobName}" has ${absent}, which lokits does not have`);
+function parseScrapeConfig(item: Item, node: YamlNode | undefined): ScrapeConfig {
+  const jobName = asString(item["job_name"]);
+  const unsupported = UNSUPPORTED_SOURCES.find((name) => nodeAt(node, name) !== undefined);
+  if (unsupported !== undefined) {
+    throw new GoError(`scrape config "${jobName}" has ${unsupported}, which lokits does not have`);
   }
-  const role = itemsOf(item["kubernetes_sd_configs"])
-    .map((each) => each["role"])
-    .find((each) => each !== "pod");
+  const role = asItems(item["kubernetes_sd_configs"])
+    .map((value) => value["role"])
+    .find((value) => value !== "pod");
   if (role !== undefined) {
     throw new GoError(
       `scrape config "${jobName}" has the Kubernetes role "${role}", lokits has the role pod`,
@@ -159,35 +165,38 @@ function scrapeOf(item: Item, node: YamlNode | undefined): ScrapeConfig {
     );
   }
   const block = (name: string): SourceConfig | undefined => {
-    const own = nodeAt(node, name);
-    if (own?.kind !== "map") return undefined;
+    const blockNode = nodeAt(node, name);
+    if (blockNode?.kind !== "map") return undefined;
     const prefix = `${name}.`;
     const settings = Object.entries(item)
       .filter(([path]) => path.startsWith(prefix))
       .map(([path, value]) => [path.slice(prefix.length), value] as const);
-    return { labels: labelsAt(nodeAt(own, "labels")), settings: Object.fromEntries(settings) };
+    return {
+      labels: readLabels(nodeAt(blockNode, "labels")),
+      settings: Object.fromEntries(settings),
+    };
   };
   return {
     jobName,
-    stages: stages === undefined ? [] : plainOf(stages),
-    relabel: itemsOf(item["relabel_configs"]).map((rule) => compileRelabel(rule as RelabelConfig)),
-    statics: itemsOf(item["static_configs"]).flatMap((group, index) =>
-      targetGroup(
-        textsOf(group["targets"]),
-        labelsAt(nodeAt(node, "static_configs", index, "labels")),
+    stages: stages === undefined ? [] : toYamlValue(stages),
+    relabel: asItems(item["relabel_configs"]).map((rule) => compileRelabel(rule as RelabelConfig)),
+    statics: asItems(item["static_configs"]).flatMap((group, index) =>
+      expandTargetGroup(
+        asStrings(group["targets"]),
+        readLabels(nodeAt(node, "static_configs", index, "labels")),
       ),
     ),
-    fileDiscovery: itemsOf(item["file_sd_configs"]),
-    kubernetes: itemsOf(item["kubernetes_sd_configs"]),
-    docker: itemsOf(item["docker_sd_configs"]),
+    fileDiscovery: asItems(item["file_sd_configs"]),
+    kubernetes: asItems(item["kubernetes_sd_configs"]),
+    docker: asItems(item["docker_sd_configs"]),
     journal: block("journal"),
     syslog: block("syslog"),
     pushApi: block("loki_push_api"),
-    encoding: textOf(item["encoding"]),
+    encoding: asString(item["encoding"]),
     decompression: {
       enabled: item["decompression.enabled"] === true,
-      delayMs: msOf(item["decompression.initial_delay"]),
-      format: textOf(item["decompression.format"]),
+      delayMs: asMillis(item["decompression.initial_delay"]),
+      format: asString(item["decompression.format"]),
     },
   };
 }

@@ -1,10 +1,13 @@
-/** Promtail's flags, in Go's way: each key that has one, and what the process is to do. */
+/**
+ * Parses promtail's Go-style flags: those that set configuration keys, and those that control the
+ * process.
+ */
 
 import { type KnownFlags, type ReadFlags, readFlagsOf } from "../../config/flags.ts";
 import { type Key, keysIn, FLAGS as LOKI_FLAGS } from "../../config/keys.ts";
-import { TREE } from "./config.ts";
+import { AGENT_KEY_TREE } from "./config.ts";
 
-const PROCESS = {
+const PROCESS_FLAGS = {
   "config.file": "promtail's configuration, or several by commas of which the first is taken",
   "config.expand-env": "put environment variables into the text of the configuration file",
   "check-syntax": "check the configuration and exit",
@@ -21,30 +24,34 @@ const PROCESS = {
   h: "print the flags and exit",
 } as const;
 
-export type AgentFlag = keyof typeof PROCESS;
+export type AgentFlag = keyof typeof PROCESS_FLAGS;
 
-const TEXTS: ReadonlySet<string> = new Set<AgentFlag>([
+const STRING_FLAGS: ReadonlySet<string> = new Set<AgentFlag>([
   "config.file",
   "store",
   "store-config",
   "org-id",
 ]);
 
-const KEYS: ReadonlyMap<string, Key> = new Map(
-  [...keysIn(TREE)].filter(({ flag }) => flag !== "").map((key) => [key.flag, key]),
+const KEYS_BY_FLAG: ReadonlyMap<string, Key> = new Map(
+  [...keysIn(AGENT_KEY_TREE)].filter(({ flag }) => flag !== "").map((key) => [key.flag, key]),
 );
 
-const KNOWN: KnownFlags<AgentFlag> = { keys: KEYS, process: PROCESS, texts: TEXTS };
+const AGENT_FLAGS: KnownFlags<AgentFlag> = {
+  keys: KEYS_BY_FLAG,
+  process: PROCESS_FLAGS,
+  texts: STRING_FLAGS,
+};
 
 /** Throws ConfigError of kind "flag". */
 export function readAgentFlags(args: readonly string[]): ReadFlags<AgentFlag> {
-  return readFlagsOf(KNOWN, args);
+  return readFlagsOf(AGENT_FLAGS, args);
 }
 
-export function agentFlagsPage(): string {
+export function formatAgentUsage(): string {
   const lines = [
-    ...Object.entries(PROCESS).map(([name, text]) => [name, text] as const),
-    ...[...KEYS]
+    ...Object.entries(PROCESS_FLAGS).map(([name, text]) => [name, text] as const),
+    ...[...KEYS_BY_FLAG]
       .filter(([name]) => !LOKI_FLAGS.has(name))
       .map(([name, { path }]) => [name, `the key ${path}`] as const),
   ];

@@ -1,16 +1,16 @@
-/** What relabelling sees of a container, under the names of Prometheus' `docker_sd_config`. */
+/** Builds a container's discovery labels, named as in Prometheus' `docker_sd_config`. */
 import { labelName } from "../target.ts";
 
-type Texts = Readonly<Record<string, string>> | null;
+type StringMap = Readonly<Record<string, string>> | null;
 
-/** As `/containers/json` lists it. */
+/** An item of `/containers/json`. */
 export interface Container {
   readonly Id: string;
   readonly Names?: readonly string[];
   readonly State?: string;
   /** Unix seconds. */
   readonly Created?: number;
-  readonly Labels?: Texts;
+  readonly Labels?: StringMap;
   readonly Ports?:
     | readonly { IP?: string; PrivatePort: number; PublicPort?: number; Type: string }[]
     | null;
@@ -20,16 +20,16 @@ export interface Container {
   };
 }
 
-/** As `/networks` lists it. */
+/** An item of `/networks`. */
 export interface Network {
   readonly Id: string;
   readonly Scope?: string;
   readonly Internal?: boolean;
   readonly Ingress?: boolean;
-  readonly Labels?: Texts;
+  readonly Labels?: StringMap;
 }
 
-/** A container has one log: of several networks and ports the first counts. */
+/** A container has only one log, so only its first network and port are used. */
 export function containerLabels(
   container: Container,
   { networks, port, host }: { networks: readonly Network[]; port: number; host: string },
@@ -40,15 +40,19 @@ export function containerLabels(
       if (value !== undefined) labels.set(`__meta_docker_${prefix}_${labelName(name)}`, `${value}`);
   };
   const mode = container.HostConfig?.NetworkMode;
-  const [name, joined] = Object.entries(container.NetworkSettings?.Networks ?? {})[0] ?? [];
-  const network = networks.find(({ Id }) => Id === joined?.NetworkID);
-  const open = container.Ports?.find(({ Type }) => Type === "tcp");
+  const [name, endpoint] = Object.entries(container.NetworkSettings?.Networks ?? {})[0] ?? [];
+  const network = networks.find(({ Id }) => Id === endpoint?.NetworkID);
+  const tcpPort = container.Ports?.find(({ Type }) => Type === "tcp");
   set("container", { id: container.Id, name: container.Names?.[0], network_mode: mode });
   set("container_label", container.Labels);
-  set("network", { name, id: joined?.NetworkID, ip: joined?.IPAddress, scope: network?.Scope });
+  set("network", { name, id: endpoint?.NetworkID, ip: endpoint?.IPAddress, scope: network?.Scope });
   set("network", { internal: network?.Internal, ingress: network?.Ingress });
   set("network_label", network?.Labels);
-  set("port", { private: open?.PrivatePort, public: open?.PublicPort, public_ip: open?.IP });
-  const address = `${joined?.IPAddress ?? ""}:${open?.PrivatePort ?? port}`;
+  set("port", {
+    private: tcpPort?.PrivatePort,
+    public: tcpPort?.PublicPort,
+    public_ip: tcpPort?.IP,
+  });
+  const address = `${endpoint?.IPAddress ?? ""}:${tcpPort?.PrivatePort ?? port}`;
   return labels.set("__address__", mode === "host" ? host : address);
 }

@@ -1,4 +1,4 @@
-/** Syslog, the journal's export and Docker's streams, however a network cuts them. */
+/** Tests the syslog, journal export and Docker decoders with input split at arbitrary points. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../bytes/text.ts";
@@ -7,14 +7,14 @@ import { JournalExport } from "./journal-export.ts";
 import { SyslogFrames } from "./syslog-frames.ts";
 import { parseSyslog } from "./syslog-message.ts";
 
-/** What a reader makes of a text, which must be the same for pieces of any size. */
+/** Decodes a text, and asserts that the result is the same for every chunk size. */
 function read<T>(
-  make: () => { add(piece: Uint8Array): Iterable<T>; end?(): Iterable<T> },
+  createDecoder: () => { add(chunk: Uint8Array): Iterable<T>; end?(): Iterable<T> },
   text: string,
 ): T[] {
   const bytes = utf8(text);
   const [whole, ...others] = [bytes.length, 1, 2, 7, 64].map((size) => {
-    const [reader, found] = [make(), [] as T[]];
+    const [reader, found] = [createDecoder(), [] as T[]];
     for (let at = 0; at < bytes.length; at += size)
       found.push(...reader.add(bytes.subarray(at, at + size)));
     return [...found, ...(reader.end?.() ?? [])];
@@ -23,25 +23,25 @@ function read<T>(
   return whole!;
 }
 
-test("parseSyslog() reads both forms", () => {
-  const f = (text: string, want: string) => {
+test("parseSyslog() parses RFC 5424 and RFC 3164", () => {
+  const check = (text: string, want: string) => {
     const { labels, data, time, text: line } = parseSyslog(text, () => 1n)!;
     assert.equal([...[...labels, ...data].map(([, value]) => value), time, line].join("|"), want);
   };
-  f(
+  check(
     "<34>1 2003-10-11T22:14:15.003Z host su - ID47 - \ufefffailed",
     "critical|auth|host|su|ID47|1065910455003000000|failed",
   );
-  f(
+  check(
     '<165>1 - - - 87 - [a b="x\\]\\"\\n"][c d=""] two\nlines',
     'notice|local4|87|x]"\\n|||two\nlines',
   );
-  f("<14>1 - - - - - -", "informational|user||");
-  f('<14>1 - - - - - [a b="open', 'informational|user||1 - - - - - [a b="open');
-  f("<34>Oct  1 22:14:15 host su[12]: a: b", "critical|auth|host|su|12|1|a: b");
-  f("<34>Oct 11 22:14:15 su: no host", "critical|auth|su|1|no host");
-  f("<13>Feb  5 17:32:18 10.0.0.99 no tag", "notice|user|10.0.0.99|1|no tag");
-  f("<0>no head", "emergency|kern||no head");
+  check("<14>1 - - - - - -", "informational|user||");
+  check('<14>1 - - - - - [a b="open', 'informational|user||1 - - - - - [a b="open');
+  check("<34>Oct  1 22:14:15 host su[12]: a: b", "critical|auth|host|su|12|1|a: b");
+  check("<34>Oct 11 22:14:15 su: no host", "critical|auth|su|1|no host");
+  check("<13>Feb  5 17:32:18 10.0.0.99 no tag", "notice|user|10.0.0.99|1|no tag");
+  check("<0>no head", "emergency|kern||no head");
   for (const text of ["", "text", "<192>x", "<>x"])
     assert.equal(
       parseSyslog(text, () => 1n),
@@ -49,7 +49,7 @@ test("parseSyslog() reads both forms", () => {
     );
 });
 
-test("SyslogFrames takes lengths and newlines, and cuts what is too long", () => {
+test("SyslogFrames handles octet counts and newlines, and truncates long messages", () => {
   const long = `<1>${"x".repeat(97)}`;
   assert.deepEqual(
     read(() => new SyslogFrames(20), `7 <1>ä\nb<2>c\r\n\n100 ${long}${long}\n<3>d`),
@@ -59,7 +59,7 @@ test("SyslogFrames takes lengths and newlines, and cuts what is too long", () =>
   assert.deepEqual(SyslogFrames.ofDatagram(utf8("<1>a\n<1>b"), 20), ["<1>a", "<1>b"]);
 });
 
-test("JournalExport reads texts and bytes, and no entry that has not ended", () => {
+test("JournalExport decodes text and binary fields, and withholds an incomplete entry", () => {
   const entries = read(
     () => new JournalExport(),
     "A=b=c\nM\n\x04\0\0\0\0\0\0\0a\n\nb\n\nA=\n\nA=cut\n",

@@ -6,32 +6,32 @@
  */
 import { rawText } from "../../bytes/raw-text.ts";
 import type { Label } from "../../model/labels.ts";
-import { Unread } from "./unread.ts";
+import { ReadBuffer } from "./read-buffer.ts";
 
 export type JournalEntry = ReadonlyMap<string, string>;
 
 const NEWLINE = 10;
-/** A field may be a whole core dump: what is longer is cut. */
+/** Longer fields are truncated, since one may hold a whole core dump. */
 const FIELD_BYTES_MAX = 4 << 20;
 
 export class JournalExport {
-  readonly #unread = new Unread();
+  readonly #buffer = new ReadBuffer();
   #fields = new Map<string, string>();
-  #skipped = 0;
+  #bytesToSkip = 0;
 
-  *add(piece: Uint8Array): Generator<JournalEntry> {
-    const unread = this.#unread;
-    unread.add(piece);
+  *add(chunk: Uint8Array): Generator<JournalEntry> {
+    const buffer = this.#buffer;
+    buffer.add(chunk);
     for (;;) {
-      if (this.#skipped > 0) this.#skipped -= unread.take(this.#skipped).length;
-      const { bytes } = unread;
+      if (this.#bytesToSkip > 0) this.#bytesToSkip -= buffer.take(this.#bytesToSkip).length;
+      const { bytes } = buffer;
       const end = bytes.indexOf(NEWLINE);
       if (end < 0) return;
       const line = rawText(bytes.subarray(0, Math.min(end, FIELD_BYTES_MAX)));
       const equals = line.indexOf("=");
       if (equals >= 0) this.#fields.set(line.slice(0, equals), line.slice(equals + 1));
       else if (end > 0 && !this.#readBinary(line, bytes.subarray(end + 1))) return;
-      unread.take(end + 1);
+      buffer.take(end + 1);
       if (end > 0 || this.#fields.size === 0) continue;
       const entry = this.#fields;
       this.#fields = new Map();
@@ -39,23 +39,23 @@ export class JournalExport {
     }
   }
 
-  /** False when not all of it is there yet. */
+  /** Returns false if the field is still incomplete. */
   #readBinary(name: string, bytes: Uint8Array): boolean {
     if (bytes.length < 8) return false;
     const size = Number(new DataView(bytes.buffer, bytes.byteOffset).getBigUint64(0, true));
     const end = 8 + Math.min(size, FIELD_BYTES_MAX);
     if (bytes.length < end) return false;
     this.#fields.set(name, rawText(bytes.subarray(8, end)));
-    this.#skipped = 8 + size + 1;
+    this.#bytesToSkip = 8 + size + 1;
     return true;
   }
 }
 
 const PRIORITIES = ["emerg", "alert", "crit", "error", "warning", "notice", "info", "debug"];
 
-/** What relabelling sees. */
+/** Returns the labels available to relabelling. */
 export function journalLabels(entry: JournalEntry): Label[] {
-  const labels = ownFields(entry).map(
+  const labels = dataFields(entry).map(
     ([name, value]): Label => [`__journal_${name.toLowerCase()}`, value],
   );
   const priority = entry.get("PRIORITY");
@@ -65,10 +65,10 @@ export function journalLabels(entry: JournalEntry): Label[] {
 }
 
 export function journalJson(entry: JournalEntry): string {
-  return JSON.stringify(Object.fromEntries(ownFields(entry).sort(([a], [b]) => (a < b ? -1 : 1))));
+  return JSON.stringify(Object.fromEntries(dataFields(entry).sort(([a], [b]) => (a < b ? -1 : 1))));
 }
 
-/** Those with two underscores say where the entry lies. */
-function ownFields(entry: JournalEntry): Label[] {
+/** Omits the address fields, such as `__CURSOR`, which start with two underscores. */
+function dataFields(entry: JournalEntry): Label[] {
   return [...entry].filter(([name]) => !name.startsWith("__"));
 }

@@ -1,4 +1,4 @@
-/** What relabelling sees of a pod, under the names of Prometheus' `kubernetes_sd_config`. */
+/** Builds a pod's discovery labels, named as in Prometheus' `kubernetes_sd_config`. */
 import type { Label } from "../../model/labels.ts";
 import { labelName } from "../target.ts";
 
@@ -38,7 +38,10 @@ export interface Pod extends KubernetesObject {
   };
 }
 
-/** A target for each port of each container, and one for a container without; none for a pod that has no address yet. */
+/**
+ * Returns one target per container port, or one for a container without ports. A pod without an IP
+ * address yet has none.
+ */
 export function podTargets(pod: Pod, node?: KubernetesObject): Map<string, string>[] {
   const { metadata, spec = {}, status = {} } = pod;
   const { podIP: ip = "", containerStatuses = [], initContainerStatuses = [] } = status;
@@ -47,37 +50,49 @@ export function podTargets(pod: Pod, node?: KubernetesObject): Map<string, strin
   const owner = metadata.ownerReferences?.find(({ controller }) => controller);
   const ready = status.conditions?.find(({ type }) => type === "Ready")?.status ?? "unknown";
   const common = [
-    ...named("", { namespace: metadata.namespace }),
+    ...metaLabels("", { namespace: metadata.namespace }),
     ...objectLabels("pod_", pod),
-    ...named("pod_", { ip, uid: metadata.uid, ready: ready.toLowerCase(), phase: status.phase }),
-    ...named("pod_", { node_name: spec.nodeName, host_ip: status.hostIP }),
-    ...named("pod_controller_", { kind: owner?.kind, name: owner?.name }),
+    ...metaLabels("pod_", {
+      ip,
+      uid: metadata.uid,
+      ready: ready.toLowerCase(),
+      phase: status.phase,
+    }),
+    ...metaLabels("pod_", { node_name: spec.nodeName, host_ip: status.hostIP }),
+    ...metaLabels("pod_controller_", { kind: owner?.kind, name: owner?.name }),
     ...(node === undefined ? [] : objectLabels("node_", node)),
   ];
   const { containers = [], initContainers = [] } = spec;
   const statuses = [...containerStatuses, ...initContainerStatuses];
   return [...containers, ...initContainers].flatMap(({ name, image, ports = [] }, index) => {
-    const id = statuses.find((each) => each.name === name)?.containerID;
+    const id = statuses.find((container) => container.name === name)?.containerID;
     const init = index >= containers.length;
-    const own = [...common, ...named("pod_container_", { name, image, id, init })];
-    if (ports.length === 0) return [new Map(own).set("__address__", ip)];
+    const containerLabels = [...common, ...metaLabels("pod_container_", { name, image, id, init })];
+    if (ports.length === 0) return [new Map(containerLabels).set("__address__", ip)];
     return ports.map(({ name, containerPort: number, protocol }) => {
-      const labels = new Map([...own, ...named("pod_container_port_", { name, number, protocol })]);
+      const labels = new Map([
+        ...containerLabels,
+        ...metaLabels("pod_container_port_", { name, number, protocol }),
+      ]);
       return labels.set("__address__", `${ip.includes(":") ? `[${ip}]` : ip}:${number}`);
     });
   });
 }
 
 function objectLabels(prefix: string, { metadata }: KubernetesObject): Label[] {
-  const both = (kind: string, values: object | undefined): Label[] => [
-    ...named(`${prefix}${kind}_`, values),
-    ...named(`${prefix}${kind}present_`, values).map(([name]): Label => [name, "true"]),
+  const withPresence = (kind: string, values: object | undefined): Label[] => [
+    ...metaLabels(`${prefix}${kind}_`, values),
+    ...metaLabels(`${prefix}${kind}present_`, values).map(([name]): Label => [name, "true"]),
   ];
   const { name, labels, annotations } = metadata;
-  return [...named(prefix, { name }), ...both("label", labels), ...both("annotation", annotations)];
+  return [
+    ...metaLabels(prefix, { name }),
+    ...withPresence("label", labels),
+    ...withPresence("annotation", annotations),
+  ];
 }
 
-function named(prefix: string, values: object | undefined): Label[] {
+function metaLabels(prefix: string, values: object | undefined): Label[] {
   return Object.entries(values ?? {}).flatMap(([name, value]): Label[] =>
     value === undefined ? [] : [[`__meta_kubernetes_${prefix}${labelName(name)}`, `${value}`]],
   );

@@ -1,4 +1,7 @@
-/** `loki_push_api`: takes what would be sent to Loki, plain lines and OTLP. A push is answered when its lines are in the queue. */
+/**
+ * The `loki_push_api` handler: accepts Loki pushes, raw lines and OTLP, and responds once the lines
+ * are queued.
+ */
 
 import { rawText } from "../../bytes/raw-text.ts";
 import { pairsOf, textsOf } from "../../chunk/same-entry.ts";
@@ -23,29 +26,29 @@ import type { Clock } from "../../ports/clock.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { ScrapeConfig } from "../config/config.ts";
-import { msOf } from "../config/raw.ts";
+import { asMillis } from "../config/values.ts";
 import { Entry } from "../entry.ts";
-import type { Intake, Job } from "../intake.ts";
+import type { EntryProcessor, Job } from "../processor.ts";
 import { relabelled } from "../target.ts";
 
 export interface ReceiverOptions {
   readonly job: Job;
   readonly scrape: ScrapeConfig;
-  readonly intake: Intake;
+  readonly processor: EntryProcessor;
   readonly clock: Clock;
   readonly codecs: Codecs;
   readonly meter: Meter;
 }
 
-interface Received {
+interface ReceivedStream {
   readonly labels: Labels;
-  /** Plain lines have no times. */
+  /** Raw lines have no timestamps. */
   readonly rows: Block;
 }
 
 const BODY_BYTES_MAX = 32 << 20;
 
-type Decode = (body: PushBody, options: ReceiverOptions) => Promise<readonly Received[]>;
+type Decode = (body: PushBody, options: ReceiverOptions) => Promise<readonly ReceivedStream[]>;
 
 const DECODERS: ReadonlyMap<string, Decode> = new Map([
   ["/loki/api/v1/push", decodePush],
@@ -58,11 +61,11 @@ const DECODERS: ReadonlyMap<string, Decode> = new Map([
 export function pushReceiver(
   options: ReceiverOptions,
 ): (request: Request, path: string) => Promise<Response> {
-  const { job, scrape, intake, clock, meter } = options;
-  const readTimeoutMs = msOf(scrape.pushApi?.settings["server.http_server_read_timeout"]);
+  const { job, scrape, processor, clock, meter } = options;
+  const readTimeoutMs = asMillis(scrape.pushApi?.settings["server.http_server_read_timeout"]);
   const gate = new PushGate({ pushesMax: 1000, bytesMax: 2 * BODY_BYTES_MAX, meter });
-  const door = { gate, clock, settings: { pushBytesMax: BODY_BYTES_MAX, readTimeoutMs } };
-  const known = new KnownBatches(meter);
+  const context = { gate, clock, settings: { pushBytesMax: BODY_BYTES_MAX, readTimeoutMs } };
+  const deduplicator = new KnownBatches(meter);
   return async (request, path) => {
     if (path === "/ready") return new Response("ready");
     const decode = DECODERS.get(path);
@@ -71,8 +74,8 @@ export function pushReceiver(
       return new Response(null, { status: 405, headers: { Allow: "POST" } });
     const id = request.headers.get(BATCH_HEADER);
     try {
-      await withPush(request, door, (body) =>
-        known.once({ tenant: SINGLE_TENANT, id, bytes: body.bytes }, async () => {
+      await withPush(request, context, (body) =>
+        deduplicator.once({ tenant: SINGLE_TENANT, id, bytes: body.bytes }, async () => {
           const streams = await decode(body, options);
           if (
             scrape.pushApi?.labels.length === 0 &&
@@ -82,26 +85,29 @@ export function pushReceiver(
             throw new BadRequest(
               "at least one label pair is required per stream (loki_push_api.labels)",
             );
-          await intake.room(job, request.signal);
-          for (const stream of streams) take(stream, options);
-          if (!(await intake.synced())) throw new Unavailable("the agent is stopping");
+          await processor.waitForCapacity(job, request.signal);
+          for (const stream of streams) processStream(stream, options);
+          if (!(await processor.sync())) throw new Unavailable("the agent is stopping");
         }),
       );
       return new Response(null, { status: 204 });
     } catch (error) {
       const { status, text } = answerOf(error);
-      // Exporters of OTLP do not try again after a 500.
+      // OTLP exporters do not retry a 500.
       return textResponse(status === 500 ? 503 : status, text);
     }
   };
 }
 
-function take({ labels: own, rows }: Received, { job, scrape, intake }: ReceiverOptions): void {
-  const { labels: fixed, settings } = scrape.pushApi!;
-  const labels = relabelled(new Map([...own, ...fixed]), scrape.relabel);
+function processStream(
+  { labels: streamLabels, rows }: ReceivedStream,
+  { job, scrape, processor }: ReceiverOptions,
+): void {
+  const { labels: staticLabels, settings } = scrape.pushApi!;
+  const labels = relabelled(new Map([...streamLabels, ...staticLabels]), scrape.relabel);
   if (labels === undefined) return;
   const times = settings["use_incoming_timestamp"] === true ? rows.times : [];
-  const now = intake.stamp(rows.rows);
+  const now = processor.nextTimestamp(rows.rows);
   for (let row = 0; row < rows.rows; row++) {
     const line = rawText(rows.text.subarray(rows.starts[row], rows.ends[row]));
     const entry = new Entry(labels, times[row] ?? now + BigInt(row), line);
@@ -110,17 +116,23 @@ function take({ labels: own, rows }: Received, { job, scrape, intake }: Receiver
       entry.metadata = texts.flatMap((name, at): Label[] =>
         at % 2 ? [] : [[name, texts[at + 1]!]],
       );
-    intake.take(job, entry);
+    processor.process(job, entry);
   }
 }
 
-async function decodePush(body: PushBody, { codecs, clock }: ReceiverOptions): Promise<Received[]> {
+async function decodePush(
+  body: PushBody,
+  { codecs, clock }: ReceiverOptions,
+): Promise<ReceivedStream[]> {
   const { steps } = await openBody(body, codecs, BODY_BYTES_MAX);
   const streams = await paced(steps, new Pacer(clock, undefined, "ingest"));
   return streams.map(({ labelText, rows }) => ({ labels: parseLabels(labelText), rows }));
 }
 
-async function decodeOtlp(body: PushBody, { codecs, clock }: ReceiverOptions): Promise<Received[]> {
+async function decodeOtlp(
+  body: PushBody,
+  { codecs, clock }: ReceiverOptions,
+): Promise<ReceivedStream[]> {
   const streams = new OtlpStreams(otlpRulesOf(DEFAULT_LIMITS.otlp), clock.now());
   const { steps } = await openOtlpBody(body, streams, codecs, BODY_BYTES_MAX);
   await paced(steps, new Pacer(clock, undefined, "ingest"));
@@ -130,9 +142,9 @@ async function decodeOtlp(body: PushBody, { codecs, clock }: ReceiverOptions): P
   }));
 }
 
-async function decodeRaw(body: PushBody, { codecs }: ReceiverOptions): Promise<Received[]> {
-  const isPacked = body.contentEncoding === "gzip";
-  const text = isPacked ? await decompressBody(body, codecs, BODY_BYTES_MAX) : body.bytes;
+async function decodeRaw(body: PushBody, { codecs }: ReceiverOptions): Promise<ReceivedStream[]> {
+  const isCompressed = body.contentEncoding === "gzip";
+  const text = isCompressed ? await decompressBody(body, codecs, BODY_BYTES_MAX) : body.bytes;
   const bounds = new LineBounds();
   for (let at = 0, end = 0; at < text.length; at = end + 1) {
     end = text.indexOf(10, at);

@@ -9,7 +9,7 @@ import type { Label } from "../../model/labels.ts";
 import { labelName } from "../target.ts";
 
 export interface SyslogMessage {
-  /** `__syslog_message_…`, without those that it does not have. */
+  /** The `__syslog_message_…` labels of the fields that are present. */
   readonly labels: readonly Label[];
   /** `__syslog_message_sd_…` */
   readonly data: readonly Label[];
@@ -26,53 +26,60 @@ const FIELDS = ["severity", "facility", "hostname", "app_name", "proc_id", "msg_
   (name) => `__syslog_message_${name}`,
 );
 
-const HEAD = /^1 (\S+) (\S+) (\S+) (\S+) (\S+) /;
-const OLD_TIME = /^([A-Z][a-z]{2} [ \d]?\d \d\d:\d\d:\d\d(?:\.\d+)?|\d{4}-\d\d-\d\dT\S+) /;
+const RFC5424_HEADER = /^1 (\S+) (\S+) (\S+) (\S+) (\S+) /;
+const RFC3164_TIME = /^([A-Z][a-z]{2} [ \d]?\d \d\d:\d\d:\d\d(?:\.\d+)?|\d{4}-\d\d-\d\dT\S+) /;
 /** A host does not end in a colon, a tag does. */
-const OLD_HEAD = /^(?:(\S*[^\s:]) )?(?:([^\s:[]{1,48})(?:\[([^\s\]]{1,128})\])?: ?)?/;
+const RFC3164_HEADER = /^(?:(\S*[^\s:]) )?(?:([^\s:[]{1,48})(?:\[([^\s\]]{1,128})\])?: ?)?/;
 
-/** Undefined for what does not begin with a priority. `oldTime` reads `Oct 11 22:14:15`, which has no year and no zone. */
+/**
+ * Returns undefined unless the text starts with a priority. `parseRfc3164Time` parses `Oct 11
+ * 22:14:15`, which has no year or zone.
+ */
 export function parseSyslog(
-  whole: string,
-  oldTime: (text: string) => bigint | undefined,
+  message: string,
+  parseRfc3164Time: (text: string) => bigint | undefined,
 ): SyslogMessage | undefined {
-  const [front, number] = /^<(\d{1,3})>/.exec(whole) ?? [];
+  const [priorityPrefix, number] = /^<(\d{1,3})>/.exec(message) ?? [];
   const priority = Number(number);
-  if (front === undefined || priority > 191) return undefined;
-  const labelsOf = (...values: (string | undefined)[]) =>
+  if (priorityPrefix === undefined || priority > 191) return undefined;
+  const buildLabels = (...values: (string | undefined)[]) =>
     [SEVERITIES[priority & 7], FACILITIES[priority >> 3], ...values].flatMap(
       (value, index): Label[] =>
         value === undefined || value === "-" ? [] : [[FIELDS[index]!, value]],
     );
-  const rest = whole.slice(front.length);
-  const head = HEAD.exec(rest);
-  const body = head === null ? undefined : readData(rest, head[0].length);
+  const rest = message.slice(priorityPrefix.length);
+  const head = RFC5424_HEADER.exec(rest);
+  const body = head === null ? undefined : parseStructuredData(rest, head[0].length);
   if (head !== null && body !== undefined)
-    return { labels: labelsOf(...head.slice(2)), time: parseRfc3339(head[1]!), ...body };
-  const [dated, stamp = ""] = OLD_TIME.exec(rest) ?? [];
-  // Without a time all of it is the text (RFC 3164 §4.3.2).
-  if (dated === undefined) return { labels: labelsOf(), data: [], time: undefined, text: rest };
-  const [named, ...names] = OLD_HEAD.exec(rest.slice(dated.length))!;
-  const time = parseRfc3339(stamp) ?? oldTime(stamp);
+    return { labels: buildLabels(...head.slice(2)), time: parseRfc3339(head[1]!), ...body };
+  const [timePrefix, stamp = ""] = RFC3164_TIME.exec(rest) ?? [];
+  // Without a timestamp, everything is message text (RFC 3164 §4.3.2).
+  if (timePrefix === undefined)
+    return { labels: buildLabels(), data: [], time: undefined, text: rest };
+  const [tagPrefix, ...names] = RFC3164_HEADER.exec(rest.slice(timePrefix.length))!;
+  const time = parseRfc3339(stamp) ?? parseRfc3164Time(stamp);
   return {
-    labels: labelsOf(...names),
+    labels: buildLabels(...names),
     data: [],
     time,
-    text: rest.slice(dated.length + named.length),
+    text: rest.slice(timePrefix.length + tagPrefix.length),
   };
 }
 
 const ELEMENT = /\[([^\s=\]"]+)/y;
 const PARAMETER = / ([^\s=\]"]+)="((?:[^"\\]|\\[\s\S])*)"/y;
 
-/** Structured data from an offset on, and the text behind it. */
-function readData(text: string, at: number): { data: Label[]; text: string } | undefined {
+/** Parses the structured data at an offset, and returns it with the message text that follows. */
+function parseStructuredData(
+  text: string,
+  at: number,
+): { data: Label[]; text: string } | undefined {
   const data: Label[] = [];
-  const next = (form: RegExp) => {
-    form.lastIndex = at;
-    const found = form.exec(text);
-    if (found !== null) at = form.lastIndex;
-    return found;
+  const next = (pattern: RegExp) => {
+    pattern.lastIndex = at;
+    const match = pattern.exec(text);
+    if (match !== null) at = pattern.lastIndex;
+    return match;
   };
   if (text[at] === "-") at++;
   else {

@@ -1,8 +1,8 @@
 /** `cri`: what container runtimes write around a line. */
 import { rawBytes, rawText } from "../../bytes/raw-text.ts";
 import type { Entry } from "../entry.ts";
-import type { Holding, Next, StageWorld, Step } from "../stage.ts";
-import { decodeStage, type Plain } from "../stage-config.ts";
+import type { BufferingStage, Next, SimpleStage, StageDeps } from "../stage.ts";
+import { decodeStage, type YamlValue } from "../stage-config.ts";
 import { timestampStage } from "./timestamp.ts";
 
 export const CRI_SHAPE = {
@@ -16,9 +16,9 @@ const PARTIAL_LINES_MAX = 100;
 const JOINED_CHARS_MAX = 4 << 20;
 
 /** `2023-11-02T04:36:20.161238895Z stderr F text`; parts of long lines have P in place of F and are joined. */
-export class CriStage implements Holding {
-  readonly #timestamp: Step;
-  readonly #world: StageWorld;
+export class CriStage implements BufferingStage {
+  readonly #timestamp: SimpleStage;
+  readonly #deps: StageDeps;
   readonly #linesMax: number;
   /** Bytes that a joined line is cut to. */
   readonly #sizeMax: number;
@@ -26,13 +26,13 @@ export class CriStage implements Holding {
   readonly #partial = new Map<string, Entry>();
   readonly #first = new Map<string, Entry>();
 
-  constructor(config: Plain, world: StageWorld) {
+  constructor(config: YamlValue, deps: StageDeps) {
     const settings = decodeStage(config, CRI_SHAPE);
     this.#linesMax = settings.max_partial_lines || PARTIAL_LINES_MAX;
     const { max_partial_line_size: size = 0, max_partial_line_size_truncate: cuts } = settings;
     this.#sizeMax = cuts && size > 0 ? size : Number.POSITIVE_INFINITY;
-    this.#timestamp = timestampStage({ source: "time", format: "RFC3339Nano" }, world);
-    this.#world = world;
+    this.#timestamp = timestampStage({ source: "time", format: "RFC3339Nano" }, deps);
+    this.#deps = deps;
   }
 
   run(entry: Entry, next: Next): void {
@@ -47,7 +47,7 @@ export class CriStage implements Holding {
     if (flags === "P" && (before?.line.length ?? 0) < JOINED_CHARS_MAX) {
       if (this.#partial.size >= this.#linesMax) {
         const warning = "cri stage: partial lines upperbound exceeded. merging it to single line";
-        this.#world.journal.log("warn", warning, { threshold: this.#linesMax });
+        this.#deps.journal.log("warn", warning, { threshold: this.#linesMax });
         const all = [...this.#partial.values()];
         this.#clear();
         for (const each of all) next(each);
@@ -96,10 +96,10 @@ function unwrap(entry: Entry): string | undefined {
   const [time, flags] = [line.slice(0, timeEnd), line.slice(streamEnd + 1, flagsEnd)];
   if (SPACE.test(time) || SPACE.test(flags)) return undefined;
   const content = line.slice(flagsEnd + 1);
-  entry.find("time", time);
-  entry.find("stream", stream);
-  entry.find("flags", flags);
-  entry.find("content", content);
+  entry.setExtracted("time", time);
+  entry.setExtracted("stream", stream);
+  entry.setExtracted("flags", flags);
+  entry.setExtracted("content", content);
   entry.labels = entry.labels.with("stream", stream);
   entry.line = content;
   return flags;

@@ -6,9 +6,9 @@ import { GoError } from "../../golang/go-error.ts";
 import { toUpper } from "../../golang/letter-case.ts";
 import { quote } from "../../golang/quote.ts";
 import { byteSize } from "../../golang/template/byte-text.ts";
-import { type Entry, textOf } from "../entry.ts";
-import { countDropped, type StageWorld, type Step } from "../stage.ts";
-import { decodeStage, type Plain } from "../stage-config.ts";
+import { type Entry, formatExtracted } from "../entry.ts";
+import { countDropped, type SimpleStage, type StageDeps } from "../stage.ts";
+import { decodeStage, type YamlValue } from "../stage-config.ts";
 import { stageRegex } from "./source.ts";
 
 export const DROP_SHAPE = {
@@ -23,7 +23,7 @@ export const DROP_SHAPE = {
 
 type Condition = (entry: Entry) => boolean;
 
-export function dropStage(config: Plain, world: StageWorld): Step {
+export function dropStage(config: YamlValue, deps: StageDeps): SimpleStage {
   const settings = decodeStage(config, DROP_SHAPE);
   const { expression, value, older_than: age, longer_than: size } = settings;
   const source = sourceOf(settings.source);
@@ -34,7 +34,7 @@ export function dropStage(config: Plain, world: StageWorld): Step {
   }
   const conditions: Condition[] = [];
   if (size !== undefined) conditions.push(longerThan(size));
-  if (age !== undefined) conditions.push(olderThan(age, world));
+  if (age !== undefined) conditions.push(olderThan(age, deps));
   if (value !== undefined && expression !== undefined) {
     throw new GoError("drop stage config cannot contain both `expression` and `value`");
   }
@@ -42,17 +42,18 @@ export function dropStage(config: Plain, world: StageWorld): Step {
     const regex = stageRegex(expression, "drop stage regex compilation error");
     conditions.push(onText(source, (text) => regex.test(text)));
   } else if (value !== undefined) conditions.push(onText(source, (text) => text === value));
-  else if (source !== undefined) conditions.push((entry) => entry.found(source) !== undefined);
+  else if (source !== undefined)
+    conditions.push((entry) => entry.getExtracted(source) !== undefined);
   const reason = settings.drop_counter_reason || "drop_stage";
   return (entry) => {
     if (!conditions.every((holds) => holds(entry))) return true;
-    countDropped(world, reason);
+    countDropped(deps, reason);
     return false;
   };
 }
 
 /** Promtail speaks of lists here and takes none. */
-function sourceOf(source: Plain | undefined): string | undefined {
+function sourceOf(source: YamlValue | undefined): string | undefined {
   if (source === undefined || source === null) return undefined;
   if (typeof source === "string") return source;
   throw new GoError("drop stage source invalid type should be string or list of strings");
@@ -61,7 +62,7 @@ function sourceOf(source: Plain | undefined): string | undefined {
 function onText(source: string | undefined, test: (text: string) => boolean): Condition {
   if (source === undefined) return (entry) => test(entry.line);
   return (entry) => {
-    const text = textOf(entry.found(source));
+    const text = formatExtracted(entry.getExtracted(source));
     return text !== undefined && test(text);
   };
 }
@@ -81,7 +82,7 @@ function longerThan(text: string): Condition {
   };
 }
 
-function olderThan(text: string, { clock }: StageWorld): Condition {
+function olderThan(text: string, { clock }: StageDeps): Condition {
   try {
     const age = parseGoDuration(text);
     return (entry) => entry.time < clock.now() - age;

@@ -1,8 +1,8 @@
 /** `geoip`: where an address is, as labels. */
 import { GoError } from "../../golang/go-error.ts";
-import { textOf } from "../entry.ts";
-import type { GeoLookup, StageWorld, Step } from "../stage.ts";
-import { decodeStage, type Plain } from "../stage-config.ts";
+import { formatExtracted } from "../entry.ts";
+import type { GeoLookup, SimpleStage, StageDeps } from "../stage.ts";
+import { decodeStage, type YamlValue } from "../stage-config.ts";
 
 export const GEOIP_SHAPE = { db: "string", source: "string", db_type: "string" } as const;
 
@@ -32,7 +32,7 @@ const FIELDS: Readonly<Record<string, readonly (readonly [label: string, path: s
   ],
 };
 
-export function geoipStage(config: Plain, { openPlaces }: StageWorld): Step {
+export function geoipStage(config: YamlValue, { openGeoIpDatabase }: StageDeps): SimpleStage {
   const { db = "", source = "", db_type: type = "" } = decodeStage(config, GEOIP_SHAPE);
   if (db === "") throw new GoError("db path cannot be empty");
   if (source === "") throw new GoError("source cannot be empty");
@@ -40,12 +40,12 @@ export function geoipStage(config: Plain, { openPlaces }: StageWorld): Step {
   if (fields === undefined) throw new GoError("db type should be either city or asn");
   let lookup: GeoLookup;
   try {
-    lookup = openPlaces(db);
+    lookup = openGeoIpDatabase(db);
   } catch (error) {
     throw new GoError(error instanceof Error ? error.message : String(error));
   }
   return (entry) => {
-    const address = textOf(entry.found(source));
+    const address = formatExtracted(entry.getExtracted(source));
     const record = address === undefined ? undefined : lookup(address);
     if (record === undefined || record === null) return true;
     for (const [label, path] of fields) {

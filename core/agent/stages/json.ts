@@ -1,9 +1,9 @@
 /** `json`: values of an object, found by JMESPath. */
 import { GoError } from "../../golang/go-error.ts";
 import { escapeHtmlInJson } from "../../golang/json-text.ts";
-import type { Found } from "../entry.ts";
-import { countDropped, type StageWorld, type Step } from "../stage.ts";
-import { decodeStage, type Plain } from "../stage-config.ts";
+import type { ExtractedValue } from "../entry.ts";
+import { countDropped, type SimpleStage, type StageDeps } from "../stage.ts";
+import { decodeStage, type YamlValue } from "../stage-config.ts";
 import { compileSearch, type JsonObject } from "./jmespath.ts";
 import { checkSource, textFrom } from "./source.ts";
 
@@ -13,7 +13,7 @@ export const JSON_SHAPE = {
   drop_malformed: "bool",
 } as const;
 
-export function jsonStage(config: Plain, world: StageWorld): Step {
+export function jsonStage(config: YamlValue, deps: StageDeps): SimpleStage {
   const settings = decodeStage(config, JSON_SHAPE);
   const { expressions, source, drop_malformed: drops = false } = settings;
   if (expressions === undefined || expressions.size === 0) {
@@ -29,10 +29,10 @@ export function jsonStage(config: Plain, world: StageWorld): Step {
     if (text === undefined) return true;
     const object = objectIn(text);
     if (object === undefined) {
-      if (drops) countDropped(world, "json_error");
+      if (drops) countDropped(deps, "json_error");
       return !drops;
     }
-    for (const { name, search } of searches) entry.find(name, foundOf(search(object)));
+    for (const { name, search } of searches) entry.setExtracted(name, foundOf(search(object)));
     return true;
   };
 }
@@ -51,7 +51,7 @@ function objectIn(text: string): JsonObject | undefined {
 }
 
 /** Numbers, texts and booleans stay what they are; lists and objects become JSON. */
-function foundOf(value: unknown): Found {
+function foundOf(value: unknown): ExtractedValue {
   switch (typeof value) {
     case "string":
       // Half of a surrogate pair is no character.

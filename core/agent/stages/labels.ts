@@ -1,13 +1,13 @@
 /** Stages that set and take away labels, and the one that adds structured metadata. */
 import { GoError } from "../../golang/go-error.ts";
-import { type Entry, textOf } from "../entry.ts";
-import type { Step } from "../stage.ts";
-import { decodeNames, decodeTexts, type Plain } from "../stage-config.ts";
+import { type Entry, formatExtracted } from "../entry.ts";
+import type { SimpleStage } from "../stage.ts";
+import { decodeNames, decodeStringMap, type YamlValue } from "../stage-config.ts";
 
 const NAME = /^[a-zA-Z_][a-zA-Z0-9_]*$/;
 
 /** `labels`: a label of what was found. */
-export function labelsStage(config: Plain): Step {
+export function labelsStage(config: YamlValue): SimpleStage {
   const pairs = pairsOf(config);
   return (entry) => {
     for (const [name, source] of pairs) {
@@ -19,7 +19,7 @@ export function labelsStage(config: Plain): Step {
 }
 
 /** `structured_metadata`, formerly `non_indexed_labels`. */
-export function metadataStage(config: Plain): Step {
+export function metadataStage(config: YamlValue): SimpleStage {
   const pairs = pairsOf(config);
   return (entry) => {
     for (const [name, source] of pairs) {
@@ -32,19 +32,19 @@ export function metadataStage(config: Plain): Step {
 
 /** Bytes that are no UTF-8 make no value. */
 function validText(entry: Entry, source: string): string | undefined {
-  const text = textOf(entry.found(source));
+  const text = formatExtracted(entry.getExtracted(source));
   return text?.isWellFormed() ? text : undefined;
 }
 
-function pairsOf(config: Plain): [name: string, source: string][] {
-  return [...decodeTexts(config)].map(([name, source]) => {
+function pairsOf(config: YamlValue): [name: string, source: string][] {
+  return [...decodeStringMap(config)].map(([name, source]) => {
     if (!NAME.test(name)) throw new GoError(`invalid label name: ${name}`);
     return [name, source || name];
   });
 }
 
 /** `labeldrop` */
-export function labelDropStage(config: Plain): Step {
+export function labelDropStage(config: YamlValue): SimpleStage {
   const names = decodeNames(config);
   if (names.length === 0) throw new GoError("labeldrop stage config cannot be empty");
   return (entry) => {
@@ -54,7 +54,7 @@ export function labelDropStage(config: Plain): Step {
 }
 
 /** `labelallow` */
-export function labelAllowStage(config: Plain): Step {
+export function labelAllowStage(config: YamlValue): SimpleStage {
   const names = new Set(decodeNames(config));
   if (names.size === 0) throw new GoError("labelallow stage config cannot be empty");
   return (entry) => {
@@ -65,8 +65,8 @@ export function labelAllowStage(config: Plain): Step {
 }
 
 /** `static_labels`: empty ones are left out, and take nothing away. */
-export function staticLabelsStage(config: Plain): Step {
-  const pairs = [...decodeTexts(config)].filter(([, value]) => value) as [string, string][];
+export function staticLabelsStage(config: YamlValue): SimpleStage {
+  const pairs = [...decodeStringMap(config)].filter(([, value]) => value) as [string, string][];
   for (const [name] of pairs)
     if (!NAME.test(name)) throw new GoError(`invalid label name: ${name}`);
   return (entry) => {

@@ -3,13 +3,13 @@
 import { rawBytes, rawText } from "../../bytes/raw-text.ts";
 import { GoError } from "../../golang/go-error.ts";
 import { LogfmtScan } from "../../logql/stages/logfmt-scan.ts";
-import type { StageWorld, Step } from "../stage.ts";
-import { decodeStage, type Plain } from "../stage-config.ts";
+import type { SimpleStage, StageDeps } from "../stage.ts";
+import { decodeStage, type YamlValue } from "../stage-config.ts";
 import { checkSource, textFrom } from "./source.ts";
 
 export const LOGFMT_SHAPE = { mapping: "texts", source: "string" } as const;
 
-export function logfmtStage(config: Plain, { journal }: StageWorld): Step {
+export function logfmtStage(config: YamlValue, { journal }: StageDeps): SimpleStage {
   const { mapping, source } = decodeStage(config, LOGFMT_SHAPE);
   if (mapping === undefined || mapping.size === 0) throw new GoError("logfmt mapping is required");
   checkSource(source);
@@ -33,7 +33,7 @@ export function logfmtStage(config: Plain, { journal }: StageWorld): Step {
         journal.log("debug", "failed to decode logfmt", { type: "logfmt", err: scan.error });
         break;
       }
-      for (const name of wanted ?? []) entry.find(name, value ?? "");
+      for (const name of wanted ?? []) entry.setExtracted(name, value ?? "");
     }
     return true;
 

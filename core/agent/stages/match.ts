@@ -2,17 +2,17 @@
 import { GoError } from "../../golang/go-error.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Entry } from "../entry.ts";
-import { compileSelector, type Selects } from "../selector.ts";
+import { compileSelector, type EntryPredicate } from "../selector.ts";
 import {
+  type BufferingStage,
+  type CompileStages,
+  catchStageErrors,
   countDropped,
-  guarded,
-  type Holding,
-  type MakeStages,
   type Next,
-  type StageWorld,
-  type Step,
+  type SimpleStage,
+  type StageDeps,
 } from "../stage.ts";
-import { decodeStage, type Plain, printPlain } from "../stage-config.ts";
+import { decodeStage, formatGoValue, type YamlValue } from "../stage-config.ts";
 
 export const MATCH_SHAPE = {
   selector: "string",
@@ -22,7 +22,11 @@ export const MATCH_SHAPE = {
   drop_counter_reason: "string",
 } as const;
 
-export function matchStage(config: Plain, world: StageWorld, make: MakeStages): Step | Holding {
+export function matchStage(
+  config: YamlValue,
+  deps: StageDeps,
+  make: CompileStages,
+): SimpleStage | BufferingStage {
   const settings = decodeStage(config, MATCH_SHAPE);
   const { selector = "", action = "keep", stages } = settings;
   if (selector === "") throw new GoError("selector statement required for match stage");
@@ -38,12 +42,16 @@ export function matchStage(config: Plain, world: StageWorld, make: MakeStages): 
   if (action === "drop" && hasStages) {
     throw new GoError("match stage configured to drop entries cannot contains stages");
   }
-  const selects = guarded(selectorOf(selector, world), { stage: "match", otherwise: false }, world);
+  const selects = catchStageErrors(
+    selectorOf(selector, deps),
+    { stage: "match", otherwise: false },
+    deps,
+  );
   if (action === "drop") {
     const reason = settings.drop_counter_reason || "match_stage";
     return (entry) => {
       if (!selects(entry)) return true;
-      countDropped(world, reason);
+      countDropped(deps, reason);
       return false;
     };
   }
@@ -51,14 +59,14 @@ export function matchStage(config: Plain, world: StageWorld, make: MakeStages): 
     return new Nested(selects, make(stages!));
   } catch (error) {
     if (!(error instanceof BadRequest)) throw error;
-    const text = printPlain(config);
+    const text = formatGoValue(config);
     throw new GoError(
       `match stage failed to create pipeline from config: ${text}: ${error.message}`,
     );
   }
 }
 
-function selectorOf(text: string, { search }: StageWorld): Selects {
+function selectorOf(text: string, { search }: StageDeps): EntryPredicate {
   try {
     return compileSelector(text, search);
   } catch (error) {
@@ -67,11 +75,11 @@ function selectorOf(text: string, { search }: StageWorld): Selects {
   }
 }
 
-class Nested implements Holding {
-  readonly #selects: Selects;
-  readonly #pipeline: Required<Holding>;
+class Nested implements BufferingStage {
+  readonly #selects: EntryPredicate;
+  readonly #pipeline: Required<BufferingStage>;
 
-  constructor(selects: Selects, pipeline: Required<Holding>) {
+  constructor(selects: EntryPredicate, pipeline: Required<BufferingStage>) {
     this.#selects = selects;
     this.#pipeline = pipeline;
   }

@@ -3,10 +3,10 @@ import { goDurationSeconds, parseGoDuration } from "../../golang/duration.ts";
 import { parseGoFloat } from "../../golang/float.ts";
 import { GoError } from "../../golang/go-error.ts";
 import { byteSize } from "../../golang/template/byte-text.ts";
-import { type Entry, type Found, textOf } from "../entry.ts";
-import { type OwnMetric, type OwnMetrics, VALID_NAME } from "../own-metrics.ts";
-import type { StageWorld, Step } from "../stage.ts";
-import { type Decoded, decodeStage, isMap, type Plain } from "../stage-config.ts";
+import { type Entry, type ExtractedValue, formatExtracted } from "../entry.ts";
+import { type PipelineMetric, type PipelineMetrics, VALID_NAME } from "../pipeline-metrics.ts";
+import type { SimpleStage, StageDeps } from "../stage.ts";
+import { type Decoded, decodeStage, isMap, type YamlValue } from "../stage-config.ts";
 
 const METRIC_SHAPE = {
   type: "string",
@@ -31,10 +31,10 @@ const KINDS = ["counter", "gauge", "histogram"] as const;
 const IDLE_MS = 300_000;
 const BUCKETS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
-export function metricsStage(config: Plain, world: StageWorld): Step {
+export function metricsStage(config: YamlValue, deps: StageDeps): SimpleStage {
   if (config !== null && !isMap(config)) decodeStage(config, {});
-  const steps = Object.entries((config ?? {}) as Record<string, Plain>).map(([name, metric]) =>
-    metricStep(name, metric, world),
+  const steps = Object.entries((config ?? {}) as Record<string, YamlValue>).map(([name, metric]) =>
+    metricStep(name, metric, deps),
   );
   return (entry) => {
     for (const step of steps) step(entry);
@@ -42,9 +42,9 @@ export function metricsStage(config: Plain, world: StageWorld): Step {
   };
 }
 
-function metricStep(name: string, given: Plain, world: StageWorld): (entry: Entry) => void {
+function metricStep(name: string, given: YamlValue, deps: StageDeps): (entry: Entry) => void {
   const settings = decodeStage(given, METRIC_SHAPE);
-  const kind = (settings.type ?? "").toLowerCase() as OwnMetric["kind"];
+  const kind = (settings.type ?? "").toLowerCase() as PipelineMetric["kind"];
   if (!KINDS.includes(kind)) {
     throw new GoError(
       `invalid metric type '${kind}', metric type must be one of 'counter', 'gauge', or 'histogram'`,
@@ -56,10 +56,10 @@ function metricStep(name: string, given: Plain, world: StageWorld): (entry: Entr
   const full = (prefix || "promtail_custom_") + name;
   if (!VALID_NAME.test(full)) {
     const fields = { metric: full };
-    world.journal.log("warn", "a metric is left out of /metrics: its name is none", fields);
+    deps.journal.log("warn", "a metric is left out of /metrics: its name is none", fields);
   }
   const idleMs = idleOf(settings.max_idle_duration);
-  const { metrics } = world;
+  const { metrics } = deps;
   const step = STEPS[kind](full, source, own, metrics);
   metrics.add({ name: full, kind, help, idleMs, buckets });
   return step;
@@ -69,10 +69,10 @@ type MakeStep = (
   name: string,
   source: string,
   config: Config,
-  metrics: OwnMetrics,
+  metrics: PipelineMetrics,
 ) => (entry: Entry) => void;
 
-const STEPS: Readonly<Record<OwnMetric["kind"], MakeStep>> = {
+const STEPS: Readonly<Record<PipelineMetric["kind"], MakeStep>> = {
   counter(name, source, config, metrics) {
     const { match_all: all = false, count_entry_bytes: bytes = false, value } = config;
     const action = actionOf(config.action, ["inc", "add"], "counter");
@@ -93,7 +93,7 @@ const STEPS: Readonly<Record<OwnMetric["kind"], MakeStep>> = {
     };
     if (all) return (entry) => add(entry, bytes ? byteSize(entry.line) : 1);
     return (entry) => {
-      const found = entry.found(source);
+      const found = entry.getExtracted(source);
       if (found === undefined || !isWanted(found, value)) return;
       const by = action === "inc" ? 1 : numberOf(found);
       if (by !== undefined) add(entry, by);
@@ -104,7 +104,7 @@ const STEPS: Readonly<Record<OwnMetric["kind"], MakeStep>> = {
     const { value } = config;
     const action = actionOf(config.action, ["set", "inc", "dec", "add", "sub"], "gauge");
     return (entry) => {
-      const found = entry.found(source);
+      const found = entry.getExtracted(source);
       if (found === undefined || !isWanted(found, value)) return;
       const number = action === "inc" || action === "dec" ? 1 : numberOf(found);
       if (number === undefined) return;
@@ -117,7 +117,7 @@ const STEPS: Readonly<Record<OwnMetric["kind"], MakeStep>> = {
 
   histogram(name, source, { value }, metrics) {
     return (entry) => {
-      const found = entry.found(source);
+      const found = entry.getExtracted(source);
       if (found === undefined || !isWanted(found, value)) return;
       const number = numberOf(found);
       if (number !== undefined) metrics.observe(name, entry.labels, number);
@@ -137,18 +137,18 @@ function actionOf(given: string | undefined, known: readonly string[], kind: str
   throw new GoError(`action ${given} is not valid, action must be ${list}`);
 }
 
-function isWanted(found: Found, value: string | undefined): boolean {
-  return value === undefined || textOf(found) === value;
+function isWanted(found: ExtractedValue, value: string | undefined): boolean {
+  return value === undefined || formatExtracted(found) === value;
 }
 
 /** Also `250ms` in seconds, and true as 1. */
-function numberOf(found: Found): number | undefined {
+function numberOf(found: ExtractedValue): number | undefined {
   if (found === null) return undefined;
   if (typeof found !== "string") return Number(found);
   return parseGoFloat(found) ?? goDurationSeconds(found);
 }
 
-function bucketsOf(given: Plain | undefined): readonly number[] {
+function bucketsOf(given: YamlValue | undefined): readonly number[] {
   if (!Array.isArray(given) || given.length === 0) return BUCKETS;
   return given.map(Number).filter((bound) => !Number.isNaN(bound));
 }

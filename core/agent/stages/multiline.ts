@@ -4,8 +4,8 @@ import { parseGoDuration } from "../../golang/duration.ts";
 import { GoError } from "../../golang/go-error.ts";
 import type { Regex } from "../../regex/regex.ts";
 import type { Entry } from "../entry.ts";
-import type { Holding, Next, StageWorld } from "../stage.ts";
-import { decodeStage, type Plain } from "../stage-config.ts";
+import type { BufferingStage, Next, StageDeps } from "../stage.ts";
+import { decodeStage, type YamlValue } from "../stage-config.ts";
 import { stageRegex } from "./source.ts";
 
 export const MULTILINE_SHAPE = {
@@ -24,15 +24,15 @@ interface Open {
   lastMs: number;
 }
 
-export class MultilineStage implements Holding {
-  readonly #world: StageWorld;
+export class MultilineStage implements BufferingStage {
+  readonly #deps: StageDeps;
   readonly #firstLine: Regex;
   readonly #linesMax: number;
   readonly #waitMs: number;
   /** By labels. Undefined where a block was full, and goes on with whatever comes. */
   readonly #open = new Map<string, Open | undefined>();
 
-  constructor(config: Plain, world: StageWorld) {
+  constructor(config: YamlValue, deps: StageDeps) {
     const settings = decodeStage(config, MULTILINE_SHAPE);
     const { firstline = "", max_lines: linesMax, max_wait_time: wait } = settings;
     if (firstline === "") {
@@ -42,7 +42,7 @@ export class MultilineStage implements Holding {
     this.#firstLine = stageRegex(firstline, words);
     this.#linesMax = linesMax === undefined || linesMax <= 0 ? LINES_MAX : linesMax;
     this.#waitMs = wait === undefined ? WAIT_MS : waitOf(wait);
-    this.#world = world;
+    this.#deps = deps;
   }
 
   run(entry: Entry, next: Next): void {
@@ -54,7 +54,7 @@ export class MultilineStage implements Holding {
       next(entry);
       return;
     }
-    const lastMs = this.#world.clock.ticksMs();
+    const lastMs = this.#deps.clock.ticksMs();
     if (isFirst || open === undefined) {
       this.#open.set(key, { entry, lines: [entry.line], lastMs });
     } else {
@@ -69,7 +69,7 @@ export class MultilineStage implements Holding {
   }
 
   tick(next: Next): void {
-    const now = this.#world.clock.ticksMs();
+    const now = this.#deps.clock.ticksMs();
     for (const [key, open] of this.#open) {
       if (open !== undefined && now - open.lastMs >= this.#waitMs) this.#close(key, open, next);
     }

@@ -5,17 +5,17 @@ import { compareText } from "../../bytes/text.ts";
 import { GoError } from "../../golang/go-error.ts";
 import { jsonText } from "../../golang/json-text.ts";
 import { withoutEscapes } from "../../logql/stages/decolorize.ts";
-import { textOf } from "../entry.ts";
-import type { StageWorld, Step } from "../stage.ts";
-import { decodeNames, decodeStage, type Plain } from "../stage-config.ts";
+import { formatExtracted } from "../entry.ts";
+import type { SimpleStage, StageDeps } from "../stage.ts";
+import { decodeNames, decodeStage, type YamlValue } from "../stage-config.ts";
 
 export const OUTPUT_SHAPE = { source: "string" } as const;
 
-export function outputStage(config: Plain): Step {
+export function outputStage(config: YamlValue): SimpleStage {
   const { source = "" } = decodeStage(config, OUTPUT_SHAPE);
   if (source === "") throw new GoError("output source value is required if output is specified");
   return (entry) => {
-    const text = textOf(entry.found(source));
+    const text = formatExtracted(entry.getExtracted(source));
     if (text !== undefined) entry.line = text;
     return true;
   };
@@ -24,13 +24,13 @@ export function outputStage(config: Plain): Step {
 export const PACK_SHAPE = { labels: "any", ingest_timestamp: "bool" } as const;
 
 /** Line and labels as one object, for `| unpack`. Labels that are packed are no longer labels. */
-export function packStage(config: Plain, { clock }: StageWorld): Step {
+export function packStage(config: YamlValue, { clock }: StageDeps): SimpleStage {
   const { labels = null, ingest_timestamp: isNow = true } = decodeStage(config, PACK_SHAPE);
   const names = [...new Set(decodeNames(labels))].sort(compareText);
   return (entry) => {
     let json = "{";
     for (const name of names) {
-      const value = entry.labels.get(name) ?? textOf(entry.found(name));
+      const value = entry.labels.get(name) ?? formatExtracted(entry.getExtracted(name));
       if (value === undefined) continue;
       json += `${jsonText(name)}:${jsonText(value)},`;
       entry.labels = entry.labels.without(name);
@@ -43,7 +43,7 @@ export function packStage(config: Plain, { clock }: StageWorld): Step {
 
 const ESCAPE = /[\x1b\x9b]/;
 
-export function decolorizeStage(): Step {
+export function decolorizeStage(): SimpleStage {
   return (entry) => {
     if (!ESCAPE.test(entry.line)) return true;
     const bytes = rawBytes(entry.line);

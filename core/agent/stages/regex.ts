@@ -1,12 +1,12 @@
 /** `regex`: named groups of the first match become found values. */
 import { GoError } from "../../golang/go-error.ts";
-import type { Step } from "../stage.ts";
-import { decodeStage, type Plain } from "../stage-config.ts";
+import type { SimpleStage } from "../stage.ts";
+import { decodeStage, type YamlValue } from "../stage-config.ts";
 import { checkSource, stageRegex, textFrom } from "./source.ts";
 
 export const REGEX_SHAPE = { expression: "string", source: "string" } as const;
 
-export function regexStage(config: Plain): Step {
+export function regexStage(config: YamlValue): SimpleStage {
   const { expression = "", source } = decodeStage(config, REGEX_SHAPE);
   if (expression === "") throw new GoError("expression is required");
   checkSource(source);
@@ -16,7 +16,7 @@ export function regexStage(config: Plain): Step {
     const text = textFrom(entry, source);
     const groups = text === undefined ? undefined : regex.exec(text);
     if (groups !== undefined)
-      for (const { name, index } of names) entry.find(name, groups[index] ?? "");
+      for (const { name, index } of names) entry.setExtracted(name, groups[index] ?? "");
     return true;
   };
 }

@@ -2,11 +2,11 @@
 import { GoError } from "../../golang/go-error.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { compileRegex, type Regex } from "../../regex/regex.ts";
-import { type Entry, textOf } from "../entry.ts";
+import { type Entry, formatExtracted } from "../entry.ts";
 
 /** undefined for a source that is not there, or has no text. */
 export function textFrom(entry: Entry, source: string | undefined): string | undefined {
-  return source === undefined ? entry.line : textOf(entry.found(source));
+  return source === undefined ? entry.line : formatExtracted(entry.getExtracted(source));
 }
 
 /** A source may be left out, and not be empty. */

@@ -1,15 +1,15 @@
 /** `tenant`: whose the line is. */
 import { GoError } from "../../golang/go-error.ts";
-import { textOf } from "../entry.ts";
-import type { Step } from "../stage.ts";
-import { decodeStage, type Plain } from "../stage-config.ts";
+import { formatExtracted } from "../entry.ts";
+import type { SimpleStage } from "../stage.ts";
+import { decodeStage, type YamlValue } from "../stage-config.ts";
 
 /** The label that says it until the line is sent. */
 export const TENANT_LABEL = "__tenant_id__";
 
 export const TENANT_SHAPE = { label: "string", source: "string", value: "string" } as const;
 
-export function tenantStage(config: Plain): Step {
+export function tenantStage(config: YamlValue): SimpleStage {
   const { label = "", source = "", value = "" } = decodeStage(config, TENANT_SHAPE);
   const given = [label, source, value].filter((text) => text !== "");
   if (given.length === 0) throw new GoError("label, source or value config are required");
@@ -20,7 +20,11 @@ export function tenantStage(config: Plain): Step {
   }
   return (entry) => {
     const tenant =
-      value !== "" ? value : label !== "" ? entry.labels.get(label) : textOf(entry.found(source));
+      value !== ""
+        ? value
+        : label !== ""
+          ? entry.labels.get(label)
+          : formatExtracted(entry.getExtracted(source));
     if (tenant) entry.labels = entry.labels.with(TENANT_LABEL, tenant);
     return true;
   };

@@ -1,8 +1,8 @@
 /** Stages that let only some lines through: `limit`, so many a second, and `sampling`, by chance. */
 import { formatFixed } from "../../golang/float.ts";
 import { GoError } from "../../golang/go-error.ts";
-import { countDropped, type StageWorld, type Step } from "../stage.ts";
-import { decodeStage, type Plain } from "../stage-config.ts";
+import { countDropped, type SimpleStage, type StageDeps } from "../stage.ts";
+import { decodeStage, type YamlValue } from "../stage-config.ts";
 
 export const LIMIT_SHAPE = {
   rate: "float64",
@@ -14,21 +14,21 @@ export const LIMIT_SHAPE = {
 
 const LABELS_MIN = 10_000;
 
-export function limitStage(config: Plain, world: StageWorld): Step {
+export function limitStage(config: YamlValue, deps: StageDeps): SimpleStage {
   const settings = decodeStage(config, LIMIT_SHAPE);
   const { rate = 0, burst = 0, drop: drops = false, by_label_name: name = "" } = settings;
   if (rate <= 0 || burst <= 0) throw new GoError("limit stage failed to parse rate or burst");
   if (name !== "" && !drops) {
     throw new GoError("When ratelimiting by label, drop must be true");
   }
-  const { clock } = world;
+  const { clock } = deps;
   const reason = "ratelimit_drop_stage";
   if (name === "") {
     const tokens = new Tokens(rate, burst, clock.ticksMs());
     return () => {
       const waitMs = tokens.take(clock.ticksMs(), !drops);
-      if (waitMs < 0) countDropped(world, reason);
-      else if (waitMs > 0) world.pause(waitMs);
+      if (waitMs < 0) countDropped(deps, reason);
+      else if (waitMs > 0) deps.pause(waitMs);
       return waitMs >= 0;
     };
   }
@@ -43,9 +43,9 @@ export function limitStage(config: Plain, world: StageWorld): Step {
       byValue.set(value, (tokens = new Tokens(rate, burst, clock.ticksMs())));
     }
     if (tokens.take(clock.ticksMs(), false) === 0) return true;
-    countDropped(world, reason);
+    countDropped(deps, reason);
     const labels = { label_name: name, label_value: value };
-    world.meter.count("logentry_dropped_lines_by_label_total", 1, labels);
+    deps.meter.count("logentry_dropped_lines_by_label_total", 1, labels);
     return false;
   };
 }
@@ -80,7 +80,7 @@ export const SAMPLING_SHAPE = { rate: "float64", drop_counter_reason: "string" }
 /** Chances are told apart down to one in so many. */
 const CHANCES = 2 ** 31;
 
-export function samplingStage(config: Plain, world: StageWorld): Step {
+export function samplingStage(config: YamlValue, deps: StageDeps): SimpleStage {
   const settings = decodeStage(config, SAMPLING_SHAPE);
   const { rate = 0, drop_counter_reason: reason } = settings;
   if (rate < 0 || rate > 1) {
@@ -89,8 +89,8 @@ export function samplingStage(config: Plain, world: StageWorld): Step {
     );
   }
   return () => {
-    if (world.random.int(0, CHANCES) < rate * CHANCES) return true;
-    countDropped(world, reason || "sampling_stage");
+    if (deps.random.int(0, CHANCES) < rate * CHANCES) return true;
+    countDropped(deps, reason || "sampling_stage");
     return false;
   };
 }

@@ -4,9 +4,9 @@ import { GoError } from "../../golang/go-error.ts";
 import { parseTime } from "../../golang/time-parse.ts";
 import { loadZone, UTC, type Zone } from "../../golang/zone.ts";
 import type { Clock } from "../../ports/clock.ts";
-import { type Entry, textOf } from "../entry.ts";
-import type { StageWorld, Step } from "../stage.ts";
-import { decodeNames, decodeStage, type Plain } from "../stage-config.ts";
+import { type Entry, formatExtracted } from "../entry.ts";
+import type { SimpleStage, StageDeps } from "../stage.ts";
+import { decodeNames, decodeStage, type YamlValue } from "../stage-config.ts";
 
 export const TIMESTAMP_SHAPE = {
   source: "string",
@@ -21,7 +21,7 @@ const ACTIONS = ["skip", "fudge"];
 /** Label sets whose last time is remembered. */
 const LAST_MAX = 10_000;
 
-export function timestampStage(config: Plain, { clock }: StageWorld): Step {
+export function timestampStage(config: YamlValue, { clock }: StageDeps): SimpleStage {
   const settings = decodeStage(config, TIMESTAMP_SHAPE);
   const { source = "", format = "", location = "", action_on_failure: action } = settings;
   if (source === "")
@@ -37,7 +37,7 @@ export function timestampStage(config: Plain, { clock }: StageWorld): Step {
   const formats = [format, ...decodeNames(settings.fallback_formats ?? null)];
   const readers = formats.map((each) => timeReader(each, zone, clock));
   const read = (entry: Entry) => {
-    const text = textOf(entry.found(source));
+    const text = formatExtracted(entry.getExtracted(source));
     if (text === undefined) return undefined;
     for (const reader of readers) {
       const time = reader(text);

@@ -1,12 +1,15 @@
-/** Files are recognised by their content, whatever has become of their names and inodes. */
+/** Tests that files are recognised by content after their names and inodes change. */
 import assert from "node:assert/strict";
 import { execSync } from "node:child_process";
 import { appendFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { until } from "../../../../adapters/bun/testing/until.ts";
-import { given } from "../testing/given.ts";
+import { withHarness } from "../testing/harness.ts";
 
-/** `app.log` holds the line 1, which was sent. After the command, these must have been sent in all. */
+/**
+ * `app.log` starts with the line "1", already sent. Each case lists all lines expected after its
+ * command.
+ */
 const WHILE_STOPPED: readonly (readonly [
   name: string,
   command: string,
@@ -52,20 +55,20 @@ const WHILE_STOPPED: readonly (readonly [
 
 for (const [name, command, lines, path = "app.log"] of WHILE_STOPPED) {
   test(`while stopped: ${name}`, () =>
-    given(async ({ folder, log, once, server }) => {
+    withHarness(async ({ folder, log, once, server }) => {
       writeFileSync(log, "1\n");
       await once({ path });
       execSync(command, { cwd: folder });
       assert.deepEqual(await once({ path }), []);
-      assert.equal(server.of().join(" "), lines);
+      assert.equal(server.received().join(" "), lines);
       appendFileSync(log, "later\n");
       assert.deepEqual(await once({ path }), []);
-      assert.equal(server.of().join(" "), `${lines} later`);
+      assert.equal(server.received().join(" "), `${lines} later`);
     }));
 }
 
 test("a stop in the middle of a compressed rotation repeats and loses nothing", () =>
-  given(async ({ folder, log, once, run, server }) => {
+  withHarness(async ({ folder, log, once, run, server }) => {
     const lines = Array.from({ length: 900 }, (_, index) => `${index} `.repeat(300));
     writeFileSync(log, `${lines.slice(0, 300).join("\n")}\n`);
     await once();
@@ -75,35 +78,35 @@ test("a stop in the middle of a compressed rotation repeats and loses nothing", 
     await run(() => until("some came", () => server.lines.length > 300), { scrape });
     assert.ok(server.lines.length < 900);
     assert.deepEqual(await once(), []);
-    assert.deepEqual(server.of(), [...lines, "new"]);
+    assert.deepEqual(server.received(), [...lines, "new"]);
   }));
 
 test("a file that is not found is reported and counted, once", () =>
-  given(async ({ folder, log, once, run, came }) => {
+  withHarness(async ({ folder, log, once, run, expectLines }) => {
     writeFileSync(log, "1\n");
     await once();
     execSync("mkdir old; mv app.log old; echo 2 > app.log", { cwd: folder });
     await run(async ({ log: messages, meter }) => {
-      await came("1", "2");
+      await expectLines("1", "2");
       assert.match(messages.join(), /lines may be lost.*up to byte 2/);
       assert.match(meter.print(), /lokits_agent_unrecovered_files_total 1/);
     });
     assert.deepEqual(await once(), []);
   }));
 
-test("a log mirrored by copy and rename goes on at its offset, also within a line", () =>
-  given(async ({ folder, log, run, came }) => {
+test("a log mirrored by copy and rename resumes at its offset, even mid-line", () =>
+  withHarness(async ({ folder, log, run, expectLines }) => {
     writeFileSync(log, "1\nha");
     await run(async () => {
-      await came("1");
+      await expectLines("1");
       execSync("cp app.log .new; echo lf >> .new; mv .new app.log", { cwd: folder });
-      await came("1", "half");
+      await expectLines("1", "half");
     });
-    await came("1", "half");
+    await expectLines("1", "half");
   }));
 
-test("a preallocated log is read as it fills, also behind a hole", () =>
-  given(async ({ folder, once, run, came }) => {
+test("a preallocated log is read as it fills, even after a hole", () =>
+  withHarness(async ({ folder, once, run, expectLines }) => {
     const write = (text: string, at: number) =>
       execSync(`echo ${text} | dd of=app.log bs=1 seek=${at} conv=notrunc status=none`, {
         cwd: folder,
@@ -114,28 +117,28 @@ test("a preallocated log is read as it fills, also behind a hole", () =>
     await once();
     await run(async () => {
       write("2", 2);
-      await came("1", "2");
+      await expectLines("1", "2");
     });
     write("3", 1 << 20);
-    await run(() => came("1", "2", "3"));
+    await run(() => expectLines("1", "2", "3"));
   }));
 
-test("lastlog and a named pipe are passed over with a warning each", () =>
-  given(async ({ folder, once, came }) => {
+test("lastlog and a named pipe are skipped with one warning each", () =>
+  withHarness(async ({ folder, once, expectLines }) => {
     writeFileSync(`${folder}/lastlog`, `${"\0".repeat(292_000)}\x11\n3epts/0\0\0\0`);
     execSync("mkfifo pipelog; echo 1 > syslog", { cwd: folder });
     assert.match(
       (await once({ path: "*log" })).toSorted().join("\n"),
       /^.*lastlog.*no text.*\n.*named pipe.*$/,
     );
-    await came("1");
+    await expectLines("1");
   }));
 
-test("DOS code pages", () =>
-  given(async ({ log, once, came }) => {
+test("the agent decodes DOS code pages", () =>
+  withHarness(async ({ log, once, expectLines }) => {
     for (const encoding of ["IBM437", "IBM850"]) {
       appendFileSync(log, Uint8Array.of(0x61, 0x81, 0x9b, 10));
       await once({ scrape: `encoding: ${encoding}` });
     }
-    await came("aü¢", "aüø");
+    await expectLines("aü¢", "aüø");
   }));

@@ -1,15 +1,16 @@
 /**
- * Asks Docker's daemon, at its socket or over TCP. Paths have no version, so each daemon answers in its own. It goes by
- * node:http and not by fetch, which has room for 256 requests at once: each container keeps one, and pushes would wait.
+ * A client for the Docker daemon, over a Unix socket or TCP. Paths are unversioned, so each daemon
+ * uses its own API version. It uses node:http because fetch allows only 256 concurrent requests:
+ * each container holds one, which would block pushes.
  */
 import http, { type IncomingMessage } from "node:http";
 import https from "node:https";
 import { json, text } from "node:stream/consumers";
-import { textOf } from "../../../../core/agent/config/raw.ts";
+import { asString } from "../../../../core/agent/config/values.ts";
 import type { Item } from "../../../../core/config/value.ts";
 import { HttpClient } from "../../../common/http-client.ts";
 
-const LIST_MS = 30_000;
+const LIST_TIMEOUT_MS = 30_000;
 
 export class NotFound extends Error {}
 
@@ -19,11 +20,11 @@ export class DockerApi {
   readonly #socketPath: string | undefined;
 
   constructor(settings: Item) {
-    const host = textOf(settings["host"]);
+    const host = asString(settings["host"]);
     const [, scheme, rest] = /^(unix|tcp|https?):\/\/(.+?)\/?$/.exec(host) ?? [];
     if (rest === undefined)
       throw new Error(`host is "${host}", want unix://, tcp://, http:// or https://`);
-    if (textOf(settings["proxy_url"]) !== "")
+    if (asString(settings["proxy_url"]) !== "")
       throw new Error("lokits does not reach Docker through a proxy_url");
     this.#client = new HttpClient(settings);
     const isTls =
@@ -33,27 +34,28 @@ export class DockerApi {
   }
 
   async list<T>(path: string, signal: AbortSignal): Promise<T[]> {
-    const found = await json(
-      await this.open(path, AbortSignal.any([signal, AbortSignal.timeout(LIST_MS)])),
+    const items = await json(
+      await this.open(path, AbortSignal.any([signal, AbortSignal.timeout(LIST_TIMEOUT_MS)])),
     );
-    if (!Array.isArray(found)) throw new Error(`the answer to ${path} is no list`);
-    return found as T[];
+    if (!Array.isArray(items)) throw new Error(`the answer to ${path} is no list`);
+    return items as T[];
   }
 
   async hasBody(path: string, signal: AbortSignal): Promise<boolean> {
     return (
       (await text(
-        await this.open(path, AbortSignal.any([signal, AbortSignal.timeout(LIST_MS)])),
+        await this.open(path, AbortSignal.any([signal, AbortSignal.timeout(LIST_TIMEOUT_MS)])),
       )) !== ""
     );
   }
 
-  /** Rejects unless the answer is 200. */
+  /** Rejects unless the status is 200. */
   async open(path: string, signal: AbortSignal): Promise<IncomingMessage> {
     const authorization = await this.#client.authorization(signal);
     const { serverName: servername, ...tls } = this.#client.tls();
     const headers = authorization === undefined ? {} : { authorization };
-    // A signal of its own: there may be hundreds of requests, and more than ten listeners are warned of.
+    // Each of possibly hundreds of requests gets its own signal, because more than ten listeners
+    // trigger a warning.
     const options = {
       ...tls,
       servername,
@@ -63,11 +65,11 @@ export class DockerApi {
       signal: AbortSignal.any([signal]),
     };
     const { get } = this.#origin.startsWith("https:") ? https : http;
-    const answer = await new Promise<IncomingMessage>((resolve, reject) =>
+    const response = await new Promise<IncomingMessage>((resolve, reject) =>
       get(this.#origin + path, options, resolve).on("error", reject),
     );
-    if (answer.statusCode === 200) return answer;
-    const message = `Docker answers ${answer.statusCode}: ${(await text(answer)).slice(0, 500).trim()}`;
-    throw answer.statusCode === 404 ? new NotFound(message) : new Error(message);
+    if (response.statusCode === 200) return response;
+    const message = `Docker answers ${response.statusCode}: ${(await text(response)).slice(0, 500).trim()}`;
+    throw response.statusCode === 404 ? new NotFound(message) : new Error(message);
   }
 }

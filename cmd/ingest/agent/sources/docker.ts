@@ -1,8 +1,7 @@
-/** `docker_sd_configs`: the logs of containers, as the daemon streams them. */
-import { itemsOf, msOf, textOf, textsOf } from "../../../../core/agent/config/raw.ts";
+/** The `docker_sd_configs` source: streams container logs from the Docker daemon. */
+import { asItems, asMillis, asString, asStrings } from "../../../../core/agent/config/values.ts";
 import { Entry } from "../../../../core/agent/entry.ts";
 import type { LabelSet } from "../../../../core/agent/label-set.ts";
-import type { ShownTarget } from "../../../../core/agent/pages.ts";
 import type { Position } from "../../../../core/agent/positions.ts";
 import {
   type Container,
@@ -10,152 +9,152 @@ import {
   type Network,
 } from "../../../../core/agent/sources/docker-labels.ts";
 import { type DockerLine, DockerLogs } from "../../../../core/agent/sources/docker-logs.ts";
+import type { TargetStatus } from "../../../../core/agent/status-pages.ts";
 import { relabelled } from "../../../../core/agent/target.ts";
 import type { Item } from "../../../../core/config/value.ts";
 import { DockerApi, NotFound } from "./docker-api.ts";
-import { type JobSourceParts, keepAt, reasonOf, type Source } from "./source.ts";
+import { errorMessage, type JobSourceDeps, runWithBackoff, type Source } from "./source.ts";
 
 const SECOND_NS = 1_000_000_000n;
 
-interface Followed {
+interface ContainerState {
   readonly id: string;
   discovered: ReadonlyMap<string, string>;
   /** Undefined for a stream that relabelling drops. */
   labels: Partial<Record<DockerLine["stream"], LabelSet | undefined>>;
-  /** Lines from this moment on are not read yet. */
+  /** Lines at or after this timestamp are unread. */
   since: bigint;
-  /** Whether it may have lines that are not read, though it does not run. */
+  /** Whether the container may have unread lines even though it is not running. */
   isBehind: boolean;
   reading: Promise<void> | undefined;
   fault: string;
 }
 
 export class DockerSource implements Source {
-  readonly #parts: JobSourceParts;
+  readonly #deps: JobSourceDeps;
   readonly #settings: Item;
   readonly #api: DockerApi;
-  readonly #containers = new Map<string, Followed>();
+  readonly #containers = new Map<string, ContainerState>();
   readonly #startSeconds: number;
   #listed: ReadonlySet<string> = new Set();
   #count = 0;
 
-  constructor(settings: Item, parts: JobSourceParts) {
-    this.#parts = parts;
+  constructor(settings: Item, deps: JobSourceDeps) {
+    this.#deps = deps;
     this.#settings = settings;
     this.#api = new DockerApi(settings);
-    this.#startSeconds = Math.floor(parts.clock.nowMs() / 1000);
+    this.#startSeconds = Math.floor(deps.clock.nowMs() / 1000);
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    const { clock, journal, job, isOnce } = this.#parts;
+    const { clock, journal, job, isOnce } = this.#deps;
     const failed = (error: string) =>
       journal.log("error", "containers cannot be listed", { job: job.name, error });
     const work = async () => {
       while (!signal.aborted) {
         await this.#refresh(signal);
         if (isOnce) return;
-        await clock.sleep(Math.max(10, msOf(this.#settings["refresh_interval"])), signal);
+        await clock.sleep(Math.max(10, asMillis(this.#settings["refresh_interval"])), signal);
       }
     };
-    await keepAt(work, this.#parts, { signal, failed });
+    await runWithBackoff(work, this.#deps, { signal, failed });
     await Promise.all([...this.#containers.values()].map(({ reading }) => reading));
   }
 
-  targets(): ShownTarget[] {
+  targets(): TargetStatus[] {
     return Array.from(
       [...this.#containers.values()].filter(
         ({ id, reading }) => this.#listed.has(id) || reading !== undefined,
       ),
       ({ id, discovered, labels, since, reading, fault }) => {
-        const own = labels.stdout ?? labels.stderr;
+        const streamLabels = labels.stdout ?? labels.stderr;
         return {
-          job: this.#parts.job.name,
+          job: this.#deps.job.name,
           type: "Docker",
           isReady: reading !== undefined,
           discovered,
-          labels: own?.labels ?? [],
+          labels: streamLabels?.labels ?? [],
           details: Object.entries({
             id,
-            position: positionOf(since).offset,
+            position: toPosition(since).offset,
             ...(fault && { error: fault }),
           }),
-          ...(own === undefined && { dropped: "relabelling drops it, or leaves it no label" }),
+          ...(streamLabels === undefined && {
+            dropped: "relabelling drops it, or leaves it no label",
+          }),
         };
       },
     );
   }
 
   async #refresh(signal: AbortSignal): Promise<void> {
-    const [settings, { scrape, intake }] = [this.#settings, this.#parts];
+    const [settings, { scrape, processor }] = [this.#settings, this.#deps];
     const filters: Record<string, string[]> = {};
-    for (const { name, values } of itemsOf(settings["filters"]))
-      (filters[textOf(name)] ??= []).push(...textsOf(values));
+    for (const { name, values } of asItems(settings["filters"]))
+      (filters[asString(name)] ??= []).push(...asStrings(values));
     const query = new URLSearchParams({ all: "1", filters: JSON.stringify(filters) });
     const listed = await this.#api.list<Container>(`/containers/json?${query}`, signal);
-    // A proxy before the socket often allows containers alone, and logs do not depend on these.
+    // A socket proxy often allows only container routes, and logs do not depend on networks.
     const networks = await this.#api.list<Network>("/networks", signal).catch(() => []);
-    const around = {
+    const networkInfo = {
       networks,
       port: Number(settings["port"]),
-      host: textOf(settings["host_networking_host"]),
+      host: asString(settings["host_networking_host"]),
     };
     for (const container of listed) {
-      const followed = this.#containers.get(container.Id) ?? this.#add(container);
-      followed.discovered = containerLabels(container, around);
+      const state = this.#containers.get(container.Id) ?? this.#add(container);
+      state.discovered = containerLabels(container, networkInfo);
       for (const stream of ["stdout", "stderr"] as const) {
-        const labels = new Map(followed.discovered).set(
-          "__meta_docker_container_log_stream",
-          stream,
-        );
-        followed.labels[stream] = relabelled(labels, scrape.relabel);
+        const labels = new Map(state.discovered).set("__meta_docker_container_log_stream", stream);
+        state.labels[stream] = relabelled(labels, scrape.relabel);
       }
       const hasEnded = container.State === "exited" || container.State === "dead";
-      if (!(followed.labels.stdout ?? followed.labels.stderr)) continue;
+      if (!(state.labels.stdout ?? state.labels.stderr)) continue;
       // It may have run again between two refreshes.
       if (
         hasEnded &&
-        !followed.isBehind &&
-        !followed.reading &&
-        (await this.#probe(followed, signal)) !== "lines"
+        !state.isBehind &&
+        !state.reading &&
+        (await this.#probe(state, signal)) !== "lines"
       )
         continue;
-      followed.reading ??= this.#read(followed, signal).then(() => {
-        followed.reading = undefined;
-        followed.isBehind = !hasEnded || followed.fault !== "";
+      state.reading ??= this.#read(state, signal).then(() => {
+        state.reading = undefined;
+        state.isBehind = !hasEnded || state.fault !== "";
       });
     }
     this.#listed = new Set(listed.map(({ Id }) => Id));
-    for (const followed of this.#containers.values()) {
-      const { id, reading } = followed;
+    for (const state of this.#containers.values()) {
+      const { id, reading } = state;
       if (this.#listed.has(id) || reading !== undefined) continue;
       // A container that only left the filter may come back, and its log must not be sent again.
-      if (followed.since > 0n && (await this.#probe(followed, signal)) !== "gone") continue;
+      if (state.since > 0n && (await this.#probe(state, signal)) !== "gone") continue;
       this.#containers.delete(id);
-      intake.reached(`cursor-${id}`, { offset: "", mark: "" });
+      processor.recordPosition(`cursor-${id}`, { offset: "", mark: "" });
     }
   }
 
-  /** Asks for the last line, if it is new. With `tail` the daemon need not search the log. */
+  /** Checks for a new last line. With `tail`, the daemon need not scan the log. */
   async #probe(
-    { id, since }: Followed,
+    { id, since }: ContainerState,
     signal: AbortSignal,
   ): Promise<"lines" | "gone" | undefined> {
     const path = logsPath(id, since || BigInt(this.#startSeconds) * SECOND_NS);
     try {
       return (await this.#api.hasBody(`${path}&tail=1`, signal)) ? "lines" : undefined;
     } catch (error) {
-      // After any other failure the next refresh asks again.
+      // Any other failure is retried at the next refresh.
       return error instanceof NotFound ? "gone" : undefined;
     }
   }
 
-  /** One that has ended is read when it was read before, or came and went between two looks. */
-  #add({ Id: id, Created = 0 }: Container): Followed {
-    const saved = this.#parts.saved.get(`cursor-${id}`);
-    const moment = saved?.mark || `${saved?.offset}000000000`;
-    const since = /^\d+$/.test(moment) ? BigInt(moment) : 0n;
-    const isBehind = saved !== undefined || Created >= this.#startSeconds || this.#parts.isOnce;
-    const followed = {
+  /** An exited container is read if it has a saved position or ran between two refreshes. */
+  #add({ Id: id, Created = 0 }: Container): ContainerState {
+    const saved = this.#deps.saved.get(`cursor-${id}`);
+    const timestamp = saved?.mark || `${saved?.offset}000000000`;
+    const since = /^\d+$/.test(timestamp) ? BigInt(timestamp) : 0n;
+    const isBehind = saved !== undefined || Created >= this.#startSeconds || this.#deps.isOnce;
+    const state = {
       id,
       discovered: new Map(),
       labels: {},
@@ -164,61 +163,60 @@ export class DockerSource implements Source {
       reading: undefined,
       fault: "",
     };
-    this.#containers.set(id, followed);
-    return followed;
+    this.#containers.set(id, state);
+    return state;
   }
 
-  async #read(followed: Followed, signal: AbortSignal): Promise<void> {
-    const { intake, job, journal, isOnce } = this.#parts;
-    const { id, since } = followed;
+  async #read(state: ContainerState, signal: AbortSignal): Promise<void> {
+    const { processor, job, journal, isOnce } = this.#deps;
+    const { id, since } = state;
     const logs = new DockerLogs();
     try {
-      const pieces = await this.#api.open(
+      const chunks = await this.#api.open(
         `${logsPath(id, since)}&follow=${isOnce ? 0 : 1}`,
         signal,
       );
-      followed.fault = "";
-      for await (const piece of pieces) {
-        for (const line of logs.add(piece as Uint8Array)) this.#take(followed, line);
-        await intake.room(job, signal);
+      state.fault = "";
+      for await (const chunk of chunks) {
+        for (const line of logs.add(chunk as Uint8Array)) this.#processLine(state, line);
+        await processor.waitForCapacity(job, signal);
       }
-      if (!signal.aborted) for (const line of logs.end()) this.#take(followed, line);
+      if (!signal.aborted) for (const line of logs.end()) this.#processLine(state, line);
     } catch (error) {
-      if (signal.aborted || followed.fault === reasonOf(error)) return;
-      followed.fault = reasonOf(error);
+      if (signal.aborted || state.fault === errorMessage(error)) return;
+      state.fault = errorMessage(error);
       journal.log("error", "the log of a container cannot be read", {
         container: id,
-        error: followed.fault,
+        error: state.fault,
       });
     }
   }
 
-  #take(followed: Followed, { stream, time, text }: DockerLine): void {
-    const { intake, job, meter } = this.#parts;
-    const [labels, source, before] = [
-      followed.labels[stream],
-      `cursor-${followed.id}`,
-      followed.since,
-    ];
+  #processLine(state: ContainerState, { stream, time, text }: DockerLine): void {
+    const { processor, job, meter } = this.#deps;
+    const [labels, source, before] = [state.labels[stream], `cursor-${state.id}`, state.since];
     if (time === undefined) meter.count("promtail_docker_target_parsing_errors_total", 1);
-    else if (time >= before) followed.since = time + 1n;
-    intake.reached(source, positionOf(followed.since));
+    else if (time >= before) state.since = time + 1n;
+    processor.recordPosition(source, toPosition(state.since));
     if (labels === undefined) return;
-    const reader = { source, positionAt: () => positionOf(time ?? before) };
+    const reader = { source, positionAt: () => toPosition(time ?? before) };
     meter.count("promtail_docker_target_entries_total", 1);
-    intake.take(
+    processor.process(
       job,
-      new Entry(labels, time ?? intake.stamp(), text, { reader, start: this.#count++ }),
+      new Entry(labels, time ?? processor.nextTimestamp(), text, { reader, start: this.#count++ }),
     );
   }
 }
 
-/** Promtail keeps the second, and sends its lines again after a restart. */
-function positionOf(since: bigint): Position {
+/**
+ * Promtail's offset has only seconds, which would resend lines after a restart, so the mark holds
+ * nanoseconds.
+ */
+function toPosition(since: bigint): Position {
   return { offset: String(since / SECOND_NS), mark: String(since) };
 }
 
 function logsPath(id: string, since: bigint): string {
-  const moment = `${since / SECOND_NS}.${String(since % SECOND_NS).padStart(9, "0")}`;
-  return `/containers/${encodeURIComponent(id)}/logs?stdout=1&stderr=1&timestamps=1&since=${moment}`;
+  const timestamp = `${since / SECOND_NS}.${String(since % SECOND_NS).padStart(9, "0")}`;
+  return `/containers/${encodeURIComponent(id)}/logs?stdout=1&stderr=1&timestamps=1&since=${timestamp}`;
 }

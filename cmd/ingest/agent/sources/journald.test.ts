@@ -1,13 +1,13 @@
-/** A journal of the test's own, which systemd-journal-remote writes from the export format. */
+/** Tests the journal source against a temporary journal written by systemd-journal-remote. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { given, without } from "../testing/given.ts";
+import { skipWithout, withHarness } from "../testing/harness.ts";
 
 const REMOTE = "/lib/systemd/systemd-journal-remote";
-const skip = without(REMOTE) || without("journalctl");
+const skip = skipWithout(REMOTE) || skipWithout("journalctl");
 const START_US = 1000 * Date.now();
 
 function append(folder: string, second: number, unit: string, message: string, boot = "ab"): void {
@@ -20,8 +20,8 @@ _BOOT_ID=${boot.repeat(16)}\nPRIORITY=3\n_SYSTEMD_UNIT=${unit}\nMESSAGE\n`;
   execFileSync(REMOTE, [`--output=${folder}/own.journal`, file], { stdio: "pipe" });
 }
 
-test("entries within max_age that match, new ones, and none again after a restart", { skip }, () =>
-  given(async ({ folder, run, came, server }) => {
+test("matching entries within max_age are sent once, even across a restart", { skip }, () =>
+  withHarness(async ({ folder, run, expectLines, server }) => {
     const source = `journal: {path: ${folder}, max_age: 1h, matches: _SYSTEMD_UNIT=shop.service}
   relabel_configs: [{action: labelmap, regex: "__journal_+(systemd_unit|priority_keyword)"}]`;
     append(folder, -7200, "shop.service", "too old");
@@ -29,45 +29,45 @@ test("entries within max_age that match, new ones, and none again after a restar
     append(folder, -2, "shop.service", "two\nlines ä");
     await run(
       async () => {
-        await came("two\nlines ä");
+        await expectLines("two\nlines ä");
         append(folder, -1, "shop.service", "new");
-        await came("two\nlines ä", "new");
+        await expectLines("two\nlines ä", "new");
       },
       { source },
     );
     assert.match(readFileSync(join(folder, "positions.yaml"), "utf8"), /journal-t: "s=\w+;i=4;/);
     append(folder, 0, "shop.service", "meanwhile");
-    await run(() => came("two\nlines ä", "new", "meanwhile"), { source });
+    await run(() => expectLines("two\nlines ä", "new", "meanwhile"), { source });
     const { labels, time } = server.lines[2]!;
     assert.equal(labels, '{priority_keyword="error", systemd_unit="shop.service"}');
     assert.equal(time, 1000n * BigInt(START_US));
   }),
 );
 
-test("entries of other boots, from before the start and after it", { skip }, () =>
-  given(async ({ folder, run, came }) => {
+test("entries of other boots are read, both before and after startup", { skip }, () =>
+  withHarness(async ({ folder, run, expectLines }) => {
     append(folder, -3, "a", "last words", "ab");
     append(folder, -2, "a", "booted", "cd");
     await run(
       async () => {
-        await came("last words", "booted");
+        await expectLines("last words", "booted");
         append(folder, -1, "a", "followed", "cd");
-        await came("last words", "booted", "followed");
+        await expectLines("last words", "booted", "followed");
         append(folder, 0, "a", "another machine's", "ef");
-        await came("last words", "booted", "followed", "another machine's");
+        await expectLines("last words", "booted", "followed", "another machine's");
       },
       { source: `journal: {path: ${folder}, labels: {job: j}}` },
     );
   }),
 );
 
-test("all fields as JSON; a cursor that is none is told of and left", { skip }, () =>
-  given(async ({ folder, run, came }) => {
+test("json sends all fields, and an invalid cursor is logged and discarded", { skip }, () =>
+  withHarness(async ({ folder, run, expectLines }) => {
     append(folder, -1, "a", "l1");
     writeFileSync(join(folder, "positions.yaml"), "positions: {journal-t: nonsense}");
     await run(
       async ({ log }) => {
-        await came(
+        await expectLines(
           `{"MESSAGE":"l1","PRIORITY":"3","_BOOT_ID":"${"ab".repeat(16)}","_SYSTEMD_UNIT":"a"}`,
         );
         assert.match(log.join(), /the journal cannot be read.*cursor/);

@@ -1,32 +1,35 @@
-/** Where the API server of Kubernetes is and how it is signed in to: as the block says, by a kubeconfig, or as the pod that we are in. */
+/**
+ * Resolves the Kubernetes API server's URL and credentials from the settings, a kubeconfig or the
+ * pod's service account.
+ */
 import { readFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
-import { nodeAt, textOf } from "../../../../core/agent/config/raw.ts";
+import { asString, nodeAt } from "../../../../core/agent/config/values.ts";
 import type { Item } from "../../../../core/config/value.ts";
 import { readYaml, type YamlNode } from "../../../../core/config/yaml.ts";
 import { authorityOf } from "../../../../core/ports/http-server.ts";
 
-export interface Access {
+export interface ApiAccess {
   readonly url: string;
   /** Keys of Prometheus' `http_config`. */
   readonly http: Item;
-  /** The one that `own_namespace` means. */
+  /** The namespace that `own_namespace` refers to. */
   readonly namespace: string | undefined;
 }
 
-/** What a pod is given. */
-export interface PodWorld {
+/** The environment variables and service account directory of a pod. */
+export interface PodEnvironment {
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly account: string;
 }
 
-const POD: PodWorld = {
+const IN_CLUSTER: PodEnvironment = {
   env: process.env,
   account: "/var/run/secrets/kubernetes.io/serviceaccount",
 };
 
-export function accessOf(settings: Item, { env, account } = POD): Access {
-  const [server, file] = [textOf(settings["api_server"]), textOf(settings["kubeconfig_file"])];
+export function resolveApiAccess(settings: Item, { env, account } = IN_CLUSTER): ApiAccess {
+  const [server, file] = [asString(settings["api_server"]), asString(settings["kubeconfig_file"])];
   if (server !== "" && file !== "")
     throw new Error("cannot use 'kubeconfig_file' and 'api_server' simultaneously");
   if (file !== "") return readKubeconfig(file);
@@ -48,19 +51,21 @@ export function accessOf(settings: Item, { env, account } = POD): Access {
   };
 }
 
-function readKubeconfig(file: string): Access {
+function readKubeconfig(file: string): ApiAccess {
   const { root } = readYaml(readFileSync(file, "utf8"));
-  const named = (kind: string, name: string) => {
+  const findNamed = (kind: string, name: string) => {
     const list = nodeAt(root, `${kind}s`);
     const items = list?.kind === "list" ? list.items : [];
     return nodeAt(
-      items.find((item) => text(item, "name") === name),
+      items.find((item) => readString(item, "name") === name),
       kind,
     );
   };
-  const context = named("context", text(root, "current-context"));
-  const [cluster, user] = ["cluster", "user"].map((kind) => named(kind, text(context, kind)));
-  const url = text(cluster, "server");
+  const context = findNamed("context", readString(root, "current-context"));
+  const [cluster, user] = ["cluster", "user"].map((kind) =>
+    findNamed(kind, readString(context, kind)),
+  );
+  const url = readString(cluster, "server");
   if (url === "") throw new Error(`${file} has no current-context with a server`);
   if (nodeAt(user, "exec") ?? nodeAt(user, "auth-provider"))
     throw new Error(
@@ -68,25 +73,25 @@ function readKubeconfig(file: string): Access {
     );
   const path = (name: string) => name && resolve(dirname(file), name);
   const pem = (key: string, node: YamlNode | undefined, name: string) => ({
-    [`tls_config.${key}`]: atob(text(node, `${name}-data`)),
-    [`tls_config.${key}_file`]: path(text(node, name)),
+    [`tls_config.${key}`]: atob(readString(node, `${name}-data`)),
+    [`tls_config.${key}_file`]: path(readString(node, name)),
   });
   const http = {
     ...pem("ca", cluster, "certificate-authority"),
     ...pem("cert", user, "client-certificate"),
     ...pem("key", user, "client-key"),
-    "tls_config.server_name": text(cluster, "tls-server-name"),
-    "tls_config.insecure_skip_verify": text(cluster, "insecure-skip-tls-verify") === "true",
-    proxy_url: text(cluster, "proxy-url"),
-    bearer_token: text(user, "token"),
-    bearer_token_file: path(text(user, "tokenFile")),
-    "basic_auth.username": text(user, "username"),
-    "basic_auth.password": text(user, "password"),
+    "tls_config.server_name": readString(cluster, "tls-server-name"),
+    "tls_config.insecure_skip_verify": readString(cluster, "insecure-skip-tls-verify") === "true",
+    proxy_url: readString(cluster, "proxy-url"),
+    bearer_token: readString(user, "token"),
+    bearer_token_file: path(readString(user, "tokenFile")),
+    "basic_auth.username": readString(user, "username"),
+    "basic_auth.password": readString(user, "password"),
   };
-  return { url, http, namespace: text(context, "namespace") || "default" };
+  return { url, http, namespace: readString(context, "namespace") || "default" };
 }
 
-function text(node: YamlNode | undefined, key: string): string {
+function readString(node: YamlNode | undefined, key: string): string {
   const found = nodeAt(node, key);
   return found?.kind === "scalar" ? found.text : "";
 }

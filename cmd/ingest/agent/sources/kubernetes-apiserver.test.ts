@@ -9,7 +9,7 @@ import {
   startKubeApiserver,
   WITHOUT_KUBE_APISERVER,
 } from "../../../../scripts/services/kube-apiserver.ts";
-import { given, type World } from "../testing/given.ts";
+import { type Harness, withHarness } from "../testing/harness.ts";
 
 const SHOP = "/api/v1/namespaces/shop";
 const RBAC = "/apis/rbac.authorization.k8s.io/v1";
@@ -19,12 +19,12 @@ test(
   "kube-apiserver: pods of this node are listed, watched, relabelled and removed",
   { skip: WITHOUT_KUBE_APISERVER, timeout: 180_000 },
   () =>
-    given(async (world) => {
-      const api = await startKubeApiserver(world.folder);
+    withHarness(async (harness) => {
+      const api = await startKubeApiserver(harness.folder);
       const host = process.env["HOSTNAME"] ?? hostname();
       process.env["HOSTNAME"] = NODE;
       try {
-        await discover(api, world);
+        await discover(api, harness);
       } finally {
         process.env["HOSTNAME"] = host;
         await api.stop();
@@ -34,7 +34,7 @@ test(
 
 async function discover(
   { url, call }: KubeApiserver,
-  { folder, run, came, server }: World,
+  { folder, run, expectLines, server }: Harness,
 ): Promise<void> {
   const addPod = async (name: string, nodeName = NODE) => {
     writeFileSync(`${folder}/${name}.log`, `${name}\n`);
@@ -73,17 +73,17 @@ async function discover(
         roleRef: { kind: "ClusterRole", name: "agent" },
         subjects: [{ kind: "ServiceAccount", name: "agent", namespace: "shop" }],
       });
-      await came("listed");
+      await expectLines("listed");
       await addPod("elsewhere", "node-b");
       await addPod("watched");
-      await came("listed", "watched");
+      await expectLines("listed", "watched");
       await call("PATCH", `${SHOP}/pods/watched`, { metadata: { labels: { version: "2" } } });
       await call("DELETE", `${SHOP}/pods/listed?gracePeriodSeconds=0`);
       await until("one target is left", () => agent.targets().length === 1);
       appendFileSync(`${folder}/watched.log`, "relabelled\n");
-      await came("listed", "watched", "relabelled");
+      await expectLines("listed", "watched", "relabelled");
     },
     { source },
   );
-  assert.deepEqual(server.of('namespace="shop", version="2", zone="north"'), ["relabelled"]);
+  assert.deepEqual(server.received('namespace="shop", version="2", zone="north"'), ["relabelled"]);
 }

@@ -1,4 +1,7 @@
-/** The pods of fixtures/promtail/pods.json under the relabelling of promtail's chart, with every path in the test's folder. */
+/**
+ * Tests pod discovery with fixtures/promtail/pods.json and the relabelling of promtail's Helm
+ * chart, in a temporary directory.
+ */
 import assert from "node:assert/strict";
 import { copyFileSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -8,9 +11,9 @@ import { until } from "../../../../adapters/bun/testing/until.ts";
 import type { Pod } from "../../../../core/agent/sources/pod-labels.ts";
 import { labelsOf, printLabels } from "../../../../core/labels/labels.ts";
 import { HttpClient } from "../../../common/http-client.ts";
-import { certificatesIn, given, type World } from "../testing/given.ts";
-import { KubernetesApi } from "../testing/kubernetes-api.ts";
-import { accessOf } from "./kubernetes-access.ts";
+import { type Harness, withHarness, writeCertificates } from "../testing/harness.ts";
+import { FakeKubernetesApi } from "../testing/kubernetes-api.ts";
+import { resolveApiAccess } from "./kubernetes-access.ts";
 
 interface Recorded {
   readonly name: string;
@@ -22,27 +25,29 @@ interface Recorded {
   readonly metrics: readonly string[];
 }
 
-const TEXT = readFileSync(
+const RECORDING = readFileSync(
   join(import.meta.dirname, "../../../../fixtures/promtail/pods.json"),
   "utf8",
 );
 const skip = WITHOUT_OPENSSL;
 
-function withApi(use: (api: KubernetesApi, world: World) => Promise<void>): Promise<void> {
-  return given(async (world) => {
-    const api = new KubernetesApi(certificatesIn(world.folder));
-    writeFileSync(join(world.folder, "token"), "first\n");
-    await use(api, world).finally(() => api.stop());
+function withApi(use: (api: FakeKubernetesApi, harness: Harness) => Promise<void>): Promise<void> {
+  return withHarness(async (harness) => {
+    const api = new FakeKubernetesApi(writeCertificates(harness.folder));
+    writeFileSync(join(harness.folder, "token"), "first\n");
+    await use(api, harness).finally(() => api.stop());
   });
 }
 
-for (const [index, { name }] of (JSON.parse(TEXT) as Recorded[]).entries()) {
+for (const [index, { name }] of (JSON.parse(RECORDING) as Recorded[]).entries()) {
   test(`recorded pods: ${name}`, { skip }, () =>
     withApi(async (api, { folder, run, server }) => {
-      const recorded = (JSON.parse(TEXT.replaceAll("/var/l", `${folder}/l`)) as Recorded[])[index]!;
+      const recorded = (JSON.parse(RECORDING.replaceAll("/var/l", `${folder}/l`)) as Recorded[])[
+        index
+      ]!;
       for (const [path, file] of Object.entries(recorded.files)) {
         const { link, text } = typeof file === "string" ? { link: path, text: file } : file;
-        for (const each of [path, link]) mkdirSync(dirname(each), { recursive: true });
+        for (const filePath of [path, link]) mkdirSync(dirname(filePath), { recursive: true });
         writeFileSync(link, text);
         if (link !== path) symlinkSync(link, path);
       }
@@ -67,9 +72,11 @@ for (const [index, { name }] of (JSON.parse(TEXT) as Recorded[]).entries()) {
         { source },
       );
       for (const { stream, values } of recorded.streams) {
-        const own = server.lines.filter(({ labels }) => labels === printLabels(labelsOf(stream)));
+        const received = server.lines.filter(
+          ({ labels }) => labels === printLabels(labelsOf(stream)),
+        );
         assert.deepEqual(
-          own.map(({ time, line }) => [time > start ? "now" : `${time}`, line]),
+          received.map(({ time, line }) => [time > start ? "now" : `${time}`, line]),
           values,
         );
       }
@@ -80,10 +87,10 @@ for (const [index, { name }] of (JSON.parse(TEXT) as Recorded[]).entries()) {
 }
 
 test(
-  "by a kubeconfig: pods come and go, the token changes, the watch ends and expires",
+  "discovery by kubeconfig survives pod changes, token rotation and an expired watch",
   { skip },
   () =>
-    withApi(async (api, { folder, run, came }) => {
+    withApi(async (api, { folder, run, expectLines }) => {
       const pod = (name: string): Pod => {
         writeFileSync(join(folder, `${name}.log`), `of ${name}\n`);
         return {
@@ -106,11 +113,11 @@ users: [{name: u, user: {tokenFile: token}}]`,
           await until("a watch", () => api.isWatched);
           assert.equal(api.asked[0]!.searchParams.get("resourceVersion"), "0");
           const first = pod("a");
-          api.tell("ADDED", first);
-          api.tell("DELETED", first);
-          await came("of a");
+          api.sendEvent("ADDED", first);
+          api.sendEvent("DELETED", first);
+          await expectLines("of a");
           await until("it is gone", () => agent.targets().length === 0);
-          api.tell("BOOKMARK", { metadata: { resourceVersion: "600" } });
+          api.sendEvent("BOOKMARK", { metadata: { resourceVersion: "600" } });
           writeFileSync(join(folder, "token"), (api.token = "second"));
           api.endWatch();
           await until("the next watch", () => api.isWatched);
@@ -119,22 +126,22 @@ users: [{name: u, user: {tokenFile: token}}]`,
             /namespaces\/shop\/pods\?fieldSelector=spec.nodeName.*resourceVersion=600/,
           );
           api.pods = [first, { ...pod("b"), status: { phase: "Failed" } }];
-          api.tell("ERROR", { kind: "Status", code: 410 });
-          await came("of a", "of b");
+          api.sendEvent("ERROR", { kind: "Status", code: 410 });
+          await expectLines("of a", "of b");
         },
         { source },
       );
     }),
 );
 
-test("in a pod the server is asked with the files of the service account", { skip }, () =>
+test("in a pod, requests use the service account's credentials", { skip }, () =>
   withApi(async (api, { folder }) => {
     copyFileSync(join(folder, "ca.pem"), join(folder, "ca.crt"));
     const env = { KUBERNETES_SERVICE_HOST: "127.0.0.1", KUBERNETES_SERVICE_PORT: api.url.port };
-    const { url, http } = accessOf({}, { env, account: folder });
+    const { url, http } = resolveApiAccess({}, { env, account: folder });
     assert.equal((await new HttpClient(http).fetch(`${url}/api/v1/pods`, {})).status, 200);
     assert.throws(
-      () => accessOf({}, { env: {}, account: folder }),
+      () => resolveApiAccess({}, { env: {}, account: folder }),
       /set api_server or kubeconfig_file/,
     );
   }),

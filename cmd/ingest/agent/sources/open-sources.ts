@@ -1,4 +1,7 @@
-/** The sources that scrape configs ask for. Each is loaded when it is: an agent for files stays small. */
+/**
+ * Opens the sources of the scrape configs. Each kind is imported on demand, so an agent that only
+ * tails files stays small.
+ */
 import { hostname } from "node:os";
 import {
   type Discovery,
@@ -9,86 +12,97 @@ import {
 import type { Item } from "../../../../core/config/value.ts";
 import { runtime } from "../../../wire/runtime.ts";
 import { FileSource } from "../files/file-source.ts";
-import { ended, type JobSourceParts, reasonOf, type Source, type SourceParts } from "./source.ts";
+import {
+  errorMessage,
+  type JobSourceDeps,
+  type Source,
+  type SourceDeps,
+  waitForAbort,
+} from "./source.ts";
 
 export interface Sources {
   readonly sources: readonly Source[];
   readonly discoveries: readonly Discovery[];
 }
 
-/** Rejects when one cannot be had, and leaves none listening then. */
+/** If a source fails to open, closes those already listening and rejects. */
 export async function openSources(
   jobs: readonly Pick<ScrapeJob, "job" | "scrape">[],
   settings: Item,
-  parts: SourceParts,
+  deps: SourceDeps,
 ): Promise<Sources> {
   if (settings["target_config.stdin"] === true) {
-    const { stdinSource } = await import("./stdin.ts");
-    return { sources: [stdinSource({ ...parts, ...jobs[0]! })], discoveries: [] };
+    const { createStdinSource } = await import("./stdin.ts");
+    return { sources: [createStdinSource({ ...deps, ...jobs[0]! })], discoveries: [] };
   }
   const host = process.env["HOSTNAME"] || hostname();
-  const [sources, found]: [Source[], ScrapeJob[]] = [[], []];
-  for (const each of jobs) {
+  const [sources, scrapeJobs]: [Source[], ScrapeJob[]] = [[], []];
+  for (const scrapeJob of jobs) {
     try {
-      for await (const source of sourcesOf({ ...parts, ...each })) sources.push(source);
-      found.push({ ...each, discoveries: await discoveriesOf({ ...parts, ...each }, host) });
+      for await (const source of openJobSources({ ...deps, ...scrapeJob })) sources.push(source);
+      scrapeJobs.push({
+        ...scrapeJob,
+        discoveries: await createDiscoveries({ ...deps, ...scrapeJob }, host),
+      });
     } catch (error) {
       await Promise.all(sources.map((source) => source.run(AbortSignal.abort())));
-      throw new Error(`scrape config "${each.job.name}": ${reasonOf(error)}`, { cause: error });
+      throw new Error(`scrape config "${scrapeJob.job.name}": ${errorMessage(error)}`, {
+        cause: error,
+      });
     }
   }
   sources.push(
-    new FileSource(new TargetTable(found, { host, meter: parts.meter }), settings, parts),
+    new FileSource(new TargetTable(scrapeJobs, { host, meter: deps.meter }), settings, deps),
   );
-  return { sources, discoveries: found.flatMap(({ discoveries }) => discoveries) };
+  return { sources, discoveries: scrapeJobs.flatMap(({ discoveries }) => discoveries) };
 }
 
-async function* sourcesOf(parts: JobSourceParts): AsyncGenerator<Source> {
-  const { journal, docker, syslog, pushApi, relabel } = parts.scrape;
+async function* openJobSources(deps: JobSourceDeps): AsyncGenerator<Source> {
+  const { journal, docker, syslog, pushApi, relabel } = deps.scrape;
   if (
     relabel.length === 0 &&
-    (docker.length > 0 || [journal, syslog].some((each) => each?.labels.length === 0))
+    (docker.length > 0 || [journal, syslog].some((config) => config?.labels.length === 0))
   )
-    parts.journal.log("warn", "lines without a label are dropped: set labels or relabel_configs", {
-      job: parts.job.name,
+    deps.journal.log("warn", "lines without a label are dropped: set labels or relabel_configs", {
+      job: deps.job.name,
     });
-  if (journal !== undefined) yield new (await import("./journald.ts")).JournalSource(parts);
-  for (const each of docker) yield new (await import("./docker.ts")).DockerSource(each, parts);
+  if (journal !== undefined) yield new (await import("./journald.ts")).JournalSource(deps);
+  for (const config of docker) yield new (await import("./docker.ts")).DockerSource(config, deps);
   if (syslog === undefined && pushApi === undefined) return;
-  if (parts.isOnce) {
-    parts.journal.log("warn", "a run that ends does not listen for lines", { job: parts.job.name });
+  if (deps.isOnce) {
+    deps.journal.log("warn", "a run that ends does not listen for lines", { job: deps.job.name });
     return;
   }
-  if (syslog !== undefined) yield await (await import("./syslog.ts")).openSyslog(parts);
-  if (pushApi !== undefined) yield await openPushApi(parts);
+  if (syslog !== undefined) yield await (await import("./syslog.ts")).openSyslog(deps);
+  if (pushApi !== undefined) yield await openPushApi(deps);
 }
 
-async function discoveriesOf(parts: JobSourceParts, host: string): Promise<Discovery[]> {
-  const { scrape } = parts;
-  const all = [staticDiscovery(scrape)];
-  for (const each of scrape.fileDiscovery)
-    all.push(new (await import("./target-files.ts")).TargetFiles(each, parts));
-  for (const each of scrape.kubernetes)
-    all.push(new (await import("./kubernetes.ts")).PodDiscovery(each, host, parts));
-  return all;
+async function createDiscoveries(deps: JobSourceDeps, host: string): Promise<Discovery[]> {
+  const { scrape } = deps;
+  const discoveries = [staticDiscovery(scrape)];
+  for (const config of scrape.fileDiscovery)
+    discoveries.push(new (await import("./file-discovery.ts")).FileDiscovery(config, deps));
+  for (const config of scrape.kubernetes)
+    discoveries.push(new (await import("./kubernetes.ts")).PodDiscovery(config, host, deps));
+  return discoveries;
 }
 
-/** How long pushes under way are waited for at the end. */
-const LAST_PUSHES_MS = 5000;
+/** How long shutdown waits for pushes in flight. */
+const PUSH_DRAIN_MS = 5000;
 
-async function openPushApi(parts: JobSourceParts): Promise<Source> {
+async function openPushApi(deps: JobSourceDeps): Promise<Source> {
   const { pushReceiver } = await import("../../../../core/agent/sources/push-receiver.ts");
-  const { openListener } = await import("../listener.ts");
-  const { settings, labels } = parts.scrape.pushApi!;
+  const { openListener } = await import("../http-server.ts");
+  const { settings, labels } = deps.scrape.pushApi!;
   const { url, stop } = await openListener(
     settings,
-    pushReceiver({ ...parts, codecs: runtime.codecs }),
-    parts.journal,
+    pushReceiver({ ...deps, codecs: runtime.codecs }),
+    deps.journal,
   );
   return {
     targets: () => [
-      { job: parts.job.name, type: "Push", isReady: true, labels, details: [["address", url]] },
+      { job: deps.job.name, type: "Push", isReady: true, labels, details: [["address", url]] },
     ],
-    run: (signal) => ended(signal).then(() => stop(LAST_PUSHES_MS)),
+    run: (signal) => waitForAbort(signal).then(() => stop(PUSH_DRAIN_MS)),
   };
 }

@@ -1,7 +1,7 @@
-/** The agent as the server of other senders. */
+/** Tests the `loki_push_api` source. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { addressOf, given } from "../testing/given.ts";
+import { getListenAddress, withHarness } from "../testing/harness.ts";
 
 const source = `loki_push_api:
     server: {http_listen_address: 127.0.0.1, http_listen_port: 0}
@@ -20,14 +20,14 @@ async function post(url: string, body: unknown, headers = {}): Promise<number> {
 
 const PUSH = { streams: [{ stream: { app: "a" }, values: [["5", "pushed", { trace: "t1" }]] }] };
 
-test("pushes, plain lines and OTLP are answered while the server is away, and outlive the agent", () =>
-  given(async ({ run, came, server }) => {
+test("pushes, raw lines and OTLP are accepted while the server is down, and survive a restart", () =>
+  withHarness(async ({ run, expectLines, server }) => {
     const resource = { attributes: [{ key: "service.name", value: { stringValue: "shop" } }] };
     const logRecords = [{ timeUnixNano: "7", body: { stringValue: "exported" } }];
-    server.answer = () => new Response(null, { status: 503 });
+    server.respond = () => new Response(null, { status: 503 });
     await run(
       async (running) => {
-        const url = addressOf(running);
+        const url = getListenAddress(running);
         assert.equal(await post(`${url}/loki/api/v1/push`, PUSH), 204);
         assert.equal(
           await post(`${url}/otlp/v1/logs`, {
@@ -40,8 +40,8 @@ test("pushes, plain lines and OTLP are answered while the server is away, and ou
       },
       { source },
     );
-    server.answer = () => new Response(null, { status: 204 });
-    await run(() => came("pushed", "exported", "r1", "r2"), { source });
+    server.respond = () => new Response(null, { status: 204 });
+    await run(() => expectLines("pushed", "exported", "r1", "r2"), { source });
     assert.deepEqual(
       server.lines.slice(0, 2).map(({ labels, time, metadata }) => [labels, time, metadata]),
       [
@@ -51,15 +51,15 @@ test("pushes, plain lines and OTLP are answered while the server is away, and ou
     );
   }));
 
-test("a batch that comes twice goes on once", () =>
-  given(async ({ run, came }) => {
+test("a duplicate batch is forwarded once", () =>
+  withHarness(async ({ run, expectLines }) => {
     await run(
       async (running) => {
         const send = () =>
-          post(`${addressOf(running)}/loki/api/v1/push`, PUSH, { "Idempotency-Key": "b1" });
+          post(`${getListenAddress(running)}/loki/api/v1/push`, PUSH, { "Idempotency-Key": "b1" });
         assert.deepEqual([...(await Promise.all([send(), send()])), await send()], [204, 204, 204]);
-        await post(`${addressOf(running)}/promtail/api/v1/raw`, "last");
-        await came("pushed", "last");
+        await post(`${getListenAddress(running)}/promtail/api/v1/raw`, "last");
+        await expectLines("pushed", "last");
       },
       { source },
     );

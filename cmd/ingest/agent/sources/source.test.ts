@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimClock } from "../../../../core/sim/clock.ts";
-import { keepAt, RetryLater } from "./source.ts";
+import { RetryLater, runWithBackoff } from "./source.ts";
 
-test("keepAt() waits for as long as the server asks", async () => {
+test("runWithBackoff() honours Retry-After", async () => {
   const clock = new SimClock();
   const stop = new AbortController();
   let failures = 0;
   const work = () => Promise.reject(new RetryLater(10_000, "busy"));
-  const running = keepAt(
+  const running = runWithBackoff(
     work,
     { clock, isOnce: false },
     { signal: stop.signal, failed: () => void failures++ },

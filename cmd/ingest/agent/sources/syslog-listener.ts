@@ -3,36 +3,36 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { type AddressInfo, createServer, isIPv6, type Socket } from "node:net";
 import { createServer as createTlsServer, type TlsOptions } from "node:tls";
-import { msOf, textOf } from "../../../../core/agent/config/raw.ts";
+import { asMillis, asString } from "../../../../core/agent/config/values.ts";
 import type { Item } from "../../../../core/config/value.ts";
 import { secretOf } from "../../../common/http-client.ts";
 
 export interface SyslogListener {
   readonly address: AddressInfo;
-  /** Connections are cut. */
+  /** Also closes all open connections. */
   close(): void;
 }
 
 export interface SyslogHandlers {
-  /** A sender waits while its pieces are not taken. */
-  readonly connected: (pieces: AsyncIterable<Uint8Array>, peer: string) => void;
+  /** A sender is blocked until its chunks are consumed. */
+  readonly connected: (chunks: AsyncIterable<Uint8Array>, peer: string) => void;
   readonly datagram: (bytes: Uint8Array, peer: string) => void;
   readonly failed: (error: Error) => void;
 }
 
 const CONNECTIONS_MAX = 4096;
-/** What the system is asked to hold of datagrams while we are busy. */
+/** The kernel receive buffer, which holds datagrams while the agent is busy. */
 const UDP_BUFFER_BYTES = 4 << 20;
 
-/** Rejects when the settings are wrong, or the address is taken. */
+/** Rejects if the settings are invalid or the address is in use. */
 export async function listenSyslog(
   settings: Item,
   handlers: SyslogHandlers,
 ): Promise<SyslogListener> {
-  const [address, protocol] = [textOf(settings["listen_address"]), settings["listen_protocol"]];
+  const [address, protocol] = [asString(settings["listen_address"]), settings["listen_protocol"]];
   const [, name, number] = /^\[?(.*?)\]?:(\d+)$/.exec(address) ?? [];
   if (number === undefined) throw new Error(`listen_address is "${address}", want host:port`);
-  const [host, port, tls] = [name || "0.0.0.0", Number(number), tlsOf(settings)];
+  const [host, port, tls] = [name || "0.0.0.0", Number(number), readTlsOptions(settings)];
   if (protocol === "udp") {
     if (tls !== undefined) throw new Error("tls_config needs the listen_protocol tcp");
     const socket = createSocket({
@@ -46,18 +46,21 @@ export async function listenSyslog(
   }
   if (protocol !== "tcp") throw new Error(`listen_protocol is "${protocol}", want tcp or udp`);
   const sockets = new Set<Socket>();
-  const hold = (socket: Socket) => {
+  const track = (socket: Socket) => {
     sockets.add(socket);
     socket.on("close", () => sockets.delete(socket)).on("error", () => {});
   };
   const accept = (socket: Socket) =>
     handlers.connected(
-      piecesOf(socket, msOf(settings["idle_timeout"])),
+      readChunks(socket, asMillis(settings["idle_timeout"])),
       socket.remoteAddress ?? "",
     );
   const server = tls === undefined ? createServer(accept) : createTlsServer(tls, accept);
   server.maxConnections = CONNECTIONS_MAX;
-  server.on("connection", hold).on("secureConnection", hold).on("tlsClientError", handlers.failed);
+  server
+    .on("connection", track)
+    .on("secureConnection", track)
+    .on("tlsClientError", handlers.failed);
   await once(server.listen(port, host), "listening");
   server.on("error", handlers.failed);
   return {
@@ -69,25 +72,26 @@ export async function listenSyslog(
   };
 }
 
-/** The time in which a sender waits for us does not count as idle. */
-async function* piecesOf(socket: Socket, idleMs: number): AsyncGenerator<Uint8Array> {
-  const watch = () => (idleMs > 0 ? setTimeout(() => socket.destroy(), idleMs) : undefined);
-  let idle = watch();
+/** Time spent under backpressure does not count towards the idle timeout. */
+async function* readChunks(socket: Socket, idleMs: number): AsyncGenerator<Uint8Array> {
+  const startIdleTimer = () =>
+    idleMs > 0 ? setTimeout(() => socket.destroy(), idleMs) : undefined;
+  let idle = startIdleTimer();
   try {
-    for await (const piece of socket) {
+    for await (const chunk of socket) {
       clearTimeout(idle);
-      yield piece as Uint8Array;
-      idle = watch();
+      yield chunk as Uint8Array;
+      idle = startIdleTimer();
     }
   } catch {
-    // Syslog has no farewell: a connection that breaks has ended as any other.
+    // Syslog has no closing handshake, so a broken connection is a normal end.
   } finally {
     clearTimeout(idle);
   }
 }
 
-/** With an authority, senders must show a certificate of it. */
-function tlsOf(settings: Item): TlsOptions | undefined {
+/** If a CA is configured, senders must present a certificate signed by it. */
+function readTlsOptions(settings: Item): TlsOptions | undefined {
   const [cert, key, ca] = ["cert", "key", "ca"].map((name) =>
     secretOf(settings, `tls_config.${name}`),
   );

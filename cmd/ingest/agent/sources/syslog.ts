@@ -1,4 +1,4 @@
-/** `syslog`: from the bytes of senders to entries. */
+/** The `syslog` source: turns received bytes into entries. */
 import { lookupService } from "node:dns/promises";
 import { Entry } from "../../../../core/agent/entry.ts";
 import type { LabelSet } from "../../../../core/agent/label-set.ts";
@@ -9,40 +9,43 @@ import { relabelled } from "../../../../core/agent/target.ts";
 import type { Label } from "../../../../core/model/labels.ts";
 import { authorityOf } from "../../../../core/ports/http-server.ts";
 import { localZone } from "../../../common/zones.ts";
-import { ended, type JobSourceParts, type Source } from "./source.ts";
+import { type JobSourceDeps, type Source, waitForAbort } from "./source.ts";
 import { listenSyslog } from "./syslog-listener.ts";
 
-/** Senders and sets of labels that are remembered. */
-const KNOWN_MAX = 4096;
-/** Of datagrams that wait for room in the queue. UDP cannot ask a sender to wait, so more are dropped. */
+/** The size limit of the hostname and label set caches. */
+const CACHE_SIZE_MAX = 4096;
+/**
+ * The limit on datagrams waiting for queue space. UDP has no backpressure, so further ones are
+ * dropped.
+ */
 const WAITING_BYTES_MAX = 16 << 20;
 const DATAGRAM_COST_BYTES = 512;
 const HOST_LABEL = "__syslog_connection_hostname";
 
-export async function openSyslog(parts: JobSourceParts): Promise<Source> {
-  const { job, scrape, intake, journal, meter } = parts;
+export async function openSyslog(deps: JobSourceDeps): Promise<Source> {
+  const { job, scrape, processor, journal, meter } = deps;
   const { settings, labels } = scrape.syslog!;
   const bytesMax = Math.max(0, Number(settings["max_message_length"])) || 8192;
-  const [take, senderOf, ending] = [
-    messageTaker(parts),
-    senderLabels(parts),
+  const [handleMessage, resolveSender, controller] = [
+    createMessageHandler(deps),
+    createSenderResolver(deps),
     new AbortController(),
   ];
   const connections = new Set<Promise<void>>();
   let [datagrams, waitingBytes] = [Promise.resolve(), 0];
-  const read = async (pieces: AsyncIterable<Uint8Array>, peer: string) => {
-    const [frames, sender] = [new SyslogFrames(bytesMax), await senderOf(peer)];
-    for await (const piece of pieces) {
-      for (const message of frames.add(piece)) take(message, sender);
-      await intake.room(job, ending.signal);
+  const read = async (chunks: AsyncIterable<Uint8Array>, peer: string) => {
+    const [frames, sender] = [new SyslogFrames(bytesMax), await resolveSender(peer)];
+    for await (const chunk of chunks) {
+      for (const message of frames.add(chunk)) handleMessage(message, sender);
+      await processor.waitForCapacity(job, controller.signal);
     }
-    for (const message of frames.end()) take(message, sender);
+    for (const message of frames.end()) handleMessage(message, sender);
   };
   const { address, close } = await listenSyslog(settings, {
     failed: (error) =>
       journal.log("warn", "syslog connection failed", { job: job.name, error: error.message }),
-    connected: (pieces, peer) => {
-      const reading: Promise<void> = read(pieces, peer).finally(() => connections.delete(reading));
+    connected: (chunks, peer) => {
+      const reading: Promise<void> = read(chunks, peer).finally(() => connections.delete(reading));
       connections.add(reading);
     },
     datagram: (bytes, peer) => {
@@ -52,40 +55,42 @@ export async function openSyslog(parts: JobSourceParts): Promise<Source> {
       const messages = SyslogFrames.ofDatagram(bytes, bytesMax);
       waitingBytes += cost;
       datagrams = datagrams.then(async () => {
-        const sender = await senderOf(peer);
-        for (const message of messages) take(message, sender);
-        await intake.room(job, ending.signal);
+        const sender = await resolveSender(peer);
+        for (const message of messages) handleMessage(message, sender);
+        await processor.waitForCapacity(job, controller.signal);
         waitingBytes -= cost;
       });
     },
   });
-  const where = {
+  const endpoint = {
     address: authorityOf(address.address, address.port),
     protocol: `${settings["listen_protocol"]}`,
   };
-  journal.log("info", "syslog listening on address", where);
+  journal.log("info", "syslog listening on address", endpoint);
   return {
     targets: () => [
-      { job: job.name, type: "Syslog", isReady: true, labels, details: Object.entries(where) },
+      { job: job.name, type: "Syslog", isReady: true, labels, details: Object.entries(endpoint) },
     ],
     run: async (signal) => {
-      await ended(signal);
-      ending.abort();
+      await waitForAbort(signal);
+      controller.abort();
       close();
       await Promise.all([...connections, datagrams]);
     },
   };
 }
 
-function messageTaker({ job, scrape, intake, clock, meter, journal }: JobSourceParts) {
-  const { settings, labels: fixed } = scrape.syslog!;
+function createMessageHandler({ job, scrape, processor, clock, meter, journal }: JobSourceDeps) {
+  const { settings, labels: staticLabels } = scrape.syslog!;
   const isOn = (name: string) => settings[name] === true;
   const keepsTime = isOn("use_incoming_timestamp");
-  const oldTime = keepsTime ? timeReader("Jan _2 15:04:05", localZone(), clock) : () => undefined;
-  const known = new Map<string, LabelSet | undefined>();
+  const parseRfc3164Time = keepsTime
+    ? timeReader("Jan _2 15:04:05", localZone(), clock)
+    : () => undefined;
+  const labelCache = new Map<string, LabelSet | undefined>();
   let quietUntilMs = 0;
   return (text: string, sender: readonly Label[]): void => {
-    const message = parseSyslog(text, oldTime);
+    const message = parseSyslog(text, parseRfc3164Time);
     if (message === undefined) {
       meter.count("promtail_syslog_target_parsing_errors_total", 1);
       if (clock.ticksMs() < quietUntilMs) return;
@@ -100,34 +105,37 @@ function messageTaker({ job, scrape, intake, clock, meter, journal }: JobSourceP
     }
     const line = isOn("use_rfc5424_message") ? text : message.text;
     meter.count(`promtail_syslog_${line === "" ? "empty_messages" : "target_entries"}_total`, 1);
-    const own = [
+    const messageLabels = [
       ...sender,
       ...message.labels,
       ...(isOn("label_structured_data") ? message.data : []),
     ];
-    const key = JSON.stringify(own);
-    if (known.size >= KNOWN_MAX) known.clear();
-    if (!known.has(key)) known.set(key, relabelled(new Map([...fixed, ...own]), scrape.relabel));
-    const labels = known.get(key);
+    const key = JSON.stringify(messageLabels);
+    if (labelCache.size >= CACHE_SIZE_MAX) labelCache.clear();
+    if (!labelCache.has(key))
+      labelCache.set(key, relabelled(new Map([...staticLabels, ...messageLabels]), scrape.relabel));
+    const labels = labelCache.get(key);
     if (labels === undefined || line === "") return;
-    intake.take(
+    processor.process(
       job,
-      new Entry(labels, (keepsTime ? message.time : undefined) ?? intake.stamp(), line),
+      new Entry(labels, (keepsTime ? message.time : undefined) ?? processor.nextTimestamp(), line),
     );
   };
 }
 
-/** The name of a sender is looked up only where a rule may ask for it. */
-function senderLabels({ scrape }: JobSourceParts): (peer: string) => Promise<readonly Label[]> {
-  const isAsked = scrape.relabel.some(
+/** Does a reverse DNS lookup only if a relabel rule may use the hostname. */
+function createSenderResolver({
+  scrape,
+}: JobSourceDeps): (peer: string) => Promise<readonly Label[]> {
+  const needsHostname = scrape.relabel.some(
     ({ source, action, regex }) =>
       source.includes(HOST_LABEL) || (action === "labelmap" && regex.test(HOST_LABEL)),
   );
   const names = new Map<string, Promise<string>>();
   return async (peer) => {
     const address = peer.replace(/^::ffff:/, "");
-    if (names.size >= KNOWN_MAX) names.clear();
-    if (isAsked && !names.has(address))
+    if (names.size >= CACHE_SIZE_MAX) names.clear();
+    if (needsHostname && !names.has(address))
       names.set(
         address,
         lookupService(address, 0).then(

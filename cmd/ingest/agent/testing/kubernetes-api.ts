@@ -1,9 +1,12 @@
-/** A small API server of Kubernetes over HTTPS: pods in pages, watches, a token. It tells of all pods, whatever the selector. */
+/**
+ * A fake Kubernetes API server over HTTPS, with paged pod lists, watches and a bearer token. It
+ * ignores selectors.
+ */
 import type { Pod } from "../../../../core/agent/sources/pod-labels.ts";
 
-const PAGE = 3;
+const PAGE_SIZE = 3;
 
-export class KubernetesApi {
+export class FakeKubernetesApi {
   readonly #server: ReturnType<typeof Bun.serve>;
   #watch: ReadableStreamDefaultController<string> | undefined;
   readonly asked: URL[] = [];
@@ -11,7 +14,7 @@ export class KubernetesApi {
   token = "first";
 
   constructor({ cert, key }: { cert: string; key: string }) {
-    const fetch = (request: Request) => this.#answer(request);
+    const fetch = (request: Request) => this.#handle(request);
     this.#server = Bun.serve({
       hostname: "127.0.0.1",
       port: 0,
@@ -29,10 +32,10 @@ export class KubernetesApi {
     return this.#watch !== undefined;
   }
 
-  /** In two pieces, as a network may have it. */
-  tell(type: string, object: unknown): void {
+  /** Sends a watch event in two chunks, as a network might. */
+  sendEvent(type: string, object: unknown): void {
     const text = `${JSON.stringify({ type, object })}\n`;
-    for (const piece of [text.slice(0, 20), text.slice(20)]) this.#watch!.enqueue(piece);
+    for (const chunk of [text.slice(0, 20), text.slice(20)]) this.#watch!.enqueue(chunk);
   }
 
   endWatch(): void {
@@ -44,7 +47,7 @@ export class KubernetesApi {
     return this.#server.stop(true);
   }
 
-  #answer({ url, headers }: Request): Response {
+  #handle({ url, headers }: Request): Response {
     if (headers.get("authorization") !== `Bearer ${this.token}`)
       return Response.json({ kind: "Status", message: "Unauthorized" }, { status: 401 });
     this.asked.push(new URL(url));
@@ -53,8 +56,12 @@ export class KubernetesApi {
       return new Response(
         new ReadableStream<string>({ start: (watch) => void (this.#watch = watch) }),
       );
-    const end = Number(query.get("continue")) + PAGE;
+    const end = Number(query.get("continue")) + PAGE_SIZE;
     const metadata = { resourceVersion: "500", continue: end < this.pods.length ? `${end}` : "" };
-    return Response.json({ kind: "PodList", metadata, items: this.pods.slice(end - PAGE, end) });
+    return Response.json({
+      kind: "PodList",
+      metadata,
+      items: this.pods.slice(end - PAGE_SIZE, end),
+    });
   }
 }

@@ -1,6 +1,7 @@
 /**
- * The ledger: programs write numbered lines, their logs are rotated, the agent and the server are killed again and again,
- * and in the end the server is asked for every line.
+ * An exactly-once stress test. Writers log numbered lines while the logs are rotated and the agent
+ * and server are killed repeatedly. At the end, the stored lines are compared with the written
+ * ones.
  */
 import type { ChildProcess } from "node:child_process";
 import { existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs";
@@ -8,7 +9,7 @@ import { join } from "node:path";
 import { until } from "../../../../adapters/bun/testing/until.ts";
 import { Random } from "../../../../core/sim/random.ts";
 import { begin, lokits, type RunningServer, startServer } from "../../../testing/process.ts";
-import { LogWriters, lineOf } from "./log-writers.ts";
+import { formatLine, LogWriters } from "./log-writers.ts";
 
 export interface LedgerOptions {
   readonly folder: string;
@@ -25,7 +26,7 @@ export interface LedgerOptions {
 
 export interface LedgerResult {
   readonly written: number;
-  /** By a metric query, which may not look at the lines. */
+  /** The count from a metric query, which may be computed without reading the lines. */
   readonly counted: number;
   readonly missing: readonly string[];
   readonly twice: readonly string[];
@@ -34,10 +35,10 @@ export interface LedgerResult {
   readonly kills: { readonly agent: number; readonly server: number };
 }
 
-const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
+const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 export async function runLedger(options: LedgerOptions): Promise<LedgerResult> {
-  const { folder, seconds, seed, killSeconds, tell = () => {} } = options;
+  const { folder, seconds, seed, killSeconds, tell: report = () => {} } = options;
   const random = new Random(seed);
   mkdirSync(join(folder, "logs"), { recursive: true });
   const kills = { agent: 0, server: 0 };
@@ -50,43 +51,45 @@ export async function runLedger(options: LedgerOptions): Promise<LedgerResult> {
   const writers = new LogWriters({ ...options, folder: join(folder, "logs"), random });
   let agent = start();
   try {
-    // A file that was rotated before anybody knew of it is not the log that was asked for.
-    await until("all logs are known", () => knownLogs(folder) === options.files);
+    // The agent does not read files that were rotated before it first saw the log.
+    await until("all logs are known", () => countTrackedLogs(folder) === options.files);
     writers.start();
     const endMs = Date.now() + 1000 * seconds;
     for (;;) {
       const waitMs = random.int(0, 2000 * killSeconds);
-      await pause(Math.min(waitMs, Math.max(0, endMs - Date.now())));
+      await sleep(Math.min(waitMs, Math.max(0, endMs - Date.now())));
       if (Date.now() >= endMs) break;
       if (random.chance(0.6)) {
-        await killed(agent);
+        await killProcess(agent);
         kills.agent++;
-        await pause(random.int(0, 1500));
+        await sleep(random.int(0, 1500));
         agent = start();
       } else {
-        await killed(server.child);
+        await killProcess(server.child);
         kills.server++;
-        await pause(random.int(0, 1500));
+        await sleep(random.int(0, 1500));
         server = await startServer(portFlags(port), { cwd: folder });
       }
-      tell(`${writers.lines.reduce((sum, each) => sum + each, 0)} lines, ${JSON.stringify(kills)}`);
+      report(
+        `${writers.lines.reduce((sum, lineCount) => sum + lineCount, 0)} lines, ${JSON.stringify(kills)}`,
+      );
     }
     writers.stop();
-    const found = await settled(server, writers.lines, tell);
+    const found = await waitForLines(server, writers.lines, report);
     return {
-      counted: await countOf(server),
+      counted: await queryCount(server),
       ...compare(writers.lines, found),
       rotations: writers.rotations,
       kills,
     };
   } finally {
     writers.stop();
-    await killed(agent);
-    await killed(server.child);
+    await killProcess(agent);
+    await killProcess(server.child);
   }
 }
 
-function knownLogs(folder: string): number {
+function countTrackedLogs(folder: string): number {
   const file = join(folder, "positions.yaml");
   return existsSync(file) ? readFileSync(file, "utf8").split(".log:").length - 1 : 0;
 }
@@ -109,43 +112,43 @@ scrape_configs:
 `;
 }
 
-async function killed(child: ChildProcess): Promise<void> {
+async function killProcess(child: ChildProcess): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null) return;
-  const gone = new Promise((done) => child.once("exit", done));
+  const exited = new Promise((done) => child.once("exit", done));
   child.kill("SIGKILL");
-  await gone;
+  await exited;
 }
 
-/** Lines come until nothing more does. */
-async function settled(
+/** Polls until all lines are stored or the count stops growing. */
+async function waitForLines(
   server: RunningServer,
   written: readonly number[],
-  tell: (text: string) => void,
+  report: (text: string) => void,
 ): Promise<readonly string[]> {
-  const wanted = written.reduce((sum, each) => sum + each, 0);
-  let [found, still] = [[] as readonly string[], 0];
-  while (still < 30) {
-    await pause(1000);
-    const next = await linesOf(server);
-    tell(`${next.length} of ${wanted} lines`);
-    if (next.length >= wanted) return next;
-    still = next.length === found.length ? still + 1 : 0;
+  const expected = written.reduce((sum, lineCount) => sum + lineCount, 0);
+  let [found, idlePolls] = [[] as readonly string[], 0];
+  while (idlePolls < 30) {
+    await sleep(1000);
+    const next = await queryLines(server);
+    report(`${next.length} of ${expected} lines`);
+    if (next.length >= expected) return next;
+    idlePolls = next.length === found.length ? idlePolls + 1 : 0;
     found = next;
   }
   return found;
 }
 
-async function linesOf({ url }: RunningServer): Promise<readonly string[]> {
+async function queryLines({ url }: RunningServer): Promise<readonly string[]> {
   const args = ["query", "--addr", url, "--limit", "0", "--since", "24h", "-o", "raw", "-q"];
   const { stdout, code, stderr } = await lokits([...args, '{job="ledger"}']);
   if (code !== 0) throw new Error(stderr);
   return stdout.split("\n").filter((line) => line !== "");
 }
 
-async function countOf({ url }: RunningServer): Promise<number> {
+async function queryCount({ url }: RunningServer): Promise<number> {
   const query = new URLSearchParams({ query: 'sum(count_over_time({job="ledger"}[24h]))' });
-  const answer = await (await fetch(`${url}/loki/api/v1/query?${query}`)).json();
-  return Number((answer as { data: { result: { value: string[] }[] } }).data.result[0]?.value[1]);
+  const response = await (await fetch(`${url}/loki/api/v1/query?${query}`)).json();
+  return Number((response as { data: { result: { value: string[] }[] } }).data.result[0]?.value[1]);
 }
 
 function compare(written: readonly number[], found: readonly string[]) {
@@ -155,13 +158,13 @@ function compare(written: readonly number[], found: readonly string[]) {
   const twice: string[] = [];
   for (const [file, lines] of written.entries()) {
     for (let line = 0; line < lines; line++) {
-      const key = lineOf(file, line);
+      const key = formatLine(file, line);
       const count = counts.get(key) ?? 0;
       if (count === 0) missing.push(key);
       if (count > 1) twice.push(key);
       counts.delete(key);
     }
   }
-  const all = written.reduce((sum, each) => sum + each, 0);
+  const all = written.reduce((sum, lineCount) => sum + lineCount, 0);
   return { written: all, missing, twice, invented: [...counts.keys()] };
 }

@@ -1,4 +1,7 @@
-/** Programs that write numbered lines and are rotated as logrotate does it: by rename while they go on writing, every other log by copy-truncate. */
+/**
+ * Simulates programs that write numbered lines. Half of the logs are rotated by rename while
+ * writing continues, and half by copy-truncate.
+ */
 import {
   closeSync,
   copyFileSync,
@@ -20,11 +23,10 @@ export interface WritersOptions {
   readonly rotateSeconds: number;
 }
 
-const TURN_MS = 20;
-/** Rotated files that are kept. */
-const KEPT = 500;
+const TICK_MS = 20;
+const ROTATIONS_KEPT = 500;
 
-export function lineOf(file: number, number: number): string {
+export function formatLine(file: number, number: number): string {
   return `w${file} ${number} ${"x".repeat((number * 37) % 100)}.`;
 }
 
@@ -39,13 +41,13 @@ export class LogWriters {
     this.#logs = Array.from({ length: options.files }, (_, index) => {
       const path = join(options.folder, `w${index}.log`);
       const file = openSync(path, "a");
-      writeSync(file, `${lineOf(index, 0)}\n`);
+      writeSync(file, `${formatLine(index, 0)}\n`);
       return { path, file, lines: 1, isMoved: false };
     });
   }
 
   start(): void {
-    this.#timer = setInterval(() => this.#turn(), TURN_MS);
+    this.#timer = setInterval(() => this.#tick(), TICK_MS);
   }
 
   /** Lines that were written, by file. */
@@ -61,32 +63,32 @@ export class LogWriters {
     }
   }
 
-  #turn(): void {
+  #tick(): void {
     const { random, linesPerSecond, files, rotateSeconds } = this.#options;
-    const most = Math.ceil((2 * linesPerSecond * TURN_MS) / 1000 / files);
+    const linesMax = Math.ceil((2 * linesPerSecond * TICK_MS) / 1000 / files);
     for (const [index, log] of this.#logs.entries()) {
       let text = "";
-      for (let left = random.int(0, most + 1); left > 0; left--) {
-        text += `${lineOf(index, log.lines++)}\n`;
+      for (let left = random.int(0, linesMax + 1); left > 0; left--) {
+        text += `${formatLine(index, log.lines++)}\n`;
       }
-      // A write of half a line is finished by the next.
+      // Two writes let the agent see a partial line.
       const cut = random.int(0, text.length + 1);
       writeSync(log.file, text.slice(0, cut));
       writeSync(log.file, text.slice(cut));
       if (log.isMoved) {
         if (random.chance(0.3)) this.#reopen(log);
-      } else if (random.chance(TURN_MS / 1000 / rotateSeconds)) this.#rotate(log, index % 2 === 1);
+      } else if (random.chance(TICK_MS / 1000 / rotateSeconds)) this.#rotate(log, index % 2 === 1);
     }
   }
 
-  #rotate(log: { readonly path: string; isMoved: boolean }, copies: boolean): void {
-    for (let each = KEPT; each > 0; each--) {
-      if (existsSync(`${log.path}.${each}`))
-        renameSync(`${log.path}.${each}`, `${log.path}.${each + 1}`);
+  #rotate(log: { readonly path: string; isMoved: boolean }, isCopyTruncate: boolean): void {
+    for (let index = ROTATIONS_KEPT; index > 0; index--) {
+      if (existsSync(`${log.path}.${index}`))
+        renameSync(`${log.path}.${index}`, `${log.path}.${index + 1}`);
     }
-    (copies ? copyFileSync : renameSync)(log.path, `${log.path}.1`);
-    if (copies) truncateSync(log.path);
-    log.isMoved = !copies;
+    (isCopyTruncate ? copyFileSync : renameSync)(log.path, `${log.path}.1`);
+    if (isCopyTruncate) truncateSync(log.path);
+    log.isMoved = !isCopyTruncate;
     this.rotations++;
   }
 

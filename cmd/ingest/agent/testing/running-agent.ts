@@ -1,4 +1,4 @@
-/** Agents in the test's own process, quick to look and to send. */
+/** Runs an agent inside the test process, with short poll and batch intervals. */
 import { readAgentConfig } from "../../../../core/agent/config/config.ts";
 import type { Journal } from "../../../../core/ports/journal.ts";
 import { Metrics } from "../../../../core/telemetry/metrics.ts";
@@ -7,10 +7,10 @@ import { Agent } from "../agent.ts";
 export interface RunningAgent {
   readonly agent: Agent;
   readonly meter: Metrics;
-  /** Messages of its log, with their fields. */
+  /** The agent's log messages, except those at info level, with their fields. */
   readonly log: readonly string[];
   readonly ended: Promise<void>;
-  /** As SIGTERM does it. */
+  /** Stops the agent as SIGTERM would. */
   stop(): Promise<void>;
 }
 
@@ -23,34 +23,34 @@ export async function startAgent(yaml: string, isOnce = false): Promise<RunningA
   };
   const meter = new Metrics();
   const agent = await Agent.open({ config: readAgentConfig(yaml), journal, meter, isOnce });
-  const ending = new AbortController();
-  const running = agent.run(ending.signal);
+  const controller = new AbortController();
+  const running = agent.run(controller.signal);
   return {
     agent,
     meter,
     log,
     ended: running,
     stop: async () => {
-      ending.abort();
+      controller.abort();
       await running;
     },
   };
 }
 
-export interface GivenConfig {
+export interface TestConfig {
   readonly url: string;
   readonly folder: string;
   readonly path?: string;
-  /** Lines within the client's block, the scrape config, and at the top. */
+  /** Extra YAML for the client block, the scrape config and the top level. */
   readonly client?: string;
   readonly scrape?: string;
   readonly top?: string;
-  /** In place of the files. */
+  /** YAML that replaces the default file source. */
   readonly source?: string;
 }
 
-/** Reads `app.log` in the folder when nothing else is said. */
-export function configOf({ url, folder, path = "app.log", ...more }: GivenConfig): string {
+/** By default, the configuration reads `app.log` in the folder. */
+export function buildConfig({ url, folder, path = "app.log", ...extra }: TestConfig): string {
   return `
 server: {disable: true}
 global: {file_watch_config: {min_poll_frequency: 10ms, max_poll_frequency: 20ms}}
@@ -60,11 +60,11 @@ clients:
 - url: ${url}
   batchwait: 20ms
   backoff_config: {min_period: 10ms, max_period: 40ms}
-  ${more.client ?? ""}
-${more.top ?? ""}
+  ${extra.client ?? ""}
+${extra.top ?? ""}
 scrape_configs:
 - job_name: t
-  ${more.scrape ?? ""}
-  ${more.source ?? `static_configs: [{labels: {job: t, __path__: "${folder}/${path}"}}]`}
+  ${extra.scrape ?? ""}
+  ${extra.source ?? `static_configs: [{labels: {job: t, __path__: "${folder}/${path}"}}]`}
 `;
 }

@@ -1,0 +1,50 @@
+/**
+ * Typed accessors for configuration values and YAML nodes. Maps with user-defined keys are read
+ * directly from the YAML.
+ */
+import type { Item, Value } from "../../config/value.ts";
+import type { YamlNode } from "../../config/yaml.ts";
+import { GoError } from "../../golang/go-error.ts";
+import { quote } from "../../golang/quote.ts";
+import type { Label } from "../../model/labels.ts";
+
+export function asItems(value: Value | undefined): readonly Item[] {
+  return Array.isArray(value) ? (value as readonly Item[]) : [];
+}
+
+export function asMillis(value: Value | undefined): number {
+  return typeof value === "bigint" ? Number(value) / 1e6 : 0;
+}
+
+export function asString(value: Value | undefined): string {
+  return typeof value === "string" ? value : "";
+}
+
+export function asStrings(value: Value | undefined): readonly string[] {
+  return Array.isArray(value) ? value.map(String) : [];
+}
+
+/** Returns the node at a path of map keys and list indexes, or undefined. */
+export function nodeAt(
+  root: YamlNode | undefined,
+  ...path: readonly (string | number)[]
+): YamlNode | undefined {
+  let node = root;
+  for (const step of path) {
+    if (node?.kind === "map") node = node.entries.find(({ key }) => key === step)?.value;
+    else if (node?.kind === "list") node = node.items[Number(step)];
+    else return undefined;
+  }
+  return node;
+}
+
+const LABEL = /^[a-zA-Z_][a-zA-Z0-9_]*$/;
+
+/** Reads labels verbatim, so `port: 0x10` has the value "0x10". Empty values are omitted. */
+export function readLabels(node: YamlNode | undefined): Label[] {
+  if (node?.kind !== "map") return [];
+  return node.entries.flatMap(({ key, value }): Label[] => {
+    if (!LABEL.test(key)) throw new GoError(`${quote(key)} is not a valid label name`);
+    return value.kind === "scalar" && value.text !== "" ? [[key, value.text]] : [];
+  });
+}

@@ -1,0 +1,116 @@
+/**
+ * The registry for the `metrics` stage. Each label set has its own series, which expires when idle.
+ */
+
+import type { Clock } from "../ports/clock.ts";
+import { printFamilies } from "../telemetry/exposition.ts";
+import type { LabelSet } from "./label-set.ts";
+
+export interface PipelineMetric {
+  readonly name: string;
+  readonly kind: "counter" | "gauge" | "histogram";
+  readonly help: string;
+  readonly idleMs: number;
+  readonly buckets: readonly number[];
+}
+
+interface Series {
+  value: number;
+  seenMs: number;
+  readonly counts: Float64Array;
+  count: number;
+}
+
+/** The limit on series per metric, so that a high-cardinality label cannot exhaust memory. */
+const SERIES_MAX = 100_000;
+
+export const VALID_NAME = /^[a-zA-Z_:][a-zA-Z0-9_:]*$/;
+
+export class PipelineMetrics {
+  readonly #clock: Clock;
+  readonly #metrics = new Map<string, { metric: PipelineMetric; series: Map<string, Series> }>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Stages that define the same metric name share the metric. */
+  add(metric: PipelineMetric): void {
+    if (!this.#metrics.has(metric.name)) {
+      this.#metrics.set(metric.name, { metric, series: new Map() });
+    }
+  }
+
+  change(name: string, labels: LabelSet, change: (value: number) => number): void {
+    const series = this.#series(name, labels);
+    if (series !== undefined) series.value = change(series.value);
+  }
+
+  observe(name: string, labels: LabelSet, value: number): void {
+    const series = this.#series(name, labels);
+    if (series === undefined) return;
+    const { buckets } = this.#metrics.get(name)!.metric;
+    let at = 0;
+    while (at < buckets.length && value > buckets[at]!) at++;
+    series.counts[at]! += 1;
+    series.count += 1;
+    series.value += value;
+  }
+
+  print(): string {
+    const now = this.#clock.ticksMs();
+    let out = "";
+    for (const name of [...this.#metrics.keys()].sort()) {
+      const { metric, series } = this.#metrics.get(name)!;
+      for (const [labels, { seenMs }] of series)
+        if (now - seenMs > metric.idleMs) series.delete(labels);
+      if (series.size === 0) continue;
+      if (!VALID_NAME.test(name)) {
+        out += `# "${name}" is not a valid metric name\n`;
+        continue;
+      }
+      const sorted = [...series]
+        .sort(([a], [b]) => (a < b ? -1 : 1))
+        .map(([labels, state]) => {
+          const { value, counts, count } = state;
+          const histogram = { bounds: metric.buckets, counts, count };
+          return [labels, metric.kind === "histogram" ? { value, histogram } : { value }] as const;
+        });
+      const family = { kind: metric.kind, help: "", series: new Map(sorted) };
+      out += `# HELP ${name} ${metric.help.replaceAll("\\", "\\\\").replaceAll("\n", "\\n")}\n`;
+      out += printFamilies(new Map([[name, family]]), "text");
+    }
+    return out;
+  }
+
+  #series(name: string, labels: LabelSet): Series | undefined {
+    const { metric, series } = this.#metrics.get(name)!;
+    const key = formatLabels(labels);
+    let found = series.get(key);
+    if (found === undefined) {
+      if (series.size >= SERIES_MAX) return undefined;
+      const counts = new Float64Array(metric.kind === "histogram" ? metric.buckets.length + 1 : 0);
+      series.set(key, (found = { value: 0, seenMs: 0, counts, count: 0 }));
+    }
+    found.seenMs = this.#clock.ticksMs();
+    return found;
+  }
+}
+
+const FORMATTED_LABELS = new WeakMap<LabelSet, string>();
+
+function formatLabels(set: LabelSet): string {
+  let text = FORMATTED_LABELS.get(set);
+  if (text === undefined) {
+    const pairs = set.labels
+      .filter(([name, value]) => !name.startsWith("__") && value !== "")
+      .map(([name, value]) => `${name}="${escapeLabelValue(value)}"`);
+    text = pairs.length === 0 ? "" : `{${pairs.join(",")}}`;
+    FORMATTED_LABELS.set(set, text);
+  }
+  return text;
+}
+
+function escapeLabelValue(value: string): string {
+  return value.replaceAll("\\", "\\\\").replaceAll('"', '\\"').replaceAll("\n", "\\n");
+}

@@ -1,0 +1,123 @@
+/** Tests batch sizes, timestamps and limits in the entry processor. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { rawBytes, rawText } from "../bytes/raw-text.ts";
+import { snappyDecodeBlock } from "../compress/snappy.ts";
+import { decodeProto } from "../distributor/decode-proto.ts";
+import { LineBounds } from "../logfile/line-pieces.ts";
+import { Random } from "../sim/random.ts";
+import { Metrics } from "../telemetry/metrics.ts";
+import { readAgentConfig } from "./config/config.ts";
+import { LabelSet } from "./label-set.ts";
+import { Pipeline } from "./pipeline.ts";
+import { parsePositions, printPositions } from "./positions.ts";
+import { EntryProcessor } from "./processor.ts";
+
+const SECOND = 1_000_000_000n;
+
+function createProcessor(client = "", limits = "") {
+  const config = readAgentConfig(
+    `clients: [{url: "http://server/push", ${client}}]\nlimits_config: {${limits}}`,
+  );
+  const [wall, meter] = [{ ns: 1000n * SECOND - 2n }, new Metrics()];
+  const clock = { now: () => wall.ns, nowMs: () => 0, ticksMs: () => 0, sleep: async () => {} };
+  const job = { name: "t", pipeline: new Pipeline([]), pausedUntilMs: 0 };
+  const bodies: Uint8Array[] = [];
+  const processor = new EntryProcessor([job], {
+    ...{ config, clock, meter, random: new Random(1) },
+    put: async (batches) => bodies.push(...batches.map(({ body }) => body)) >= 0,
+  });
+  const take = (lines: string, name = "t") => {
+    const [text, bounds] = [rawBytes(lines), new LineBounds()];
+    bounds.split(text);
+    return processor.processLines([{ job, labels: LabelSet.of([["job", name]]) }], {
+      text,
+      ...bounds,
+    });
+  };
+  const sent = async () => {
+    await processor.end();
+    return bodies.map((body) =>
+      decodeProto(snappyDecodeBlock(body, 1 << 24)).flatMap(
+        ({ rows: { times, text, starts, ends } }) =>
+          Array.from(times, (time, row) => ({
+            time,
+            line: rawText(text.subarray(starts[row], ends[row])),
+          })),
+      ),
+    );
+  };
+  return { wall, meter, take, sent };
+}
+
+// A limit forces the per-entry path; without one, lines take the fast path.
+for (const limits of ["", "max_streams: 9"]) {
+  test(`a batch is at most batchsize, as in promtail (${limits})`, async () => {
+    const { take, sent } = createProcessor("batchsize: 100", limits);
+    take(`${"x".repeat(30)}\n`.repeat(10));
+    assert.deepEqual(
+      (await sent()).map(({ length }) => length),
+      [3, 3, 3, 1],
+    );
+  });
+
+  test(`lines keep their bytes and stay a nanosecond apart across a second boundary (${limits})`, async () => {
+    const { wall, take, sent } = createProcessor("", limits);
+    const lines = [
+      "",
+      "ä💥",
+      "broken \udcff",
+      ...[113, 127, 128, 16_384].map((size) => "x".repeat(size)),
+    ];
+    take(lines.join("\n"));
+    assert.deepEqual(await sent(), [
+      lines.map((line, row) => ({ time: wall.ns + BigInt(row), line })),
+    ]);
+  });
+}
+
+test("a clock that is set back a little keeps the order; a long jump is followed", async () => {
+  const { wall, take, sent } = createProcessor();
+  for (const second of [1000n, 995n, 90_000n, 1001n]) {
+    wall.ns = second * SECOND;
+    take("same\n");
+  }
+  const times = (await sent()).flat().map(({ time }) => time);
+  assert.deepEqual(times, [1000n * SECOND, 1000n * SECOND + 1n, 90_000n * SECOND, 1001n * SECOND]);
+});
+
+test("limits drop, truncate or delay lines, and count them", async () => {
+  const check = async (limits: string, lines: string, metric: RegExp) => {
+    const { take, sent, meter } = createProcessor("", limits);
+    take("a\nlonger\n");
+    take("b\n", "other");
+    assert.equal(
+      (await sent())
+        .flat()
+        .map(({ line }) => line)
+        .join(" "),
+      lines,
+    );
+    assert.match(meter.print(), metric);
+  };
+  await check(
+    "max_line_size: 4",
+    "a b",
+    /dropped_bytes_total\{host="server",reason="line_too_long",tenant=""\} 6/,
+  );
+  await check(
+    "max_line_size: 4, max_line_size_truncate: true",
+    "a long b",
+    /mutated_bytes_total.* 2/,
+  );
+  await check("max_streams: 1", "a longer", /dropped_entries_total.*stream_limited.* 1/);
+  const rate = "readline_rate_enabled: true, readline_rate: 1, readline_burst: 1";
+  await check(rate, "a", /global_rate_limiter_drop"\} 2/);
+  assert.equal(createProcessor("", `${rate}, readline_rate_drop: false`).take("a\nb\nc\nd\n"), 2);
+});
+
+test("positions round-trip for any source name", () => {
+  const names = ["/var/log/a.log", "/a b: #c", '/ä\n"', "journal-x", `/${"long ".repeat(40)}`];
+  const positions = new Map(names.map((name, index) => [name, `${index}`]));
+  assert.deepEqual(parsePositions(printPositions(positions)), positions);
+});

@@ -1,0 +1,244 @@
+/**
+ * Receives lines from all sources, runs their job's pipeline, applies limits and batches them.
+ * Batches go to the sink together with the positions of their sources.
+ */
+
+import { rawText } from "../bytes/raw-text.ts";
+import { toHex } from "../bytes/text.ts";
+import type { Clock, Random } from "../ports/clock.ts";
+import type { Meter } from "../ports/meter.ts";
+import { type Batch, Batcher } from "./batcher.ts";
+import type { AgentConfig } from "./config/config.ts";
+import { Entry, type Origin } from "./entry.ts";
+import type { Lines } from "./entry-writer.ts";
+import type { LabelSet } from "./label-set.ts";
+import { Limits } from "./limits.ts";
+import type { Pipeline } from "./pipeline.ts";
+import type { Position } from "./positions.ts";
+
+/**
+ * Handles calls in order. Resolves when the lines are durable, or with false if the sink accepts no
+ * more. Never rejects.
+ */
+export type Put = (
+  batches: readonly Batch[],
+  positions: ReadonlyMap<string, Position>,
+) => Promise<boolean>;
+
+export interface ProcessorOptions {
+  readonly config: AgentConfig;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly meter: Meter;
+  readonly put: Put;
+  /** In a dry run, receives the entries instead of the batcher. */
+  readonly show?: ((entry: Entry) => void) | undefined;
+}
+
+/** The runtime state of a scrape config. */
+export interface Job {
+  readonly name: string;
+  readonly pipeline: Pipeline;
+  /** A `limit` stage has paused the job until this time. */
+  pausedUntilMs: number;
+}
+
+/** The job and labels that a source's lines belong to. */
+export interface Destination {
+  readonly job: Job;
+  readonly labels: LabelSet;
+}
+
+/** How much a source reads at a time. */
+export const READ_BLOCK_BYTES = 1 << 18;
+/** The limit on puts in flight while reading continues. */
+const PUTS_MAX = 4;
+/** If the clock is set back by less than this, timestamps keep increasing. */
+const CLOCK_STEP_MAX_NS = 60_000_000_000n;
+
+export class EntryProcessor {
+  readonly #options: ProcessorOptions;
+  readonly #jobs: readonly Job[];
+  readonly #batcher: Batcher;
+  readonly #limits: Limits;
+  readonly #flushBytes: number;
+  readonly #waitMs: number;
+  readonly #puts = new Set<Promise<void>>();
+  /** Positions that have not been flushed yet. */
+  #positions = new Map<string, Position>();
+  #oldestMs: number | undefined;
+  #nextTime = 0n;
+  /** Whether the sink has rejected a put. */
+  isRejected = false;
+
+  constructor(jobs: readonly Job[], options: ProcessorOptions) {
+    const { clients } = options.config;
+    const minOr = (values: number[], fallback: number) =>
+      values.length ? Math.min(...values) : fallback;
+    const bytes = minOr(
+      clients.map(({ batchBytes }) => batchBytes),
+      1 << 20,
+    );
+    this.#options = options;
+    this.#jobs = jobs;
+    this.#batcher = new Batcher(bytes);
+    // Flush early if one more block would overflow into a small extra batch.
+    this.#flushBytes = bytes >= 2 * READ_BLOCK_BYTES ? bytes - READ_BLOCK_BYTES : bytes;
+    this.#waitMs = minOr(
+      clients.map(({ batchWaitMs }) => batchWaitMs),
+      1000,
+    );
+    this.#limits = new Limits(options.config, options);
+  }
+
+  /**
+   * Reserves timestamps one nanosecond apart and returns the first. A server would deduplicate
+   * equal lines with equal timestamps.
+   */
+  nextTimestamp(lines = 1): bigint {
+    const [now, next] = [this.#options.clock.now(), this.#nextTime];
+    const time = now < next && next - now < CLOCK_STEP_MAX_NS ? next : now;
+    this.#nextTime = time + BigInt(lines);
+    return time;
+  }
+
+  process(job: Job, entry: Entry): void {
+    job.pipeline.run(entry, this.#deliver);
+  }
+
+  /**
+   * Processes lines for every destination. Returns the number consumed, which is lower than the
+   * count if a job is paused.
+   */
+  processLines(
+    destinations: readonly Destination[],
+    lines: Lines,
+    getOrigin?: (row: number) => Origin,
+  ): number {
+    const { clock, show } = this.#options;
+    const { text, starts, ends, count } = lines;
+    const now = clock.ticksMs();
+    let time = this.nextTimestamp(count);
+    if (
+      this.#limits.areDisabled &&
+      show === undefined &&
+      destinations.every(({ job }) => job.pipeline.isEmpty)
+    ) {
+      // Fast path: the lines are copied without creating entries.
+      for (const { labels } of destinations) this.#batcher.addLines(labels, lines, time);
+      this.#oldestMs ??= now;
+      return count;
+    }
+    for (let row = 0; row < count; row++, time++) {
+      const line = rawText(text.subarray(starts[row], ends[row]));
+      let isPaused = false;
+      for (const { job, labels } of destinations) {
+        this.process(job, new Entry(labels, time, line, getOrigin?.(row)));
+        isPaused ||= this.pausedUntilMs(job) > now;
+      }
+      if (isPaused) return row + 1;
+    }
+    return count;
+  }
+
+  /**
+   * Records how far a source was read. Call it together with the lines, with no await in between.
+   */
+  recordPosition(source: string, position: Position): void {
+    this.#positions.set(source, position);
+    this.#oldestMs ??= this.#options.clock.ticksMs();
+  }
+
+  pausedUntilMs(job: Job): number {
+    return Math.max(job.pausedUntilMs, this.#limits.pausedUntilMs);
+  }
+
+  /** Whether enough is buffered that the caller should flush. */
+  get isFull(): boolean {
+    return this.#batcher.hasFull || this.#batcher.bytes >= this.#flushBytes;
+  }
+
+  /** Resolves when the job may submit more lines. */
+  async waitForCapacity(job: Job, signal: AbortSignal): Promise<void> {
+    const { clock } = this.#options;
+    if (this.isFull) await this.flush();
+    const waitMs = this.pausedUntilMs(job) - clock.ticksMs();
+    if (waitMs > 0) await clock.sleep(waitMs, signal);
+  }
+
+  /** Runs the timeouts of buffering stages, and flushes if a batch is due. */
+  async tick(): Promise<void> {
+    for (const { pipeline } of this.#jobs) pipeline.tick(this.#deliver);
+    const now = this.#options.clock.ticksMs();
+    const isDue = this.#oldestMs !== undefined && now - this.#oldestMs >= this.#waitMs;
+    if (isDue || this.isFull) await this.flush();
+  }
+
+  /**
+   * Passes the buffered batches to the sink once a put slot is free. Does not wait for the write.
+   */
+  async flush(): Promise<void> {
+    while (this.#puts.size >= PUTS_MAX) await Promise.race(this.#puts);
+    const { random } = this.#options;
+    const positions = this.#takePositions();
+    const batches = this.#batcher
+      .take()
+      .map((batch) => ({ ...batch, id: toHex(random.bytes(16)) }));
+    this.#oldestMs = undefined;
+    if (batches.length === 0 && positions.size === 0) return;
+    const put: Promise<void> = this.#options.put(batches, positions).then((isAccepted) => {
+      this.isRejected ||= !isAccepted;
+      this.#puts.delete(put);
+    });
+    this.#puts.add(put);
+  }
+
+  /**
+   * Resolves with true once all earlier lines are durable. Callers that arrive during one write
+   * share the next.
+   */
+  async sync(): Promise<boolean> {
+    await Promise.all(this.#puts);
+    await this.flush();
+    await Promise.all(this.#puts);
+    return !this.isRejected;
+  }
+
+  /** Flushes the stages and batches at the end of input. */
+  async end(): Promise<void> {
+    for (const { pipeline } of this.#jobs) pipeline.end(this.#deliver);
+    await this.sync();
+  }
+
+  /** Receives the entries that leave a pipeline. */
+  readonly #deliver = (entry: Entry): void => {
+    const { clock, show } = this.#options;
+    if (!this.#limits.admit(entry, this.#batcher)) return;
+    if (show !== undefined) show(entry);
+    else this.#batcher.add(entry);
+    this.#oldestMs ??= clock.ticksMs();
+  };
+
+  /**
+   * A position must not pass a line that a stage still buffers. It is capped there, and the full
+   * position waits for the next flush.
+   */
+  #takePositions(): Map<string, Position> {
+    const positions = this.#positions;
+    this.#positions = new Map();
+    const buffered = this.#jobs.flatMap(({ pipeline }) => [...pipeline.held()]);
+    const origins = buffered
+      .flatMap(({ origin }) => origin ?? [])
+      .sort((a, b) => a.start - b.start);
+    for (const { reader, start } of origins) {
+      const { source } = reader;
+      const position = positions.get(source);
+      if (position === undefined || this.#positions.has(source)) continue;
+      const before = reader.positionAt(start);
+      if (before === undefined) continue;
+      this.#positions.set(source, position);
+      positions.set(source, before);
+    }
+    return positions;
+  }
+}
