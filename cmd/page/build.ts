@@ -1,4 +1,4 @@
-/** Makes the page from its sources: files by name. The names of all but `index.html` change with what is in them. */
+/** Bundles the web UI. Every output file except `index.html` has a content hash in its name. */
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 
@@ -10,21 +10,21 @@ export async function buildPage(): Promise<PageFiles> {
     entrypoints: [join(folder, "main.tsx")],
     target: "browser",
     minify: true,
-    // What is not needed at first is loaded when it is.
+    // Code that the first screen does not need is loaded on demand.
     splitting: true,
     naming: { entry: "[name]-[hash].[ext]", chunk: "part-[hash].[ext]" },
     define: { "process.env.NODE_ENV": '"production"' },
   });
   const files: Record<string, string> = {};
-  for (const each of outputs) files[each.path.replace(/^.*[\\/]/, "")] = await each.text();
-  const named = (pattern: RegExp) => {
-    const name = Object.keys(files).find((each) => pattern.test(each));
+  for (const output of outputs) files[output.path.replace(/^.*[\\/]/, "")] = await output.text();
+  const findOutputPath = (pattern: RegExp) => {
+    const name = Object.keys(files).find((file) => pattern.test(file));
     if (name === undefined) throw new Error(`the page was built without ${pattern}`);
     return `page/${name}`;
   };
   const index = await readFile(join(folder, "index.html"), "utf8");
   files["index.html"] = index
-    .replace("page/main.js", named(/^main-\w+\.js$/))
-    .replace("page/main.css", named(/^main-\w+\.css$/));
+    .replace("page/main.js", findOutputPath(/^main-\w+\.js$/))
+    .replace("page/main.css", findOutputPath(/^main-\w+\.css$/));
   return files;
 }

@@ -1,9 +1,9 @@
-/** The page's start. */
+/** The entry point of the web UI. */
 import { render } from "preact";
-import { start } from "./state/start.ts";
-import { onAddress } from "./state/view.ts";
+import { loadView } from "./state/load-view.ts";
+import { onUrlChange } from "./state/view.ts";
 import { App } from "./view/app.tsx";
-import { listenToKeys } from "./view/keys.ts";
+import { installShortcuts } from "./view/shortcuts.ts";
 import "uplot/dist/uPlot.min.css";
 import "./styles/base.css";
 import "./styles/controls.css";
@@ -17,7 +17,7 @@ import "./styles/screens.css";
 import "./styles/overview.css";
 import "./styles/narrow.css";
 
-void start();
+void loadView();
 render(<App />, document.body);
-listenToKeys();
-onAddress(start);
+installShortcuts();
+onUrlChange(loadView);

@@ -1,10 +1,12 @@
-/** The page in a real browser, against a real daemon. The cases lie in cases/, and share both. */
-import "./cases/screens.ts";
-import "./cases/reading.ts";
+/**
+ * Runs the web UI in a real browser against a real server. The tests are in cases/ and share both.
+ */
+import "./cases/accessibility.ts";
+import "./cases/investigation.ts";
 import "./cases/triage.ts";
-import "./cases/asking.ts";
-import "./cases/list.ts";
-import "./cases/live.ts";
-import "./cases/operating.ts";
-import "./cases/odd-text.ts";
+import "./cases/queries.ts";
+import "./cases/line-list.ts";
+import "./cases/live-tail.ts";
+import "./cases/operations.ts";
+import "./cases/escaping.ts";
 import "./cases/behind-proxy.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { readAddress } from "../page/state/address.ts";
+import { parseFragment } from "../page/state/url-fragment.ts";
 import { inFolder, lokits, pushLines, startServer } from "../testing/process.ts";
 import { run, without } from "../testing/program.ts";
 import {
@@ -85,7 +85,7 @@ async function runScenario(environment: TestEnvironment): Promise<void> {
       summary: "3 in pay",
       lokits_sample_lines: "timeout 서울\ntimeout <two>",
     });
-    assert.equal(readAddress(new URL(link!).hash).query, '{app="pay"} |= "timeout" | app="pay"');
+    assert.equal(parseFragment(new URL(link!).hash).query, '{app="pay"} |= "timeout" | app="pay"');
     await eventuallyEquals(() => queryValues(prometheus, 'pay:timeouts{app="pay"}'), ["3"]);
 
     await server.stop("SIGKILL");

@@ -7,9 +7,9 @@
 import { cpus, loadavg } from "node:os";
 import { parseArgs } from "node:util";
 import { openBrowser, openPage } from "../../cmd/page/testing/browser.ts";
-import { push, startPageServer, streamOf } from "../../cmd/page/testing/shop-server.ts";
+import { measureBundleSizes } from "../../cmd/page/testing/bundle-size.ts";
+import { createStream, push, startPageServer } from "../../cmd/page/testing/server.ts";
 import { User } from "../../cmd/page/testing/user.ts";
-import { pageWeights } from "../../cmd/page/testing/weights.ts";
 import {
   firstPaintMs,
   inputMs,
@@ -36,7 +36,7 @@ const PHONE = {
 };
 
 const [server, browser] = await Promise.all([startPageServer(CONFIG), openBrowser()]);
-const { page, wrongs } = await openPage(browser);
+const { page, violations } = await openPage(browser);
 const tools = await page.context().newCDPSession(page);
 const user = new User(page, false);
 let sent = 0;
@@ -47,13 +47,13 @@ try {
   );
   console.log("| | budget | measured | |\n|---|---|---|---|");
   for (const part of [loading, manyLines, longLine, live]) await part();
-  if (wrongs.length > 0) throw new Error(wrongs.join("\n"));
+  if (violations.length > 0) throw new Error(violations.join("\n"));
 } finally {
   await Promise.all([browser.close(), server.stop()]);
 }
 
 async function loading(): Promise<void> {
-  const { first, later } = await pageWeights();
+  const { first, later } = await measureBundleSizes();
   tell("first load, gzipped", first, 60, "kB");
   tell("largest later file: charts, other screens", later, 30, "kB");
   await send("few", 100);
@@ -75,7 +75,7 @@ async function manyLines(): Promise<void> {
   await open("many", "of 100,000 lines");
   const all = await middleOf(5, async () => {
     firsts.push(await page.evaluate(rowsAfterClickMs, { button: "Run", rows: 1 }));
-    await user.sees("1,000 of 100,000 lines");
+    await user.waitForText("1,000 of 100,000 lines");
     return await page.evaluate(rowsAfterClickMs, { button: "Load all", rows: LINES });
   });
   tell("100,000 lines of 280 bytes: the first", median(firsts), 200, "ms");
@@ -98,7 +98,7 @@ async function manyLines(): Promise<void> {
 
 async function longLine(): Promise<void> {
   await push(server.url, [
-    streamOf({ app: "long" }, [JSON.stringify({ words: "word ".repeat(4e6) })]),
+    createStream({ app: "long" }, [JSON.stringify({ words: "word ".repeat(4e6) })]),
   ]);
   await open("long", "1 line");
   const times: number[] = [];
@@ -109,13 +109,13 @@ async function longLine(): Promise<void> {
 
 async function live(): Promise<void> {
   await open("few", "100 lines");
-  await user.presses("Live");
-  await user.sees("Following");
+  await user.activate("Live");
+  await user.waitForText("Following");
   const before = sent;
   for (const count of [Number(values.live) / 2, Number(values.live)]) {
     while (sent - before < count) {
       await send("few", 1000);
-      await user.sees(`order ${sent - 1} `, ".line:last-child");
+      await user.waitForText(`order ${sent - 1} `, ".line:last-child");
     }
     tell(`memory after ${count.toLocaleString("en-US")} live lines`, await memoryMb(), 150, "MB");
   }
@@ -138,8 +138,8 @@ async function send(app: string, length: number): Promise<void> {
 }
 
 async function open(app: string, told: string): Promise<void> {
-  await user.visits(`${server.url}/#q={app="${app}"}`);
-  await user.sees(told, ".result-bar");
+  await user.visit(`${server.url}/#q={app="${app}"}`);
+  await user.waitForText(told, ".result-bar");
 }
 
 /** What the page holds: scripts' objects, their buffers, and the document. */

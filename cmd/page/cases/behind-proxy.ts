@@ -1,19 +1,24 @@
-/** As a company has it: sign-in, two tenants, nginx as the manual sets it up, a prefix, and plain http. */
+/**
+ * Browser test of a typical deployment: authentication, two tenants, nginx configured as in the
+ * manual, a path prefix, and plain HTTP.
+ */
 import assert from "node:assert/strict";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { freePort } from "../../../scripts/services/free-port.ts";
 import { inFolder } from "../../testing/process.ts";
 import { beside, eventually } from "../../testing/program.ts";
+import { checkAccessibility } from "../testing/accessibility.ts";
 import { PLAIN_HOST } from "../testing/browser.ts";
-import { inspect } from "../testing/inspect.ts";
-import { push, startPageServer, streamOf } from "../testing/shop-server.ts";
-import { pageTest } from "../testing/stage.ts";
+import { pageTest } from "../testing/fixture.ts";
+import { createStream, push, startPageServer } from "../testing/server.ts";
 
 const PASSWORD = "open sésame";
 const TOKEN = "0123456789abcdef0123456789abcdef";
 
-async function behindNginx(use: (outside: string, inside: string) => Promise<void>): Promise<void> {
+async function withNginx(
+  use: (proxyUrl: string, serverUrl: string) => Promise<void>,
+): Promise<void> {
   await inFolder(async (folder) => {
     await writeFile(join(folder, "token"), TOKEN);
     const server = await startPageServer(`
@@ -49,67 +54,67 @@ auth:
 pageTest(
   "behind nginx, signed in, with two tenants: search, live, share, delete and undo",
   ({ page, user }) =>
-    behindNginx(async (outside, inside) => {
-      const say = (tenant: string, line: string) =>
-        push(inside, [streamOf({ app: "till" }, [line])], {
+    withNginx(async (proxyUrl, serverUrl) => {
+      const pushLine = (tenant: string, line: string) =>
+        push(serverUrl, [createStream({ app: "till" }, [line])], {
           "X-Scope-OrgID": tenant,
           Authorization: `Bearer ${TOKEN}`,
         });
-      const shows = (...lines: string[]) =>
+      const expectLines = (...lines: string[]) =>
         eventually(async () =>
           assert.deepEqual(await page.locator("#lines .text").allTextContents(), lines),
         );
-      await say("shop", "tea sold");
-      await say("bank", "loan given");
-      await user.visits(outside);
+      await pushLine("shop", "tea sold");
+      await pushLine("bank", "loan given");
+      await user.visit(proxyUrl);
       assert.equal(await page.evaluate(() => isSecureContext), false);
-      await user.writes("Name", "ann");
-      await user.writes("Password", "wrong", "Enter");
-      await user.sees("Name or password is wrong");
-      await inspect(page, "sign-in");
-      await user.presses(/^Stay signed in/);
-      await user.writes("Password", PASSWORD, "Enter");
-      await user.presses("till");
-      await shows("tea sold");
+      await user.fill("Name", "ann");
+      await user.fill("Password", "wrong", "Enter");
+      await user.waitForText("Name or password is wrong");
+      await checkAccessibility(page, "sign-in");
+      await user.activate(/^Stay signed in/);
+      await user.fill("Password", PASSWORD, "Enter");
+      await user.activate("till");
+      await expectLines("tea sold");
 
-      await user.presses("Live");
-      await user.sees("Following");
-      await say("bank", "loan paid");
-      await say("shop", "cake sold");
-      await shows("tea sold", "cake sold");
+      await user.activate("Live");
+      await user.waitForText("Following");
+      await pushLine("bank", "loan paid");
+      await pushLine("shop", "cake sold");
+      await expectLines("tea sold", "cake sold");
 
-      await user.presses("Share");
-      await user.presses("Copy link");
-      await user.sees("link copied");
-      await user.keys("Escape", "f", "Control+v");
+      await user.activate("Share");
+      await user.activate("Copy link");
+      await user.waitForText("link copied");
+      await user.pressKeys("Escape", "f", "Control+v");
       const link = await page.locator("#find").inputValue();
-      assert.ok(link.startsWith(`${outside}#tenant=shop&q=`), link);
-      await user.visits(link);
-      await shows("cake sold", "tea sold");
+      assert.ok(link.startsWith(`${proxyUrl}#tenant=shop&q=`), link);
+      await user.visit(link);
+      await expectLines("cake sold", "tea sold");
 
-      for (const name of ["Deletes", "New delete"]) await user.presses(name);
-      await user.writes("Lines of this query", '{app="till"} |= "tea"');
-      for (const name of ["Delete 1 line", "Search"]) await user.presses(name);
-      await shows("cake sold");
-      for (const name of ["Deletes", "Undo"]) await user.presses(name);
-      await user.sees("Nothing has been deleted");
-      await user.presses("ann · shop");
-      await inspect(page, "tenants");
-      await user.presses("bank");
-      await user.sees("you need the right admin");
-      await user.presses("Search");
-      await shows("loan paid", "loan given");
-      for (const name of ["ann · bank", "All together"]) await user.presses(name);
-      await shows("cake sold", "loan paid", "loan given", "tea sold");
-      await user.keys("j", "c");
-      await user.sees("tea sold", "dialog");
-      await user.keys("Escape");
+      for (const name of ["Deletes", "New delete"]) await user.activate(name);
+      await user.fill("Lines of this query", '{app="till"} |= "tea"');
+      for (const name of ["Delete 1 line", "Search"]) await user.activate(name);
+      await expectLines("cake sold");
+      for (const name of ["Deletes", "Undo"]) await user.activate(name);
+      await user.waitForText("Nothing has been deleted");
+      await user.activate("ann · shop");
+      await checkAccessibility(page, "tenants");
+      await user.activate("bank");
+      await user.waitForText("you need the right admin");
+      await user.activate("Search");
+      await expectLines("loan paid", "loan given");
+      for (const name of ["ann · bank", "All together"]) await user.activate(name);
+      await expectLines("cake sold", "loan paid", "loan given", "tea sold");
+      await user.pressKeys("j", "c");
+      await user.waitForText("tea sold", "dialog");
+      await user.pressKeys("Escape");
 
-      for (const name of [/^ann/, "Sign out", "Token"]) await user.presses(name);
-      await user.writes("Token", TOKEN, "Enter");
-      await user.writes("Tenant, or several as a|b", "bank", "Enter");
-      await user.presses("till");
-      await shows("loan paid", "loan given");
+      for (const name of [/^ann/, "Sign out", "Token"]) await user.activate(name);
+      await user.fill("Token", TOKEN, "Enter");
+      await user.fill("Tenant, or several as a|b", "bank", "Enter");
+      await user.activate("till");
+      await expectLines("loan paid", "loan given");
     }),
   { needs: ["nginx"], ownTab: true, expected: /status of 401/ },
 );

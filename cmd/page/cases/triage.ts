@@ -1,42 +1,44 @@
-/** From the overview to the cause, with controls that keep every matching line. */
+/**
+ * Browser tests of triage: from the overview to the cause, with filters that lose no matching line.
+ */
 import assert from "node:assert/strict";
-import { inspect } from "../testing/inspect.ts";
-import { push, streamOf } from "../testing/shop-server.ts";
-import { MINUTE, pageTest, SHOP } from "../testing/stage.ts";
+import { checkAccessibility } from "../testing/accessibility.ts";
+import { MINUTE, pageTest, SHOP } from "../testing/fixture.ts";
+import { createStream, push } from "../testing/server.ts";
 
 pageTest(
   "the overview leads to the failing service and its cause",
   async ({ page, user, open }) => {
     await open("");
-    await user.sees(
+    await user.waitForText(
       /^payments.*More errors.*timeout after 3s.*has expired/,
       "li.service:first-child",
     );
-    await inspect(page, "overview");
-    await user.presses(/timeout after 3s/);
-    await user.sees(/^102 lines/, ".result-bar");
+    await checkAccessibility(page, "overview");
+    await user.activate(/timeout after 3s/);
+    await user.waitForText(/^102 lines/, ".result-bar");
   },
   { byKeyboard: true },
 );
 
 pageTest("values and groups are counted over the whole range", async ({ page, user, open }) => {
   await open(SHOP);
-  await user.presses(/^order/);
-  await user.sees("712 more", ".side");
+  await user.activate(/^order/);
+  await user.waitForText("712 more", ".side");
   await page.getByLabel("Group by").selectOption("app");
   await page.getByLabel("Step").selectOption("600");
-  await user.sees("web 9,720", ".legend");
+  await user.waitForText("web 9,720", ".legend");
   assert.ok(Number(await page.locator(".bars").getAttribute("aria-valuemax")) <= 6);
   for (const name of ["Select app payments", "Select app database", "Only the 2 selected"])
-    await user.presses(name);
-  await user.sees("of 1,442 lines");
-  await user.presses("Chart by order");
-  await user.sees("8 series");
+    await user.activate(name);
+  await user.waitForText("of 1,442 lines");
+  await user.activate("Chart by order");
+  await user.waitForText("8 series");
   await page.locator(".u-over").hover();
-  await user.sees(/\d\d:\d\d/, ".tooltip");
-  await user.presses("History");
-  await user.presses(SHOP);
-  await user.sees("of 12,602 lines");
+  await user.waitForText(/\d\d:\d\d/, ".tooltip");
+  await user.activate("History");
+  await user.activate(SHOP);
+  await user.waitForText("of 12,602 lines");
 });
 
 pageTest(
@@ -46,27 +48,27 @@ pageTest(
     const ms = endMs - 300 * MINUTE;
     await push(url, [
       { stream: { otel: "orders" }, values: [[`${ms}000000`, "Order stored", { trace_id: id }]] },
-      streamOf(
+      createStream(
         { unit: "proxy" },
         [`trace_id=${id}`, `{"trace_id":"${id}"}`, `retry [${id}]`],
         ms - 1,
       ),
     ]);
     await open("order stored", { from: `${ms - MINUTE}000000`, to: `${ms + MINUTE}000000` });
-    await user.presses(page.locator("#line-0"));
-    await user.presses(`Find ${id} in all streams`);
-    await user.sees(/^4 lines/, ".result-bar");
+    await user.activate(page.locator("#line-0"));
+    await user.activate(`Find ${id} in all streams`);
+    await user.waitForText(/^4 lines/, ".result-bar");
     await page.locator("#line-1 .text").selectText();
-    await user.presses("Exclude");
-    await user.sees(/^3 lines/, ".result-bar");
-    await user.writes("Query", `trace_id=${id}`, "Enter");
-    await user.sees(/^3 lines/, ".result-bar");
+    await user.activate("Exclude");
+    await user.waitForText(/^3 lines/, ".result-bar");
+    await user.fill("Query", `trace_id=${id}`, "Enter");
+    await user.waitForText(/^3 lines/, ".result-bar");
 
-    await push(url, [streamOf({ unit: "proxy" }, [`late trace_id=${id}`], ms + 1)]);
+    await push(url, [createStream({ unit: "proxy" }, [`late trace_id=${id}`], ms + 1)]);
     await page.getByLabel("Refresh").selectOption("5");
-    await user.sees(/^4 lines/, ".result-bar");
+    await user.waitForText(/^4 lines/, ".result-bar");
     await page.getByLabel("Refresh").selectOption("");
-    await user.presses("Overview");
-    await user.sees(/proxy.*4 lines.*other streams.*1 line/, "ol");
+    await user.activate("Overview");
+    await user.waitForText(/proxy.*4 lines.*other streams.*1 line/, "ol");
   },
 );

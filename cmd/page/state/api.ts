@@ -1,5 +1,5 @@
-/** Asks the server. Every path is relative to the page, so it works below any prefix. */
-import { credentials, needsSignIn, waitSeconds } from "./credentials.ts";
+/** The HTTP client. Every path is relative to the page, so it works under any path prefix. */
+import { credentials, needsSignIn, retryAfterSeconds } from "./credentials.ts";
 import { view } from "./view.ts";
 
 export class ApiError extends Error {
@@ -12,7 +12,7 @@ export class ApiError extends Error {
   }
 }
 
-export interface AskOptions {
+export interface RequestOptions {
   readonly method?: string;
   readonly signal?: AbortSignal | undefined;
   readonly headers?: Readonly<Record<string, string>>;
@@ -21,11 +21,11 @@ export interface AskOptions {
 
 export type Parameters = Readonly<Record<string, string | number | bigint | boolean | undefined>>;
 
-/** Throws ApiError with the server's own words. */
-export async function ask(path: string, options: AskOptions = {}): Promise<Response> {
+/** Throws an ApiError with the server's message if the request fails. */
+export async function apiFetch(path: string, options: RequestOptions = {}): Promise<Response> {
   const { tenant } = view.value;
   const headers = {
-    // Over plain http browsers do not say that a script asks.
+    // Over plain HTTP, browsers send no header that marks a request as made by a script.
     "X-Requested-With": "lokits",
     "X-Loki-Response-Encoding-Flags": "categorize-labels",
     ...(tenant === "" ? {} : { "X-Scope-OrgID": tenant }),
@@ -38,41 +38,43 @@ export async function ask(path: string, options: AskOptions = {}): Promise<Respo
     throw new ApiError(0, "the server does not answer");
   });
   if (response.ok) return response;
-  // A proxy's own page of an error says no more than its status.
+  // A proxy's HTML error page adds nothing to its status.
   const isHtml = response.headers.get("content-type")?.startsWith("text/html");
   const text =
     (isHtml ? "" : (await response.text()).trim()) ||
     `the server answered with status ${response.status}`;
   if (response.status === 401) needsSignIn.value = text.includes("no org id") ? "tenant" : "name";
   if (response.status === 429) {
-    waitSeconds.value = Number(response.headers.get("retry-after") ?? 0);
+    retryAfterSeconds.value = Number(response.headers.get("retry-after") ?? 0);
   }
   throw new ApiError(response.status, text);
 }
 
-/** Parameters go in the body: what people search for is nobody's who logs addresses. */
+/** Sends parameters in the body, which keeps searches out of access logs. */
 export async function post(
   path: string,
   parameters: Parameters,
-  options: AskOptions = {},
+  options: RequestOptions = {},
 ): Promise<Response> {
-  return await ask(path, { ...options, method: "POST", body: formOf(parameters) });
+  return await apiFetch(path, { ...options, method: "POST", body: encodeForm(parameters) });
 }
 
 export async function postJson<T>(
   path: string,
   parameters: Parameters,
-  options: AskOptions = {},
+  options: RequestOptions = {},
 ): Promise<T> {
   return (await (await post(path, parameters, options)).json()) as T;
 }
 
 export async function getJson<T>(path: string, signal?: AbortSignal): Promise<T> {
-  return (await (await ask(path, { signal, headers: { Accept: "application/json" } })).json()) as T;
+  return (await (
+    await apiFetch(path, { signal, headers: { Accept: "application/json" } })
+  ).json()) as T;
 }
 
-/** `data` of an answer below `loki/api/v1/`. */
-export async function dataOf<T>(
+/** Returns the `data` member of a response from a route under `loki/api/v1/`. */
+export async function fetchData<T>(
   name: string,
   parameters: Parameters,
   signal?: AbortSignal,
@@ -80,11 +82,11 @@ export async function dataOf<T>(
   return (await postJson<{ data: T }>(`loki/api/v1/${name}`, parameters, { signal })).data;
 }
 
-export function problemOf(error: unknown): string {
+export function errorMessage(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-export function formOf(parameters: Parameters): URLSearchParams {
+export function encodeForm(parameters: Parameters): URLSearchParams {
   const form = new URLSearchParams();
   for (const [name, value] of Object.entries(parameters)) {
     if (value !== undefined && value !== "") form.set(name, String(value));
@@ -92,24 +94,24 @@ export function formOf(parameters: Parameters): URLSearchParams {
   return form;
 }
 
-/** The texts between line ends, in the portions in which they come. */
-export async function* textLines({ body }: Response): AsyncGenerator<readonly string[]> {
+/** Yields the lines of a response body in batches, as they arrive. */
+export async function* readBodyLines({ body }: Response): AsyncGenerator<readonly string[]> {
   if (body === null) return;
   const reader = body.pipeThrough(new TextDecoderStream()).getReader();
-  let open: string[] = [];
+  let partialLine: string[] = [];
   try {
     for (;;) {
       const { done, value } = await reader.read();
       if (done) break;
       const texts = value.split("\n");
       // A long line comes in many pieces, which are joined once.
-      open.push(texts[0]!);
+      partialLine.push(texts[0]!);
       if (texts.length === 1) continue;
-      texts[0] = open.join("");
-      open = [texts.pop()!];
+      texts[0] = partialLine.join("");
+      partialLine = [texts.pop()!];
       yield texts;
     }
-    const rest = open.join("");
+    const rest = partialLine.join("");
     if (rest !== "") yield [rest];
   } finally {
     await reader.cancel().catch(() => {});

@@ -1,12 +1,12 @@
 /** Samples the lines inside and outside a time window, and groups both by pattern. */
 import { PatternComparison } from "../../../core/patterns/comparison.ts";
-import { piecesOf } from "./difference.ts";
 import { fetchLines } from "./fetch-lines.ts";
+import { splitRanges } from "./field-differences.ts";
 import type { Line } from "./line.ts";
 import { SAMPLE_LINES } from "./search.ts";
 import type { Bounds } from "./time-range.ts";
 
-const PIECES = 5;
+const SAMPLE_SLICES = 5;
 
 export interface Comparison {
   readonly here: readonly Line[];
@@ -20,14 +20,14 @@ export async function compareWindow(
   window: Bounds,
   signal: AbortSignal,
 ): Promise<Comparison> {
-  const sample = async (...times: Bounds[]): Promise<Line[]> => {
-    const pieces = piecesOf(times, PIECES);
-    const limit = Math.floor(SAMPLE_LINES / pieces.length);
-    // Forward, because a cause tends to stand at the start of the window.
-    const parts = pieces.map((piece) =>
-      fetchLines({ ...piece, query, limit, direction: "forward" }, signal),
+  const sample = async (...ranges: Bounds[]): Promise<Line[]> => {
+    const slices = splitRanges(ranges, SAMPLE_SLICES);
+    const limit = Math.floor(SAMPLE_LINES / slices.length);
+    // Read forward, because a cause tends to be at the start of the window.
+    const requests = slices.map((slice) =>
+      fetchLines({ ...slice, query, limit, direction: "forward" }, signal),
     );
-    return (await Promise.all(parts)).flat();
+    return (await Promise.all(requests)).flat();
   };
   const here = await sample(window);
   const elsewhere = await sample({ start, end: window.start }, { start: window.end, end });

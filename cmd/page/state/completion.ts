@@ -1,4 +1,6 @@
-/** What could be written at a place of a query, by the table that the server's errors come from. */
+/**
+ * Determines what is valid at the caret, using the parser table behind the server's syntax errors.
+ */
 
 import { quote } from "../../../core/golang/quote.ts";
 import { lex } from "../../../core/logql/syntax/lexer.ts";
@@ -12,17 +14,20 @@ import {
   TOKEN_NAMES,
   type Token,
 } from "../../../core/logql/syntax/tokens.ts";
-import { table } from "./query-colours.ts";
+import { parserTable } from "./query-syntax.ts";
 
-export interface Spot {
-  /** The piece of the text that a choice replaces. */
+export interface CompletionContext {
+  /** The range of the text that a completion replaces. */
   readonly from: number;
   readonly to: number;
-  /** What has been typed of it. */
+  /** The part that has been typed already. */
   readonly begun: string;
-  /** What the language itself has here. */
+  /** The LogQL keywords and operators that are valid here. */
   readonly words: readonly string[];
-  /** What the logs have: names, or the values of `name`, of streams that `selector` narrows or of lines. */
+  /**
+   * What to look up in the logs: label or field names, or the values of `name`. `selector` narrows
+   * the streams.
+   */
   readonly wanted?: {
     readonly of: "labels" | "fields";
     readonly name?: string;
@@ -34,44 +39,46 @@ const CALLS = new Map(
   [...FUNCTIONS, ...FUNCTIONS_BEYOND].map(([word, kind]) => [kind, `${word}(`]),
 );
 const RANGES = ["[1m]", "[5m]", "[15m]", "[1h]", "[1d]"];
-const MATCHES = ["=", "!=", "=~", "!~"];
-const nameOf = (token: Token | undefined) => TOKEN_NAMES[token?.kind ?? END]!;
+const MATCH_OPERATORS = ["=", "!=", "=~", "!~"];
+const tokenName = (token: Token | undefined) => TOKEN_NAMES[token?.kind ?? END]!;
 
-export function spotAt(text: string, caret: number): Spot {
+export function getCompletionContext(text: string, caret: number): CompletionContext {
   const before = text.slice(0, caret);
-  const open = [...before.matchAll(/`[^`]*`|"(?:[^"\\]|\\.)*("?)/g)].find(
+  const openString = [...before.matchAll(/`[^`]*`|"(?:[^"\\]|\\.)*("?)/g)].find(
     ([, closing]) => closing === "",
   );
-  const from = open?.index ?? before.search(/\[?\w*$/);
-  const to = caret + (open ? /^([^",}=|]*")?/ : /^\w*\]?/).exec(text.slice(caret))![0].length;
+  const from = openString?.index ?? before.search(/\[?\w*$/);
+  const to = caret + (openString ? /^([^",}=|]*")?/ : /^\w*\]?/).exec(text.slice(caret))![0].length;
   const tokens = lex(text.slice(0, from)).tokens.filter(({ kind }) => kind !== END);
-  const kinds = table.following(tokens);
-  const spot = { from, to, begun: before.slice(open ? from + 1 : from), words: [] };
-  const brace = tokens.findLastIndex((token) => ["{", "}"].includes(nameOf(token)));
-  const of = nameOf(tokens[brace]) === "{" ? "labels" : "fields";
-  const selector = of === "labels" ? selectorIn(tokens.slice(brace + 1)) : "";
+  const kinds = parserTable.following(tokens);
+  const context = { from, to, begun: before.slice(openString ? from + 1 : from), words: [] };
+  const brace = tokens.findLastIndex((token) => ["{", "}"].includes(tokenName(token)));
+  const of = tokenName(tokens[brace]) === "{" ? "labels" : "fields";
+  const selector = of === "labels" ? buildSelector(tokens.slice(brace + 1)) : "";
   const [name, operator] = [tokens.at(-2), tokens.at(-1)];
-  if (name?.kind === IDENTIFIER && MATCHES.includes(nameOf(operator))) {
-    return { ...spot, wanted: { of, name: name.text, selector } };
+  if (name?.kind === IDENTIFIER && MATCH_OPERATORS.includes(tokenName(operator))) {
+    return { ...context, wanted: { of, name: name.text, selector } };
   }
-  if (open) return spot;
+  if (openString) return context;
   return {
-    ...spot,
-    words: kinds.flatMap(wordsOf),
+    ...context,
+    words: kinds.flatMap(keywordsForToken),
     ...(kinds.includes(IDENTIFIER) && { wanted: { of, selector } }),
   };
 }
 
-function wordsOf(kind: number): readonly string[] {
+function keywordsForToken(kind: number): readonly string[] {
   if (kind === RANGE) return RANGES;
   const name = CALLS.get(kind) ?? TOKEN_NAMES[kind]!;
   return /^[a-z|!]|^=~?$/.test(name) ? [name] : [];
 }
 
-/** The matchers that are whole; "" when none of them selects by itself. */
-function selectorIn(tokens: readonly Token[]): string {
-  const whole = tokens.flatMap(({ kind, text }, at) =>
-    kind === STRING && at >= 2 ? tokens[at - 2]!.text + nameOf(tokens[at - 1]) + quote(text) : [],
+/** Builds a selector from the complete matchers; "" if none of them is positive. */
+function buildSelector(tokens: readonly Token[]): string {
+  const matchers = tokens.flatMap(({ kind, text }, at) =>
+    kind === STRING && at >= 2
+      ? tokens[at - 2]!.text + tokenName(tokens[at - 1]) + quote(text)
+      : [],
   );
-  return whole.some((matcher) => /^\w+=/.test(matcher)) ? `{${whole.join(", ")}}` : "";
+  return matchers.some((matcher) => /^\w+=/.test(matcher)) ? `{${matchers.join(", ")}}` : "";
 }

@@ -1,8 +1,8 @@
-/** What a query would read, by the index, and how long that may take here. */
+/** Estimates from the index how much a query would read, and how long that may take. */
 import { signal } from "@preact/signals";
-import { countOf, sizeText } from "../text/sizes.ts";
-import { spanText } from "../text/times.ts";
-import { dataOf } from "./api.ts";
+import { formatBytes, pluralize } from "../text/format-number.ts";
+import { formatDuration } from "../text/format-time.ts";
+import { fetchData } from "./api.ts";
 import type { Bounds } from "./time-range.ts";
 
 export interface Cost {
@@ -10,35 +10,35 @@ export interface Cost {
   readonly bytes: number;
 }
 
-/** Of the query that waits for a yes. */
+/** The cost of the query that awaits confirmation. */
 export const highCost = signal<Cost | undefined>(undefined);
 
-/** Small reads are all waiting, and tell nothing of the speed. */
-const TELLING_BYTES = 20e6;
+/** Smaller reads are dominated by latency and do not indicate throughput. */
+const THROUGHPUT_SAMPLE_BYTES_MIN = 20e6;
 let bytesPerMs: number | undefined;
 
-export async function costOf(
+export async function estimateCost(
   query: string,
   { start, end }: Bounds,
   signal: AbortSignal,
 ): Promise<Cost> {
-  const { estimates = [] } = await dataOf<{ estimates?: Cost[] }>(
+  const { estimates = [] } = await fetchData<{ estimates?: Cost[] }>(
     "explain",
     { query, start, end, format: "json" },
     signal,
   );
-  const sum = (key: keyof Cost) => estimates.reduce((total, each) => total + each[key], 0);
+  const sum = (key: keyof Cost) => estimates.reduce((total, estimate) => total + estimate[key], 0);
   return { streams: sum("streams"), bytes: sum("bytes") };
 }
 
-/** Told of a query that went through all of its bytes. */
-export function learnSpeed({ bytes }: Cost, ms: number): void {
-  if (bytes >= TELLING_BYTES) bytesPerMs = bytes / ms;
+/** Call this only for a query that scanned all of its bytes. */
+export function recordThroughput({ bytes }: Cost, ms: number): void {
+  if (bytes >= THROUGHPUT_SAMPLE_BYTES_MIN) bytesPerMs = bytes / ms;
 }
 
 /** `3 streams, 3.8 GB, about 12 s` */
-export function costText({ streams, bytes }: Cost): string {
+export function formatCost({ streams, bytes }: Cost): string {
   const ms = bytesPerMs && bytes / bytesPerMs;
-  const time = ms === undefined ? "" : ms < 1000 ? ", <1 s" : `, about ${spanText(ms)}`;
-  return `${countOf(streams, "stream")}, ${sizeText(bytes)}${time}`;
+  const time = ms === undefined ? "" : ms < 1000 ? ", <1 s" : `, about ${formatDuration(ms)}`;
+  return `${pluralize(streams, "stream")}, ${formatBytes(bytes)}${time}`;
 }

@@ -27,18 +27,21 @@ interface Responses {
   };
 }
 
-/** Warnings, such as unreadable chunks, join those on screen: the counts are then too low. */
+/**
+ * Adds the response's warnings, such as unreadable chunks, to those on screen: the counts are then
+ * too low.
+ */
 export async function fetchCounts<Route extends keyof Responses>(
   route: Route,
   { start, end }: Bounds,
   parameters: Parameters,
   signal: AbortSignal,
 ): Promise<Responses[Route]> {
-  const answer = await postJson<{ data: Responses[Route]; warnings?: string[] }>(
+  const response = await postJson<{ data: Responses[Route]; warnings?: string[] }>(
     `loki/api/v1/${route}`,
     { start, end, ...parameters },
     { signal },
   );
-  if (answer.warnings) warnings.value = [...new Set([...warnings.value, ...answer.warnings])];
-  return answer.data;
+  if (response.warnings) warnings.value = [...new Set([...warnings.value, ...response.warnings])];
+  return response.data;
 }

@@ -1,7 +1,10 @@
-/** Requests to delete lines. One is made of a preview only, so what was counted is what is asked for. */
-import { exactText } from "../text/times.ts";
-import { ask, formOf, getJson } from "./api.ts";
-import { countPortions, fetchLines } from "./fetch-lines.ts";
+/**
+ * The client for delete requests. A request is built only from a preview, so it covers what was
+ * counted.
+ */
+import { formatRfc3339 } from "../text/format-time.ts";
+import { apiFetch, encodeForm, getJson } from "./api.ts";
+import { fetchLines, streamHistogram } from "./fetch-lines.ts";
 import type { Line } from "./line.ts";
 import { type Bounds, nowNs } from "./time-range.ts";
 
@@ -30,7 +33,7 @@ export interface DeletePreview extends Bounds {
 const PATH = "loki/api/v1/delete";
 const MS = 1_000_000n;
 
-/** The newest first. */
+/** Returns the newest request first. */
 export async function listDeletes(signal: AbortSignal): Promise<DeleteRequest[]> {
   return (await getJson<DeleteRequest[]>(PATH, signal)).reverse();
 }
@@ -40,24 +43,27 @@ export async function previewDelete(
   { start, end }: Bounds,
   signal: AbortSignal,
 ): Promise<DeletePreview> {
-  // Deletes know whole milliseconds, and no future.
+  // Delete requests have millisecond precision and cannot end in the future.
   const now = nowNs();
-  const asked = { query, start: start - (start % MS), end: end > now ? now : end - (end % MS) };
-  const lines = await fetchLines({ ...asked, limit: 10 }, signal);
+  const request = { query, start: start - (start % MS), end: end > now ? now : end - (end % MS) };
+  const lines = await fetchLines({ ...request, limit: 10 }, signal);
   let count = 0;
-  for await (const steps of countPortions(asked, signal)) {
+  for await (const steps of streamHistogram(request, signal)) {
     for (const lines of steps.flatMap(({ levels }) => Object.values(levels))) count += lines;
   }
-  return { ...asked, count, lines };
+  return { ...request, count, lines };
 }
 
 export async function requestDelete({ query, start, end }: DeletePreview): Promise<void> {
-  // A delete takes its last millisecond too, which a query leaves out.
-  await ask(`${PATH}?${formOf({ query, start: exactText(start), end: exactText(end - MS) })}`, {
-    method: "POST",
-  });
+  // The end of a delete is inclusive, whereas the end of a query is exclusive.
+  await apiFetch(
+    `${PATH}?${encodeForm({ query, start: formatRfc3339(start), end: formatRfc3339(end - MS) })}`,
+    {
+      method: "POST",
+    },
+  );
 }
 
 export async function undoDelete({ request_id }: DeleteRequest): Promise<void> {
-  await ask(`${PATH}?${formOf({ request_id })}`, { method: "DELETE" });
+  await apiFetch(`${PATH}?${encodeForm({ request_id })}`, { method: "DELETE" });
 }

@@ -1,8 +1,8 @@
 /** Which dialog is open: one at a time. */
 import { signal } from "@preact/signals";
 import type { Line } from "./line.ts";
-import { type Place, placeOf } from "./line-place.ts";
-import { selectorFor } from "./query-edit.ts";
+import { type LineRef, toLineRef } from "./line-ref.ts";
+import { formatSelector } from "./query-edit.ts";
 
 export type DialogName =
   | "AroundDialog"
@@ -21,10 +21,10 @@ export type DialogName =
   | "TenantDialog";
 
 export const dialog = signal<DialogName | undefined>(undefined);
-/** The line whose neighbours are shown, and the streams in which it is looked for. */
-export const around = signal<{ readonly place: Place; readonly selector: string } | undefined>(
-  undefined,
-);
+/** The line whose context is shown, and the streams in which to find it. */
+export const contextTarget = signal<
+  { readonly place: LineRef; readonly selector: string } | undefined
+>(undefined);
 
 export function openDialog(name: DialogName): void {
   dialog.value = name;
@@ -34,11 +34,11 @@ export function closeDialog(): void {
   dialog.value = undefined;
 }
 
-export function showAround(line: Line): void {
-  showPlace(placeOf(line), selectorFor(line.labels.stream));
+export function showContext(line: Line): void {
+  showContextAt(toLineRef(line), formatSelector(line.labels.stream));
 }
 
-export function showPlace(place: Place, selector: string): void {
-  around.value = { place, selector };
+export function showContextAt(place: LineRef, selector: string): void {
+  contextTarget.value = { place, selector };
   openDialog("AroundDialog");
 }

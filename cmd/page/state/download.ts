@@ -1,8 +1,11 @@
-/** Every line of a search as a file. Over plain http browsers have no file picker, so it is a blob, which they may keep on disk. */
+/**
+ * Saves every line of a search to a file. Over plain HTTP there is no file picker API, so it builds
+ * a blob, which the browser may keep on disk.
+ */
 import { FILE_FORMATS, type FileFormat } from "../text/file-formats.ts";
-import { linePortions } from "./fetch-lines.ts";
+import { streamLines } from "./fetch-lines.ts";
 import { LineReader } from "./line.ts";
-import type { Searched } from "./search.ts";
+import type { SearchRequest } from "./search.ts";
 
 export const DOWNLOAD_BYTES_MAX = 500e6;
 
@@ -15,9 +18,12 @@ export interface DownloadOptions {
   readonly signal: AbortSignal;
 }
 
-/** Oldest first, as log files are. An answer that breaks off gives no file; what the server warns of is given back. */
+/**
+ * Writes the oldest line first and returns the server's warnings. A truncated response saves no
+ * file.
+ */
 export async function download(
-  { query, start, end }: Searched,
+  { query, start, end }: SearchRequest,
   options: DownloadOptions,
 ): Promise<readonly string[]> {
   const { format, gzip, columns, progress, signal } = options;
@@ -25,7 +31,7 @@ export async function download(
   const parts = [new Blob([head?.(columns) ?? ""])];
   const reader = new LineReader();
   let [count, bytes] = [0, 0];
-  for await (const lines of linePortions(
+  for await (const lines of streamLines(
     { query, start, end, limit: 0, direction: "forward" },
     signal,
     reader,
@@ -41,13 +47,13 @@ export async function download(
     : whole;
   signal.throwIfAborted();
   saveFile(file, gzip ? `${format}.gz` : format);
-  return reader.ending.warnings ?? [];
+  return reader.trailer.warnings ?? [];
 }
 
-export function saveFile(content: Blob | string, ending: string): void {
+export function saveFile(content: Blob | string, extension: string): void {
   const link = document.createElement("a");
   link.href = URL.createObjectURL(new Blob([content], { type: "application/octet-stream" }));
-  link.download = `lokits-${new Date().toISOString().slice(0, 19).replaceAll(":", "")}Z.${ending}`;
+  link.download = `lokits-${new Date().toISOString().slice(0, 19).replaceAll(":", "")}Z.${extension}`;
   link.click();
   setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
 }

@@ -1,9 +1,9 @@
-/** Lines and their counts, as the server streams them. */
-import { type Parameters, post, textLines } from "./api.ts";
+/** Streams lines and histogram counts from the server. */
+import { type Parameters, post, readBodyLines } from "./api.ts";
 import { type Line, LineReader } from "./line.ts";
 
-/** Throws when the answer ends with an error; cursor and warnings are the reader's afterwards. */
-export async function* linePortions(
+/** Throws if the response ends with an error. Afterwards `reader` holds the cursor and warnings. */
+export async function* streamLines(
   parameters: Parameters,
   signal: AbortSignal,
   reader = new LineReader(),
@@ -13,34 +13,34 @@ export async function* linePortions(
     { ...parameters, stream: true },
     { signal },
   );
-  for await (const texts of textLines(response)) {
+  for await (const texts of readBodyLines(response)) {
     signal.throwIfAborted();
     yield texts.flatMap((text) => reader.read(text) ?? []);
   }
   signal.throwIfAborted();
-  if (reader.ending.error !== undefined) throw new Error(reader.ending.error);
+  if (reader.trailer.error !== undefined) throw new Error(reader.trailer.error);
 }
 
 export async function fetchLines(parameters: Parameters, signal: AbortSignal): Promise<Line[]> {
-  const portions: Line[][] = [];
-  for await (const portion of linePortions(parameters, signal)) portions.push(portion);
-  return portions.flat();
+  const batches: Line[][] = [];
+  for await (const batch of streamLines(parameters, signal)) batches.push(batch);
+  return batches.flat();
 }
 
-export interface CountedStep {
+export interface HistogramStep {
   readonly time: string;
   readonly levels: Readonly<Record<string, number>>;
 }
 
-export async function* countPortions(
+export async function* streamHistogram(
   parameters: Parameters,
   signal: AbortSignal,
-): AsyncGenerator<CountedStep[]> {
-  for await (const texts of textLines(
+): AsyncGenerator<HistogramStep[]> {
+  for await (const texts of readBodyLines(
     await post("loki/api/v1/histogram", parameters, { signal }),
   )) {
     signal.throwIfAborted();
-    const steps = texts.map((text) => JSON.parse(text) as CountedStep & { error?: string });
+    const steps = texts.map((text) => JSON.parse(text) as HistogramStep & { error?: string });
     const error = steps.at(-1)?.error;
     if (error !== undefined) throw new Error(error);
     yield steps.filter((step) => "time" in step);

@@ -1,36 +1,36 @@
-/** One value in all streams, whether it stands in the text, in a label or in structured metadata. */
+/** Searches all streams for a value in the text, in a label or in structured metadata. */
 import { quote } from "../../../core/golang/quote.ts";
 import { RESERVED } from "../../../core/logql/syntax/tokens.ts";
 import { ALL_STREAMS } from "../../../core/model/matcher.ts";
-import { problemOf } from "./api.ts";
-import { costOf } from "./cost.ts";
+import { setQuery } from "./actions.ts";
+import { errorMessage } from "./api.ts";
+import { estimateCost } from "./cost.ts";
 import { fetchLines } from "./fetch-lines.ts";
 import { escapeRegex } from "./query-edit.ts";
-import { fail, forget } from "./search.ts";
+import { failSearch, resetSearch } from "./search.ts";
 import { isWithinBudget } from "./session.ts";
-import { setQuery } from "./steps.ts";
-import { boundsOf, nowNs } from "./time-range.ts";
+import { nowNs, resolveRange } from "./time-range.ts";
 import { view } from "./view.ts";
 
 /** OpenTelemetry's names are always tried: other shippers spell them in many ways. */
 export async function findEverywhere(value: string, name = "trace_id"): Promise<void> {
-  const signal = forget();
+  const signal = resetSearch();
   const inLabels = [...new Set([name, "trace_id", "span_id"])]
-    .filter((each) => !RESERVED.has(each.toLowerCase()))
-    .map((each) => `${each}=${quote(value)}`)
+    .filter((item) => !RESERVED.has(item.toLowerCase()))
+    .map((item) => `${item}=${quote(value)}`)
     .join(" or ");
   try {
     // A line filter is much faster, and enough if no line has the value only outside its text.
-    const bounds = boundsOf(view.value.range, nowNs());
+    const bounds = resolveRange(view.value.range, nowNs());
     const query = `${ALL_STREAMS} | ${inLabels} != ${quote(value)}`;
     const isTextEnough =
-      isWithinBudget(await costOf(query, bounds, signal)) &&
+      isWithinBudget(await estimateCost(query, bounds, signal)) &&
       (await fetchLines({ ...bounds, query, limit: 1 }, signal)).length === 0;
     const stages = isTextEnough
       ? `|= ${quote(value)}`
       : `| regexp ${quote(`(?P<in_text>${escapeRegex(value)})`)} | in_text!="" or ${inLabels}`;
     setQuery(`${ALL_STREAMS} ${stages}`);
   } catch (error) {
-    if (!signal.aborted) fail(problemOf(error));
+    if (!signal.aborted) failSearch(errorMessage(error));
   }
 }

@@ -1,32 +1,32 @@
-/** Finds a text in the loaded lines, and says what is highlighted in them. */
+/** Finds text in the loaded lines, and determines what is highlighted in them. */
 
 import { computed, signal } from "@preact/signals";
 import { lex } from "../../../core/logql/syntax/lexer.ts";
 import { STRING, TOKEN_NAMES } from "../../../core/logql/syntax/tokens.ts";
-import { say } from "./notice.ts";
+import { notify } from "./notice.ts";
 import { escapeRegex } from "./query-edit.ts";
 import { goToNext, rows } from "./rows.ts";
-import { searched } from "./search.ts";
+import { activeSearch } from "./search.ts";
 
-export const sought = signal("");
-const pattern = computed(() => new RegExp(escapeRegex(sought.value), "i"));
+export const findText = signal("");
+const pattern = computed(() => new RegExp(escapeRegex(findText.value), "i"));
 
-export const foundCount = computed(() => {
-  const { value: wanted } = pattern;
-  return rows.value.reduce((count, { text }) => count + Number(wanted.test(text)), 0);
+export const matchCount = computed(() => {
+  const { value: regex } = pattern;
+  return rows.value.reduce((count, { text }) => count + Number(regex.test(text)), 0);
 });
 
 export async function findNext(step: 1 | -1): Promise<void> {
-  if (sought.value === "") return;
-  const { value: wanted } = pattern;
-  if (!(await goToNext(({ text }) => wanted.test(text), step)))
-    say("no other match among the loaded lines");
+  if (findText.value === "") return;
+  const { value: regex } = pattern;
+  if (!(await goToNext(({ text }) => regex.test(text), step)))
+    notify("no other match among the loaded lines");
 }
 
-/** What is sought, or else what the query's line filters ask for; as one group. */
-export const highlighted = computed(() => {
-  if (sought.value !== "") return new RegExp(`(${escapeRegex(sought.value)})`, "i");
-  const { tokens } = lex(searched.value?.query ?? "");
+/** Matches the find text, or else the query's line filters, as one capture group. */
+export const highlightPattern = computed(() => {
+  if (findText.value !== "") return new RegExp(`(${escapeRegex(findText.value)})`, "i");
+  const { tokens } = lex(activeSearch.value?.query ?? "");
   let operator = "";
   let flags = "";
   const words = tokens.flatMap(({ kind, text }) => {

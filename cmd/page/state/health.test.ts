@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Random } from "../../../core/sim/random.ts";
-import { assess, type Health, sum } from "./health.ts";
+import { assessHealth, type Health, sum } from "./health.ts";
 
-function service(
+function simulateService(
   seed: number,
   volume: (step: number) => number,
   share: (step: number) => number,
@@ -13,18 +13,18 @@ function service(
   const errors = lines.map((length, step) =>
     sum(Array.from({ length }, () => Number(random.chance(share(step))))),
   );
-  return assess({ lines, errors, warnings: lines.map(() => 0) });
+  return assessHealth({ lines, errors, warnings: lines.map(() => 0) });
 }
 
 test("a small outage outranks steady errors of any volume, which are no incident", () => {
-  const outage = service(
+  const outage = simulateService(
     0,
     () => 4,
     (step) => (step >= 40 && step < 45 ? 1 : 0.03),
   );
   assert.deepEqual(outage.incident, { kind: "errors", from: 40, to: 45 });
   for (let seed = 1; seed <= 60; seed++) {
-    const steady = service(
+    const steady = simulateService(
       seed,
       (step) => seed * (1 + (step % 7)),
       () => 0.05,
@@ -36,7 +36,7 @@ test("a small outage outranks steady errors of any volume, which are no incident
 
 test("a steady service that stops is reported, an occasional job is not", () => {
   assert.deepEqual(
-    service(
+    simulateService(
       1,
       (step) => (step < 50 ? 9 : 0),
       () => 0,
@@ -44,7 +44,7 @@ test("a steady service that stops is reported, an occasional job is not", () => 
     { kind: "silence", from: 50, to: 60 },
   );
   assert.equal(
-    service(
+    simulateService(
       1,
       (step) => (step % 20 ? 0 : 9),
       () => 0,
@@ -53,8 +53,8 @@ test("a steady service that stops is reported, an occasional job is not", () => 
   );
 });
 
-test("steps after the end of all logs are no silence", () => {
+test("steps after the end of all logs do not count as silence", () => {
   const lines = Array.from({ length: 60 }, (_, step) => Number(step < 30));
   const none = lines.map(() => 0);
-  assert.equal(assess({ lines, errors: none, warnings: none }, 30).incident, undefined);
+  assert.equal(assessHealth({ lines, errors: none, warnings: none }, 30).incident, undefined);
 });

@@ -29,14 +29,14 @@ const SILENT_STEPS_MIN = 4;
 export const sum = (counts: readonly number[]) => counts.reduce((a, b) => a + b, 0);
 
 /** Lines are expected up to step `to`. */
-export function assess({ lines, errors, warnings }: StepCounts, to = lines.length): Health {
+export function assessHealth({ lines, errors, warnings }: StepCounts, to = lines.length): Health {
   const failing = findSpike(errors, lines);
   if (failing)
     return {
       severity: INCIDENT_BONUS + failing.share,
       incident: { ...failing.steps, kind: "errors" },
     };
-  const share = cautiousShare(sum(errors), sum(lines));
+  const share = smoothedShare(sum(errors), sum(lines));
   const warning = findSpike(warnings, lines);
   if (warning)
     return {
@@ -44,7 +44,7 @@ export function assess({ lines, errors, warnings }: StepCounts, to = lines.lengt
       incident: { ...warning.steps, kind: "warnings" },
     };
   const from = lines.findLastIndex(Boolean) + 1;
-  // A job that only runs now and then is not missed.
+  // A job that runs only occasionally is not reported as silent.
   const wasSteady = from >= 2 * SILENT_STEPS_MIN && lines.filter(Boolean).length >= 0.95 * from;
   return wasSteady && to - from >= SILENT_STEPS_MIN
     ? { severity: share + INCIDENT_BONUS, incident: { from, to, kind: "silence" } }
@@ -70,7 +70,7 @@ function findSpike(hits: readonly number[], lines: readonly number[]) {
         inHits * (allLines - inLines) >= RISE_MIN * (allHits - inHits) * inLines
       ) {
         best = evidence;
-        spike = { steps: { from, to: at + 1 }, share: cautiousShare(inHits, inLines) };
+        spike = { steps: { from, to: at + 1 }, share: smoothedShare(inHits, inLines) };
       }
     }
   }
@@ -83,6 +83,6 @@ function likelihood(hits: number, lines: number): number {
 }
 
 /** One error in one line is not a share of 100%. */
-function cautiousShare(hits: number, lines: number): number {
+function smoothedShare(hits: number, lines: number): number {
   return hits / (lines + 20);
 }

@@ -1,15 +1,15 @@
 /** The queries last run in this browser, the newest first. */
 import { computed } from "@preact/signals";
-import { remembered } from "./remembered.ts";
+import { persistedString } from "./local-storage.ts";
 
 const QUERIES_MAX = 50;
-const stored = remembered("history", "");
+const stored = persistedString("history", "");
 
 export const queryHistory = computed(() => new URLSearchParams(stored.value).getAll("q"));
 
 export function addToHistory(query: string): void {
   const queries = [...new Set([query, ...queryHistory.value])].slice(0, QUERIES_MAX);
-  stored.value = String(new URLSearchParams(queries.map((each) => ["q", each])));
+  stored.value = String(new URLSearchParams(queries.map((item) => ["q", item])));
 }
 
 export function clearHistory(): void {

@@ -1,18 +1,19 @@
 /** Names of stream labels. */
 import { RESERVED } from "../../../core/logql/syntax/tokens.ts";
-import { dataOf } from "./api.ts";
+import { fetchData } from "./api.ts";
 import type { Bounds } from "./time-range.ts";
 
-/** Labels that agents give to all that they send, the likeliest last. */
-const USUAL = ["host", "container", "namespace", "job", "app", "service_name"];
+/** Labels that agents commonly attach, the most likely last. */
+const COMMON_LABELS = ["host", "container", "namespace", "job", "app", "service_name"];
 
-/** Those that a selector can name, the usual ones first. */
-export async function labelNames(
+/** Returns the names that a selector can use, common ones first. */
+export async function fetchLabelNames(
   { start, end, query }: Bounds & { readonly query?: string },
   signal?: AbortSignal,
 ): Promise<string[]> {
-  const names = (await dataOf<string[] | undefined>("labels", { start, end, query }, signal)) ?? [];
+  const names =
+    (await fetchData<string[] | undefined>("labels", { start, end, query }, signal)) ?? [];
   return names
     .filter((name) => !name.startsWith("__") && !RESERVED.has(name))
-    .sort((a, b) => USUAL.indexOf(b) - USUAL.indexOf(a));
+    .sort((a, b) => COMMON_LABELS.indexOf(b) - COMMON_LABELS.indexOf(a));
 }

@@ -1,7 +1,7 @@
 /** The stage that filters by level. It uses the level that the chart counts and the list shows. */
 import { DETECTED_LEVEL, LEVEL_NAMES, LEVELS } from "../../../core/model/levels.ts";
 import { DETECT_LEVEL_STAGE } from "../../../core/model/line-level.ts";
-import { type Level, levelNamed, SHOWN_LEVELS } from "../text/level.ts";
+import { type Level, parseLevel, SHOWN_LEVELS } from "../text/level.ts";
 import { withStage } from "./query-edit.ts";
 
 /** Every proper, non-empty subset of the levels. */
@@ -29,7 +29,7 @@ function filterStages(levels: readonly Level[]): string {
   // "No level" is any other value, so a set that has it is written as the exclusion of the rest.
   const excludes = levels.includes("none");
   const names = (all: Iterable<string>) =>
-    [...all].filter((name) => levels.includes(levelNamed(name)) !== excludes).join("|");
+    [...all].filter((name) => levels.includes(parseLevel(name)) !== excludes).join("|");
   const filter = `| ${DETECTED_LEVEL}${excludes ? "!~" : "=~"}`;
   const stored = `${filter}"(?i)(${names(LEVEL_NAMES.keys())})${excludes ? "" : "?"}"`;
   return `${stored} ${DETECT_LEVEL_STAGE} ${filter}"${names(LEVELS)}"`;

@@ -1,4 +1,4 @@
-/** What a line says of itself, named as the query's parsers would name it. */
+/** Extracts the fields of a line, with the names that LogQL's parsers would give them. */
 import { isJson, pairsOf } from "../../../core/logfile/line-fields.ts";
 import { joinNames, sanitizeName } from "../../../core/logql/stages/sanitize.ts";
 import type { Line } from "./line.ts";
@@ -12,44 +12,47 @@ export interface Field {
   readonly origin: Origin;
 }
 
-/** Longer lines are opened by hand. */
-export const PARSED_LENGTH = 50_000;
+/** Longer lines are not parsed automatically. */
+export const PARSED_LENGTH_MAX = 50_000;
 const FIELDS_MAX = 200;
 
-/** Labels of the stream first. */
-export function fieldsOf(line: Line): readonly Field[] {
+/** Returns stream labels first. */
+export function extractFields(line: Line): readonly Field[] {
   const { stream, metadata, parsed } = line.labels;
-  const named = [
-    ...fieldsIn(stream, "stream"),
-    ...fieldsIn(metadata, "metadata"),
-    ...fieldsIn(parsed, "parsed"),
+  const labelFields = [
+    ...labelsToFields(stream, "stream"),
+    ...labelsToFields(metadata, "metadata"),
+    ...labelsToFields(parsed, "parsed"),
   ];
-  const known = new Set(named.map(({ name }) => name));
-  return [...named, ...fieldsInText(line.text).filter(({ name }) => !known.has(name))];
+  const labelNames = new Set(labelFields.map(({ name }) => name));
+  return [...labelFields, ...parseFields(line.text).filter(({ name }) => !labelNames.has(name))];
 }
 
-function fieldsIn(set: Readonly<Record<string, string>>, origin: Origin): Field[] {
+function labelsToFields(set: Readonly<Record<string, string>>, origin: Origin): Field[] {
   return Object.entries(set)
     .filter(([name]) => !name.startsWith("__"))
     .map(([name, value]) => ({ name, value, origin }));
 }
 
-export function fieldsInText(text: string): readonly Field[] {
-  if (text.length > PARSED_LENGTH) return [];
-  if (isJson(text)) return jsonFields(text);
+export function parseFields(text: string): readonly Field[] {
+  if (text.length > PARSED_LENGTH_MAX) return [];
+  if (isJson(text)) return parseJsonFields(text);
   const pairs = [...new Map(pairsOf(text))].slice(0, FIELDS_MAX);
   return pairs.map(([name, value]) => ({ name: sanitizeName(name), value, origin: "logfmt" }));
 }
 
-/** Numbers that would print otherwise, long ids or `1.50`, stay the text that they are: filters compare that. */
-export function parseExactly(text: string): unknown {
+/**
+ * Keeps the source text of numbers that would print differently (long ids, `1.50`): filters compare
+ * that text.
+ */
+export function parseJsonLossless(text: string): unknown {
   if (!/[:,[]\s*-?(\d{16}|\d+[.eE])/.test(text)) return JSON.parse(text);
   return JSON.parse(text, (_, value: unknown, context?: { source?: string }) =>
     typeof value === "number" ? (context?.source ?? value) : value,
   );
 }
 
-function jsonFields(text: string): readonly Field[] {
+function parseJsonFields(text: string): readonly Field[] {
   const fields: Field[] = [];
   const walk = (value: unknown, name: string): void => {
     if (fields.length >= FIELDS_MAX || value === null || Array.isArray(value)) return;
@@ -58,7 +61,7 @@ function jsonFields(text: string): readonly Field[] {
     } else if (name !== "") fields.push({ name, value: String(value), origin: "json" });
   };
   try {
-    walk(parseExactly(text), "");
+    walk(parseJsonLossless(text), "");
   } catch {
     return [];
   }

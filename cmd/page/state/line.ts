@@ -1,14 +1,17 @@
-/** A line as the page holds it. Lines of equal labels share one object of them. */
-import { type Level, levelOf } from "../text/level.ts";
+/**
+ * The UI's model of a log line, and its JSONL parser. Lines with equal labels share one labels
+ * object.
+ */
+import { detectLevel, type Level } from "../text/level.ts";
 
-export type Names = Readonly<Record<string, string>>;
+export type LabelMap = Readonly<Record<string, string>>;
 
 export interface LineLabels {
-  /** Of the stream: the index knows them. */
-  readonly stream: Names;
-  readonly metadata: Names;
+  /** The indexed stream labels. */
+  readonly stream: LabelMap;
+  readonly metadata: LabelMap;
   /** Found by the query's parsers. */
-  readonly parsed: Names;
+  readonly parsed: LabelMap;
 }
 
 export interface Line {
@@ -17,67 +20,70 @@ export interface Line {
   readonly text: string;
   readonly labels: LineLabels;
   readonly level: Level;
-  /** Drawn by the reader of a tail; the server knows nothing of it. */
+  /** Set on a marker that the user inserted into a tail; it exists only in the browser. */
   readonly isMark?: true;
 }
 
-export interface Ending {
+export interface Trailer {
   readonly cursor?: string;
   readonly warnings?: readonly string[];
   readonly error?: string;
 }
 
-/** Nowhere else: a label of that name follows a quote, and within texts every quote is escaped. */
+/**
+ * This occurs once per record: a label named `line` follows a quote, and quotes in strings are
+ * escaped.
+ */
 const LINE_START = '},"line":"';
 const TIME_START = ',"timestamp":"';
-const KEPT_MAX = 10_000;
+const LABEL_CACHE_MAX = 10_000;
 
-/** Reads `{"labels":{…},"line":"…","timestamp":"…"}` and what stands behind the lines. */
+/** Parses `{"labels":{…},"line":"…","timestamp":"…"}` records and the trailer after them. */
 export class LineReader {
-  /** By their text as it came. */
+  /** Caches labels by their JSON text. */
   readonly #labels = new Map<string, LineLabels>();
-  ending: Ending = {};
+  trailer: Trailer = {};
 
   read(json: string): Line | undefined {
     const at = json.indexOf(LINE_START) + 1;
     if (at === 0) {
-      if (json !== "") this.ending = { ...this.ending, ...(JSON.parse(json) as Ending) };
+      if (json !== "") this.trailer = { ...this.trailer, ...(JSON.parse(json) as Trailer) };
       return undefined;
     }
     const end = json.lastIndexOf(TIME_START);
     const line: string = JSON.parse(json.slice(at + LINE_START.length - 2, end));
     const timestamp = json.slice(end + TIME_START.length, -2);
-    const labels = this.#labelsOf(json.slice(0, at));
-    return new ReadLine(timeDigits(timestamp), line, labels);
+    const labels = this.#parseLabels(json.slice(0, at));
+    return new LazyLevelLine(parseTimestamp(timestamp), line, labels);
   }
 
-  #labelsOf(json: string): LineLabels {
-    let known = this.#labels.get(json);
-    if (known === undefined) {
+  #parseLabels(json: string): LineLabels {
+    let cached = this.#labels.get(json);
+    if (cached === undefined) {
       const { labels, structuredMetadata, parsed } = JSON.parse(`${json}}`) as {
-        labels: Names;
-        structuredMetadata?: Names;
-        parsed?: Names;
+        labels: LabelMap;
+        structuredMetadata?: LabelMap;
+        parsed?: LabelMap;
       };
-      known = splitLabels(labels, structuredMetadata ?? {}, parsed ?? {});
+      cached = splitLabels(labels, structuredMetadata ?? {}, parsed ?? {});
       // Parsed fields may differ from line to line.
-      if (this.#labels.size >= KEPT_MAX) this.#labels.clear();
-      this.#labels.set(json, known);
+      if (this.#labels.size >= LABEL_CACHE_MAX) this.#labels.clear();
+      this.#labels.set(json, cached);
     }
-    return known;
+    return cached;
   }
 }
 
-/** `labels` has all of them. */
-function splitLabels(labels: Names, metadata: Names, parsed: Names): LineLabels {
-  const own = Object.entries(labels).filter(
+/** `labels` includes the metadata and the parsed labels. */
+function splitLabels(labels: LabelMap, metadata: LabelMap, parsed: LabelMap): LineLabels {
+  const streamLabels = Object.entries(labels).filter(
     ([name]) => !Object.hasOwn(metadata, name) && !Object.hasOwn(parsed, name),
   );
-  return { stream: Object.fromEntries(own), metadata, parsed };
+  return { stream: Object.fromEntries(streamLabels), metadata, parsed };
 }
 
-/** Its level is looked for when somebody asks: of most lines nobody does. */
-export class ReadLine implements Line {
+/** Detects its level on first access, since the level of most lines is never read. */
+export class LazyLevelLine implements Line {
   readonly time: string;
   readonly text: string;
   readonly labels: LineLabels;
@@ -91,15 +97,15 @@ export class ReadLine implements Line {
 
   get level(): Level {
     const { metadata, parsed, stream } = this.labels;
-    return (this.#level ??= levelOf(this.text, metadata, parsed, stream));
+    return (this.#level ??= detectLevel(this.text, metadata, parsed, stream));
   }
 }
 
-/** Lines come in order of time, so most have the second of the one before. */
+/** Caches the last second: lines arrive in time order, so most share it with the previous line. */
 let last = { second: "none", digits: "" };
 
 /** `2026-12-18T14:05:02.113Z` as nanoseconds. */
-function timeDigits(timestamp: string): string {
+function parseTimestamp(timestamp: string): string {
   if (!timestamp.startsWith(last.second)) {
     const second = timestamp.slice(0, 19);
     last = { second, digits: String(Date.parse(`${second}Z`) / 1000) };
@@ -107,11 +113,10 @@ function timeDigits(timestamp: string): string {
   return last.digits + timestamp.slice(20, -1).padEnd(9, "0");
 }
 
-export function byTime({ time: a }: Line, { time: b }: Line): number {
+export function compareByTime({ time: a }: Line, { time: b }: Line): number {
   return a.length - b.length || (a < b ? -1 : a === b ? 0 : 1);
 }
 
-/** Milliseconds fit a number. */
-export function msOf({ time }: Line): number {
+export function lineTimeMs({ time }: Line): number {
   return Number(time.slice(0, -6));
 }

@@ -1,17 +1,22 @@
-/** What the page works out of many lines: where their rows stand, which a tail keeps, what sets some apart. */
+/** Tests of row offsets, the tail buffer, field differences and the line parser. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { differences } from "./difference.ts";
-import { Heights } from "./heights.ts";
+import { findDifferences } from "./field-differences.ts";
 import { type Line, LineReader } from "./line.ts";
-import { LIVE_LINES_MAX, LiveLines } from "./live-lines.ts";
+import { RowHeights } from "./row-heights.ts";
+import { LIVE_LINES_MAX, TailBuffer } from "./tail-buffer.ts";
 
 const labels = { stream: {}, metadata: {}, parsed: {} };
-const linesOf = (length: number, text: (at: number) => string): Line[] =>
-  Array.from({ length }, (_, at) => ({ time: String(at), text: text(at), labels, level: "none" }));
+const createLines = (length: number, text: (index: number) => string): Line[] =>
+  Array.from({ length }, (_, index) => ({
+    time: String(index),
+    text: text(index),
+    labels,
+    level: "none",
+  }));
 
-test("Heights sums as a plain list does, while it grows and shrinks", () => {
+test("RowHeights matches a plain array while it grows and shrinks", () => {
   const step = fc.tuple(
     fc.integer({ min: 1, max: 3000 }),
     fc.nat(),
@@ -19,11 +24,13 @@ test("Heights sums as a plain list does, while it grows and shrinks", () => {
   );
   fc.assert(
     fc.property(fc.array(step), (steps) => {
-      const heights = new Heights(24);
+      const heights = new RowHeights(24);
       let plain: number[] = [];
-      for (const [length, some, height] of steps) {
-        const row = some % length;
-        plain = Array.from({ length }, (_, at) => (at === row ? height : (plain[at] ?? 24)));
+      for (const [length, rowSeed, height] of steps) {
+        const row = rowSeed % length;
+        plain = Array.from({ length }, (_, index) =>
+          index === row ? height : (plain[index] ?? 24),
+        );
         heights.resize(length);
         heights.set(row, height);
         const top = plain.slice(0, row).reduce((a, b) => a + b, 0);
@@ -37,28 +44,31 @@ test("Heights sums as a plain list does, while it grows and shrinks", () => {
   );
 });
 
-test("LiveLines keeps the newest, each once, by count and by size", () => {
-  const [many, large] = [linesOf(LIVE_LINES_MAX + 1, () => "x"), "x".repeat(1e6)];
-  for (const lines of [many, linesOf(100, () => large)]) {
-    const held = new LiveLines();
-    held.add(lines);
-    assert.deepEqual(held.add(lines.slice(-3), { areLate: true }), []);
-    assert.ok(held.all().length < lines.length);
-    assert.equal(held.all().at(-1), lines.at(-1));
+test("TailBuffer deduplicates lines and evicts the oldest by count and by size", () => {
+  const [many, large] = [createLines(LIVE_LINES_MAX + 1, () => "x"), "x".repeat(1e6)];
+  for (const lines of [many, createLines(100, () => large)]) {
+    const buffer = new TailBuffer();
+    buffer.add(lines);
+    assert.deepEqual(buffer.add(lines.slice(-3), { areLate: true }), []);
+    assert.ok(buffer.all().length < lines.length);
+    assert.equal(buffer.all().at(-1), lines.at(-1));
   }
 });
 
-test("differences() names what differs, and neither ids nor chance", () => {
-  const here = linesOf(500, (at) => `pod=${at % 10 ? "a" : "b"} id=h${at} zone=${at % 50 < 26}`);
-  const elsewhere = linesOf(
-    1000,
-    (at) => `pod=${at % 2 ? "a" : "b"} id=e${at} zone=${at % 50 < 24}`,
+test("findDifferences() reports real differences and ignores ids and noise", () => {
+  const here = createLines(
+    500,
+    (index) => `pod=${index % 10 ? "a" : "b"} id=h${index} zone=${index % 50 < 26}`,
   );
-  const found = differences(here, elsewhere).map(
-    (each) => `${each.name}=${each.value} ${each.here} ${each.elsewhere}`,
+  const elsewhere = createLines(
+    1000,
+    (index) => `pod=${index % 2 ? "a" : "b"} id=e${index} zone=${index % 50 < 24}`,
+  );
+  const found = findDifferences(here, elsewhere).map(
+    (item) => `${item.name}=${item.value} ${item.here} ${item.elsewhere}`,
   );
   assert.deepEqual(found, ["pod=a 0.9 0.5", "pod=b 0.1 0.5"]);
-  assert.deepEqual(differences(here, []), []);
+  assert.deepEqual(findDifferences(here, []), []);
 });
 
 test("LineReader is not misled by lines and labels that look like its own JSON", () => {
@@ -79,5 +89,5 @@ test("LineReader is not misled by lines and labels that look like its own JSON",
     );
   }
   assert.equal(reader.read(JSON.stringify({ error: line })), undefined);
-  assert.equal(reader.ending.error, line);
+  assert.equal(reader.trailer.error, line);
 });

@@ -1,48 +1,48 @@
-/** Fields of the loaded lines, with their values by how many lines have them. */
+/** Summarizes the fields of the loaded lines, with the frequency of each value. */
 import { type FieldType, joinTypes, typeOfValue } from "../../../core/patterns/field-type.ts";
 import type { Line } from "./line.ts";
-import { type Field, fieldsOf } from "./line-fields.ts";
+import { extractFields, type Field } from "./line-fields.ts";
 
 export interface FieldSummary {
   readonly name: string;
   readonly origin: Field["origin"];
   readonly type: FieldType;
-  /** Lines that have it. */
+  /** The number of lines that have the field. */
   readonly count: number;
   /** Most frequent first. */
   readonly values: readonly (readonly [value: string, count: number])[];
 }
 
-/** Values that are told apart; what comes after is only counted. */
+/** The limit on distinct values tracked per field. Further values only add to its count. */
 const VALUES_MAX = 1000;
 
-interface Counted {
+interface FieldCounts {
   origin: Field["origin"];
   type: FieldType | undefined;
   count: number;
   readonly values: Map<string, number>;
 }
 
-/** Labels of streams first, then by name. What is the same in every line tells nothing and comes last. */
-export function summarize(lines: readonly Line[]): readonly FieldSummary[] {
-  const fields = new Map<string, Counted>();
+/** Orders stream labels first and single-valued fields last, each group by name. */
+export function summarizeFields(lines: readonly Line[]): readonly FieldSummary[] {
+  const fields = new Map<string, FieldCounts>();
   for (const line of lines) {
-    for (const { name, value, origin } of fieldsOf(line)) {
+    for (const { name, value, origin } of extractFields(line)) {
       let field = fields.get(name);
       if (field === undefined) {
         field = { origin, type: undefined, count: 0, values: new Map() };
         fields.set(name, field);
       }
-      field.origin = joinOrigins(field.origin, origin);
+      field.origin = mergeOrigins(field.origin, origin);
       field.count++;
-      const known = field.values.get(value);
-      if (known === undefined) field.type = joinTypes(field.type, typeOfValue(value));
-      if (known !== undefined || field.values.size < VALUES_MAX) {
-        field.values.set(value, (known ?? 0) + 1);
+      const valueCount = field.values.get(value);
+      if (valueCount === undefined) field.type = joinTypes(field.type, typeOfValue(value));
+      if (valueCount !== undefined || field.values.size < VALUES_MAX) {
+        field.values.set(value, (valueCount ?? 0) + 1);
       }
     }
   }
-  const rank = ({ origin, values }: Counted) =>
+  const rank = ({ origin, values }: FieldCounts) =>
     values.size === 1 ? 2 : origin === "stream" ? 0 : 1;
   return [...fields]
     .sort(([a, left], [b, right]) => rank(left) - rank(right) || (a < b ? -1 : 1))
@@ -52,9 +52,12 @@ export function summarize(lines: readonly Line[]): readonly FieldSummary[] {
     }));
 }
 
-/** How to filter for a field that lines have in two ways: behind a parser, labels of streams count too. */
-function joinOrigins(a: Field["origin"], b: Field["origin"]): Field["origin"] {
+/**
+ * Returns the origin to filter by when lines differ. A filter after a parser also sees stream
+ * labels.
+ */
+function mergeOrigins(a: Field["origin"], b: Field["origin"]): Field["origin"] {
   if (a === b) return a;
-  const inText = [a, b].filter((each) => each === "json" || each === "logfmt" || each === "both");
+  const inText = [a, b].filter((item) => item === "json" || item === "logfmt" || item === "both");
   return inText.length === 2 ? "both" : (inText[0] ?? "metadata");
 }

@@ -1,4 +1,4 @@
-/** What has just been done, said for a few seconds, and to screen readers. */
+/** A brief status message, shown for a few seconds and announced to screen readers. */
 import { signal } from "@preact/signals";
 
 const SHOWN_MS = 4000;
@@ -6,7 +6,7 @@ const SHOWN_MS = 4000;
 export const notice = signal("");
 let timer: ReturnType<typeof setTimeout> | undefined;
 
-export function say(text: string): void {
+export function notify(text: string): void {
   clearTimeout(timer);
   notice.value = text;
   timer = setTimeout(() => {

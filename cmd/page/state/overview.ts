@@ -1,12 +1,12 @@
 /** Every service with its lines and errors over time. Each stream belongs to exactly one row. */
 import { quote } from "../../../core/golang/quote.ts";
 import { ALL_STREAMS } from "../../../core/model/matcher.ts";
-import { levelNamed } from "../text/level.ts";
+import { parseLevel } from "../text/level.ts";
 import { fetchCounts } from "./counts.ts";
-import { assess, type Health, type StepCounts, sum } from "./health.ts";
-import { labelNames } from "./label-names.ts";
-import { type Bounds, nsOfSeconds, stepSeconds } from "./time-range.ts";
-import { barsOf } from "./volume.ts";
+import { assessHealth, type Health, type StepCounts, sum } from "./health.ts";
+import { fetchLabelNames } from "./label-names.ts";
+import { type Bounds, secondsToNs, stepSeconds } from "./time-range.ts";
+import { createBars } from "./volume.ts";
 
 export interface Service extends StepCounts, Health {
   readonly name: string;
@@ -40,27 +40,27 @@ export async function loadOverview(
   by: string,
   signal: AbortSignal,
 ): Promise<Overview> {
-  const labels = await labelNames(bounds, signal);
-  const usual = SERVICE_LABELS.filter((name) => labels.includes(name));
-  const names = by ? [by] : usual.length > 0 ? usual : labels.slice(0, 1);
+  const labels = await fetchLabelNames(bounds, signal);
+  const serviceLabels = SERVICE_LABELS.filter((name) => labels.includes(name));
+  const names = by ? [by] : serviceLabels.length > 0 ? serviceLabels : labels.slice(0, 1);
   const step = stepSeconds(bounds, STEPS_MAX);
-  const steps = barsOf(bounds, nsOfSeconds(step));
-  const first = Number(bounds.start / nsOfSeconds(step));
+  const steps = createBars(bounds, secondsToNs(step));
+  const first = Number(bounds.start / secondsToNs(step));
   const groups = [...names, ""].map(async (name, index) => {
     const unclaimed = names
       .slice(0, index)
-      .map((each) => (each === "service_name" ? `${each}=~"|${UNNAMED}"` : `${each}=""`));
-    const select = (own: string) =>
-      `{${[name ? name + own : ALL_STREAMS.slice(1, -1), ...unclaimed].join(", ")}}`;
+      .map((item) => (item === "service_name" ? `${item}=~"|${UNNAMED}"` : `${item}=""`));
+    const select = (matcher: string) =>
+      `{${[name ? name + matcher : ALL_STREAMS.slice(1, -1), ...unclaimed].join(", ")}}`;
     const query = select(name === "service_name" ? `=~".+", ${name}!="${UNNAMED}"` : '=~".+"');
     const { series } = await fetchCounts("line_counts", bounds, { query, step, by: name }, signal);
     const byValue = new Map<string, typeof series>();
-    for (const each of series) byValue.set(each.value, [...(byValue.get(each.value) ?? []), each]);
-    return Array.from(byValue, ([value, own]) => {
+    for (const item of series) byValue.set(item.value, [...(byValue.get(item.value) ?? []), item]);
+    return Array.from(byValue, ([value, valueSeries]) => {
       const perStep = (wanted?: string) => {
         const totals = steps.map(() => 0);
-        for (const { level, counts } of own) {
-          if (wanted && levelNamed(level) !== wanted) continue;
+        for (const { level, counts } of valueSeries) {
+          if (wanted && parseLevel(level) !== wanted) continue;
           for (const [ms, lines] of counts) totals[ms / 1000 / step - first]! += lines;
         }
         return totals;
@@ -77,7 +77,7 @@ export async function loadOverview(
   // Where all logs end, such as at the present moment, no single service has fallen silent.
   const length = steps.findLastIndex((_, at) => counted.some(({ lines }) => lines[at])) + 1;
   const services = counted
-    .map((service) => ({ ...service, ...assess(service, length) }))
+    .map((service) => ({ ...service, ...assessHealth(service, length) }))
     .sort((a, b) => b.severity - a.severity || sum(b.lines) - sum(a.lines));
   return { ...bounds, labels, steps, services };
 }

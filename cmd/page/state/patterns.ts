@@ -1,13 +1,16 @@
-/** Kinds of lines: the server's where it looks for them, else found in the loaded lines in the server's way. */
+/**
+ * Loads log patterns from the server if it detects them, or else runs the same algorithm on the
+ * loaded lines.
+ */
 import type { Cluster } from "../../../core/patterns/cluster.ts";
 import { Drain } from "../../../core/patterns/drain.ts";
 import { Tokens } from "../../../core/patterns/tokens.ts";
-import { dataOf } from "./api.ts";
-import { type Line, msOf } from "./line.ts";
-import { PARSED_LENGTH } from "./line-fields.ts";
-import { selectorOf } from "./query-edit.ts";
-import type { Searched } from "./search.ts";
-import { settingFor } from "./session.ts";
+import { fetchData } from "./api.ts";
+import { type Line, lineTimeMs } from "./line.ts";
+import { PARSED_LENGTH_MAX } from "./line-fields.ts";
+import { extractSelector } from "./query-edit.ts";
+import type { SearchRequest } from "./search.ts";
+import { settingToEnable } from "./session.ts";
 
 export interface Pattern {
   readonly pattern: string;
@@ -16,38 +19,45 @@ export interface Pattern {
   readonly counts: readonly number[];
 }
 
-interface Sampled {
+interface PatternSamples {
   readonly pattern: string;
   readonly samples: readonly (readonly [time: number, count: number])[];
 }
 
 const STEPS = 20;
 
-export async function patternsOf(
-  { query, start, end, kind }: Searched,
+export async function loadPatterns(
+  { query, start, end, kind }: SearchRequest,
   lines: readonly Line[],
   signal: AbortSignal,
-): Promise<{ ofServer: boolean; patterns: Pattern[] }> {
-  // The server knows patterns of streams, not of what filters leave.
-  const asksServer =
-    kind === "lines" && settingFor("patterns") === undefined && query === selectorOf(query);
-  const told = asksServer ? await dataOf<Sampled[]>("patterns", { query, start, end }, signal) : [];
-  return { ofServer: told.length > 0, patterns: summed(told.length > 0 ? told : drained(lines)) };
+): Promise<{ fromServer: boolean; patterns: Pattern[] }> {
+  // The server has patterns only for whole streams, not for filtered lines.
+  const usesServer =
+    kind === "lines" &&
+    settingToEnable("patterns") === undefined &&
+    query === extractSelector(query);
+  const serverPatterns = usesServer
+    ? await fetchData<PatternSamples[]>("patterns", { query, start, end }, signal)
+    : [];
+  return {
+    fromServer: serverPatterns.length > 0,
+    patterns: aggregatePatterns(serverPatterns.length > 0 ? serverPatterns : detectPatterns(lines)),
+  };
 }
 
-function drained(lines: readonly Line[]): Sampled[] {
+function detectPatterns(lines: readonly Line[]): PatternSamples[] {
   const [drain, tokens, encoder] = [new Drain({ bucketsMax: 1 }), new Tokens(), new TextEncoder()];
-  const joined: [Cluster, Line][] = [];
+  const assignments: [Cluster, Line][] = [];
   for (const line of lines) {
-    if (line.isMark || line.text === "" || line.text.length > PARSED_LENGTH) continue;
+    if (line.isMark || line.text === "" || line.text.length > PARSED_LENGTH_MAX) continue;
     const text = encoder.encode(line.text);
     tokens.read(text, 0, text.length);
-    joined.push([drain.add(tokens, text, { start: 0, end: text.length }).cluster, line]);
+    assignments.push([drain.add(tokens, text, { start: 0, end: text.length }).cluster, line]);
   }
-  return joined.map(([{ pattern }, line]) => ({ pattern, samples: [[msOf(line), 1]] }));
+  return assignments.map(([{ pattern }, line]) => ({ pattern, samples: [[lineTimeMs(line), 1]] }));
 }
 
-function summed(found: readonly Sampled[]): Pattern[] {
+function aggregatePatterns(found: readonly PatternSamples[]): Pattern[] {
   let [first, last, total] = [Infinity, -Infinity, 0];
   for (const [time, count] of found.flatMap(({ samples }) => samples)) {
     [first, last, total] = [Math.min(first, time), Math.max(last, time), total + count];

@@ -2,8 +2,8 @@
 import { quote } from "../../../core/golang/quote.ts";
 import { FUNCTIONS, FUNCTIONS_BEYOND } from "../../../core/logql/syntax/tokens.ts";
 import { ALL_STREAMS } from "../../../core/model/matcher.ts";
-import { checkQuery, givesLines } from "./query-colours.ts";
 import { DROP_ERRORS, escapeRegex, withFilter, withParser, withStage } from "./query-edit.ts";
+import { checkQuery, isLogQuery } from "./query-syntax.ts";
 
 export interface SearchInput {
   readonly logql: string;
@@ -13,7 +13,7 @@ export interface SearchInput {
 
 interface Term {
   readonly isNegated: boolean;
-  /** Of a field comparison; undefined for a word. */
+  /** The field of a comparison; undefined for a word. */
   readonly name: string | undefined;
   readonly operator: string;
   readonly value: string;
@@ -28,7 +28,7 @@ const OPPOSITES = ["=", "!=", "=~", "!~", ">", "<=", "<", ">="];
 const BOUNDARIES_MAX = 50;
 
 /** `connect()` is a word to look for, `rate(` is LogQL. */
-export function isPlain(text: string): boolean {
+export function isPlainSearch(text: string): boolean {
   const call = /^[\s(]*(\w+)\s*(?:(?:by|without)\s*)?\(/.exec(text)?.[1] ?? "";
   return (
     !text.replace(/"[^"]*"/g, "").includes("{") &&
@@ -41,7 +41,7 @@ export function isPlain(text: string): boolean {
 export function splitInput(input: string, previous = ""): SearchInput {
   const text = input.trim();
   if (STAGE_START.test(text)) return splitInput(`${ALL_STREAMS} ${text}`);
-  if (isPlain(text)) return { logql: ALL_STREAMS, words: text };
+  if (isPlainSearch(text)) return { logql: ALL_STREAMS, words: text };
   // LogQL would take `status>=500` for more of a preceding label filter, and find nothing without a parser.
   const continues = previous.endsWith('"') && text.startsWith(`${previous} `);
   const blanks = checkQuery(text).problem
@@ -51,7 +51,7 @@ export function splitInput(input: string, previous = ""): SearchInput {
     ...(continues ? [previous.length] : []),
     ...blanks.slice(-BOUNDARIES_MAX).reverse(),
   ];
-  for (const at of givesLines(text) ? boundaries : []) {
+  for (const at of isLogQuery(text) ? boundaries : []) {
     const logql = text.slice(0, at);
     const words = text.slice(at).trim();
     const looksLikeLogql = /^([,[#(!=<>]|(and|or)\b)|[|{}]|\s![=~>]\s*""/i.test(
@@ -63,7 +63,7 @@ export function splitInput(input: string, previous = ""): SearchInput {
 }
 
 /** `isLabel` tells whether all selected streams have a label, so that the index can answer for it. */
-export async function translate(
+export async function translateSearch(
   { logql, words }: SearchInput,
   isLabel: (name: string) => Promise<boolean>,
 ): Promise<string> {

@@ -1,17 +1,17 @@
-/** Edits of a query: the server's own parser and stages say whether they select what they claim. */
+/** Runs edited queries on the real engine to check that they select the intended lines. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { parseQuery } from "../../../core/logql/syntax/parse.ts";
 import { Served } from "../../../fixtures/http/served.ts";
-import { levelOf, SHOWN_LEVELS } from "../text/level.ts";
-import { spotAt } from "./completion.ts";
+import { detectLevel, SHOWN_LEVELS } from "../text/level.ts";
+import { getCompletionContext } from "./completion.ts";
 import { selectedLevels, withLevels } from "./level-filter.ts";
-import { fieldsInText } from "./line-fields.ts";
-import { isPlain, splitInput, translate } from "./plain-search.ts";
-import { checkQuery } from "./query-colours.ts";
-import { countedBy, withFilter } from "./query-edit.ts";
+import { parseFields } from "./line-fields.ts";
+import { isPlainSearch, splitInput, translateSearch } from "./plain-search.ts";
+import { buildCountQuery, withFilter } from "./query-edit.ts";
+import { checkQuery } from "./query-syntax.ts";
 import { expandVariables } from "./query-variables.ts";
 import { isSummable } from "./series.ts";
 
@@ -24,7 +24,9 @@ const QUERIES = [
   `(${ALL})`,
 ];
 
-async function given(lines: readonly string[]): Promise<(query: string) => Promise<string[]>> {
+async function startServerWithLines(
+  lines: readonly string[],
+): Promise<(query: string) => Promise<string[]>> {
   const served = await new Served({}).start();
   await served.push(
     { app: "a" },
@@ -37,17 +39,17 @@ async function given(lines: readonly string[]): Promise<(query: string) => Promi
       end: "1700003600",
       direction: "forward",
     });
-    const answer = await served.request(`/loki/api/v1/query_range?stream=true&${form}`);
-    const text = await answer.text();
-    assert.equal(answer.status, 200, `${query}: ${text}`);
+    const response = await served.request(`/loki/api/v1/query_range?stream=true&${form}`);
+    const text = await response.text();
+    assert.equal(response.status, 200, `${query}: ${text}`);
     return text
       .split("\n")
       .filter(Boolean)
-      .map((each) => JSON.parse(each).line);
+      .map((item) => JSON.parse(item).line);
   };
 }
 
-test("withFilter() selects the line whose field it is, and without it all others", async () => {
+test("withFilter() selects the line with the field, and its negation all other lines", async () => {
   const texts = new Set(
     fc.sample(fc.string({ unit: "grapheme", minLength: 1 }), { seed: 1, numRuns: 10 }),
   );
@@ -62,21 +64,21 @@ test("withFilter() selects the line whose field it is, and without it all others
       "on=1",
     ],
   ];
-  const find = await given(lines);
+  const find = await startServerWithLines(lines);
   for (const line of lines) {
     for (const query of QUERIES) {
-      const field = fieldsInText(line)[0]!;
+      const field = parseFields(line)[0]!;
       assert.deepEqual(await find(withFilter(query, field)), [line]);
       assert.deepEqual(
         await find(withFilter(query, field, { without: true })),
-        lines.filter((each) => each !== line),
+        lines.filter((item) => item !== line),
       );
-      assert.notEqual(parseQuery(countedBy(query, field, "1m")).kind, "log");
+      assert.notEqual(parseQuery(buildCountQuery(query, field, "1m")).kind, "log");
     }
   }
 });
 
-test("withFilter() puts a stream's label between the braces, and the rest before a range", () => {
+test("withFilter() adds a stream label to the selector, and other fields before the range", () => {
   const edited = (query: string, origin: "stream" | "json") =>
     withFilter(query, { name: "app", value: "a", origin });
   assert.equal(edited('{app=~".+"} |= "x"', "stream"), '{app="a"} |= "x"');
@@ -86,12 +88,12 @@ test("withFilter() puts a stream's label between the braces, and the rest before
 
 test("one level filter serves lines with and without detected_level", async () => {
   const texts = ["detected_level=ERR a", "error b", "error detected_level=info", "info c"];
-  const find = await given(texts);
+  const find = await startServerWithLines(texts);
   assert.deepEqual(await find(withLevels(`${ALL} | logfmt`, ["error"])), texts.slice(0, 2));
   assert.deepEqual(await find(withLevels(`${ALL} | logfmt`, ["info", "none"])), texts.slice(2));
 });
 
-test("withLevels() selects by the level that is shown, and can be taken back", async () => {
+test("withLevels() selects by the displayed level and can be undone", async () => {
   const texts = [
     'level=error msg="no info"',
     '{"level":"INFO"}',
@@ -101,13 +103,13 @@ test("withLevels() selects by the level that is shown, and can be taken back", a
     "INFO b",
     "terror",
   ];
-  const find = await given(texts);
+  const find = await startServerWithLines(texts);
   for (const level of SHOWN_LEVELS) {
-    for (const levels of [[level], SHOWN_LEVELS.filter((each) => each !== level)]) {
+    for (const levels of [[level], SHOWN_LEVELS.filter((item) => item !== level)]) {
       const query = withLevels(ALL, levels);
       assert.deepEqual(
         await find(query),
-        texts.filter((text) => levels.includes(levelOf(text))),
+        texts.filter((text) => levels.includes(detectLevel(text))),
       );
       assert.deepEqual(selectedLevels(query), levels);
       assert.equal(withLevels(query, SHOWN_LEVELS), ALL);
@@ -116,7 +118,7 @@ test("withLevels() selects by the level that is shown, and can be taken back", a
 });
 
 const toLogql = (text: string, previous?: string) =>
-  translate(splitInput(text, previous), async (name) => name === "app");
+  translateSearch(splitInput(text, previous), async (name) => name === "app");
 
 test("the search box takes words, alternatives, comparisons and stages", async () => {
   const texts = [
@@ -126,9 +128,9 @@ test("the search box takes words, alternatives, comparisons and stages", async (
     "status=none List<String>",
     "status=200 failed (a.b)",
   ];
-  const find = await given(texts);
+  const find = await startServerWithLines(texts);
   const previous = `${ALL} | app="a"`;
-  for (const [text, ...wanted] of [
+  for (const [text, ...expected] of [
     ["*", 0, 1, 2, 3, 4],
     ["failed password", 0],
     ["Failed", 0],
@@ -152,7 +154,7 @@ test("the search box takes words, alternatives, comparisons and stages", async (
   ] as const) {
     assert.deepEqual(
       await find(await toLogql(text, previous)),
-      wanted.map((at) => texts[at]),
+      expected.map((at) => texts[at]),
       text,
     );
   }
@@ -166,7 +168,7 @@ test("any words become valid LogQL", async () => {
     assert.equal(parseQuery(await toLogql(text)).kind, "log", text);
 });
 
-test("typos get a suggestion, Grafana's variables a value, and overlapping windows no sum", () => {
+test("typos get a suggestion, Grafana variables expand, and overlapping windows are not summable", () => {
   assert.match(checkQuery(`${ALL} | jsn`).problem, /did you mean json\?/);
   assert.match(checkQuery(`cont_over_time(${ALL}[1m])`).problem, /did you mean count_over_time/);
   const pasted = `sum(count_over_time(${ALL} |= "$__auto" [$__auto]))`;
@@ -176,12 +178,12 @@ test("typos get a suggestion, Grafana's variables a value, and overlapping windo
   assert.deepEqual([isSummable(query, 60), isSummable(query, 30)], [true, false]);
 });
 
-test("words are told from LogQL", () => {
-  for (const text of ["", "connect()", '"{a"', "rate limit"]) assert.ok(isPlain(text), text);
-  for (const text of ["{", "vector(1)", "sum by (a"]) assert.ok(!isPlain(text), text);
+test("isPlainSearch() distinguishes words from LogQL", () => {
+  for (const text of ["", "connect()", '"{a"', "rate limit"]) assert.ok(isPlainSearch(text), text);
+  for (const text of ["{", "vector(1)", "sum by (a"]) assert.ok(!isPlainSearch(text), text);
 });
 
-test("whatever is typed is coloured letter for letter, and can be completed", () => {
+test("highlighting preserves any input, and completion accepts it", () => {
   const unit = fc.constantFrom(...'{ } " ` \\ # \n a = | [ 5m ] ( ) rate 😀 ,'.split(" "), " ");
   fc.assert(
     fc.property(fc.string({ unit, maxLength: 14 }), (text) => {
@@ -191,14 +193,14 @@ test("whatever is typed is coloured letter for letter, and can be completed", ()
           .join(""),
         text,
       );
-      assert.ok(spotAt(text, text.length).from <= text.length);
+      assert.ok(getCompletionContext(text, text.length).from <= text.length);
     }),
     { seed: 1, numRuns: 500 },
   );
 });
 
-test("spotAt() knows what fits the place", () => {
-  const at = (text: string) => spotAt(text, text.length);
+test("getCompletionContext() lists what is valid at the caret", () => {
+  const at = (text: string) => getCompletionContext(text, text.length);
   assert.deepEqual(at('{a="b", c="d').wanted, { of: "labels", name: "c", selector: '{a="b"}' });
   assert.ok(at(`${ALL} | `).words.includes("distinct"));
   assert.ok(at("sum(").words.includes("rate("));

@@ -1,4 +1,4 @@
-/** Changes the text of a query as a person would: a filter more, the rest as it was. */
+/** Edits the text of a query, such as adding a filter, and preserves the rest as typed. */
 
 import { quote } from "../../../core/golang/quote.ts";
 import { lex } from "../../../core/logql/syntax/lexer.ts";
@@ -16,21 +16,21 @@ import type { Field } from "./line-fields.ts";
 
 interface Pipeline {
   readonly tokens: readonly Token[];
-  /** Places of tokens: the braces of the first selector, and what stands behind its stages. */
+  /** Token indexes: the braces of the first selector, and the first token after its stages. */
   readonly open: number;
   readonly close: number;
   readonly end: number;
 }
 
-const nameOf = (token: Token | undefined) => TOKEN_NAMES[token?.kind ?? END]!;
+const tokenName = (token: Token | undefined) => TOKEN_NAMES[token?.kind ?? END]!;
 
-/** Only lines whose field has the value, or with `without` all others. */
+/** Adds a filter for the field's value, negated with `without`. */
 export function withFilter(
   query: string,
   { name, value, origin }: Field,
   { without = false } = {},
 ): string {
-  const pipeline = pipelineOf(query);
+  const pipeline = findPipeline(query);
   if (pipeline === undefined) return query;
   const operator = without ? "!=" : "=";
   const filter = `${name}${operator}${quote(value)}`;
@@ -39,14 +39,14 @@ export function withFilter(
   return withStage(parsed.query, `| ${parsed.label}${operator}${quote(value)}`);
 }
 
-/** Only lines whose field has one of the values. */
+/** Adds a filter for any of the values. */
 export function withAnyValue(
   query: string,
   field: Omit<Field, "value">,
   values: readonly string[],
 ): string {
   const { name, origin } = field;
-  const pipeline = pipelineOf(query);
+  const pipeline = findPipeline(query);
   if (pipeline && origin === "stream") {
     const filter = `${name}=~${quote(values.map(escapeRegex).join("|"))}`;
     return withMatcher(query, pipeline, { name, filter, without: false });
@@ -64,16 +64,19 @@ export function escapeRegex(text: string): string {
 
 export const DROP_ERRORS = "| drop __error__, __error_details__";
 
-/** The query with what makes a label of the field, and that label: a word of LogQL such as `offset` cannot be one. */
+/**
+ * Adds the stages that extract the field, and returns its label. A keyword such as `offset` gets
+ * another label name.
+ */
 export function withParser(
   query: string,
   { name, origin }: Omit<Field, "value">,
 ): { query: string; label: string } {
-  const pipeline = pipelineOf(query);
+  const pipeline = findPipeline(query);
   if (!pipeline || origin === "stream" || name === DETECTED_LEVEL) return { query, label: name };
   const isReserved = RESERVED.has(name.toLowerCase());
   const label = isReserved ? `${name}_` : name;
-  // Both parsers, wherever this line had the field: other lines may have it in the other format.
+  // Add both parsers: other lines may have the field in the other format.
   for (const parser of ["json", "logfmt"]) {
     if (!hasStage(pipeline, parser)) query = withStage(query, `| ${parser}`);
   }
@@ -83,22 +86,22 @@ export function withParser(
   };
 }
 
-/** Numbers instead of lines: how many have each value of a field. */
-export function countedBy(lines: string, field: Omit<Field, "value">, range: string): string {
+/** Builds a metric query that counts lines by the values of a field. */
+export function buildCountQuery(lines: string, field: Omit<Field, "value">, range: string): string {
   const { query, label } = withParser(lines, field);
   // Lines that a parser cannot read would end a count with an error.
-  const sound = query === selectorOf(query) ? query : withStage(query, DROP_ERRORS);
-  return `sum by (${label}) (count_over_time(${sound} [${range}]))`;
+  const errorFree = query === extractSelector(query) ? query : withStage(query, DROP_ERRORS);
+  return `sum by (${label}) (count_over_time(${errorFree} [${range}]))`;
 }
 
-/** With the stages if it lacks them, else without. */
-export function toggledStage(query: string, stage: string): string {
+/** Adds the stage if the query lacks it, and removes it otherwise. */
+export function toggleStage(query: string, stage: string): string {
   return query.includes(` ${stage}`) ? query.replace(` ${stage}`, "") : withStage(query, stage);
 }
 
-/** More text behind the last stage: ` |= "timeout"`. */
+/** Appends a stage, such as `|= "timeout"`, to the pipeline. */
 export function withStage(query: string, stage: string): string {
-  const pipeline = pipelineOf(query);
+  const pipeline = findPipeline(query);
   if (pipeline === undefined) return query;
   // After `| drop name`, `!= "x"` would be read as a condition on that name.
   const isAmbiguous =
@@ -106,45 +109,44 @@ export function withStage(query: string, stage: string): string {
   return insert(query, pipeline, `${isAmbiguous ? ' |= ""' : ""} ${stage}`);
 }
 
-/** Every line that the selector has. */
 export function withoutStages(query: string): string {
-  return selectorOf(query) ?? query;
+  return extractSelector(query) ?? query;
 }
 
 /** `{app="shop"}`: the first selector, as it is written. */
-export function selectorOf(query: string): string | undefined {
-  const pipeline = pipelineOf(query);
+export function extractSelector(query: string): string | undefined {
+  const pipeline = findPipeline(query);
   if (pipeline === undefined) return undefined;
   const { tokens, open, close } = pipeline;
   return query.slice(tokens[open]!.offset, tokens[close]!.offset + 1);
 }
 
-/** The selector and its stages, of a query for numbers too. */
-export function linesOf(query: string): string | undefined {
-  const pipeline = pipelineOf(query);
+/** Returns the selector and its stages, also from a metric query. */
+export function extractLogQuery(query: string): string | undefined {
+  const pipeline = findPipeline(query);
   if (pipeline === undefined) return undefined;
   const { tokens, open, end } = pipeline;
-  return upTo(query, tokens[end]!.offset).slice(tokens[open]!.offset);
+  return textBefore(query, tokens[end]!.offset).slice(tokens[open]!.offset);
 }
 
-/** Streams that have all of these labels. */
-export function selectorFor(labels: Readonly<Record<string, string>>): string {
+/** Formats a selector that matches all of these labels. */
+export function formatSelector(labels: Readonly<Record<string, string>>): string {
   const matchers = Object.entries(labels).map(([name, value]) => `${name}=${quote(value)}`);
   return `{${matchers.join(", ")}}`;
 }
 
-function pipelineOf(query: string): Pipeline | undefined {
+function findPipeline(query: string): Pipeline | undefined {
   const { tokens } = lex(query);
-  const open = tokens.findIndex((token) => nameOf(token) === "{");
-  const close = tokens.findIndex((token, index) => index > open && nameOf(token) === "}");
+  const open = tokens.findIndex((token) => tokenName(token) === "{");
+  const close = tokens.findIndex((token, index) => index > open && tokenName(token) === "}");
   if (open < 0 || close < 0) return undefined;
   let depth = 0;
   let end = close + 1;
   for (; end < tokens.length; end++) {
     const token = tokens[end]!;
-    const name = nameOf(token);
+    const name = tokenName(token);
     if (token.kind === END || token.kind === RANGE || name === "offset") break;
-    if (name === "|" && nameOf(tokens[end + 1]) === "unwrap") break;
+    if (name === "|" && tokenName(tokens[end + 1]) === "unwrap") break;
     if (name === "(") depth++;
     if (name === ")" && --depth < 0) break;
   }
@@ -158,18 +160,18 @@ function withMatcher(
 ): string {
   for (let index = open + 1; index < close && !without; index++) {
     const [token, operator, , next] = tokens.slice(index, index + 4);
-    // What was asked for before under this name gives way.
+    // Replace an existing positive matcher on this label, or the match-all matcher.
     if (
       !token ||
       ![name, ALL_LABEL].includes(token.text) ||
-      !["=", "=~"].includes(nameOf(operator))
+      !["=", "=~"].includes(tokenName(operator))
     )
       continue;
-    const until = nameOf(next) === "," || nameOf(next) === "}" ? next!.offset : undefined;
+    const until = tokenName(next) === "," || tokenName(next) === "}" ? next!.offset : undefined;
     if (until !== undefined) return query.slice(0, token.offset) + filter + query.slice(until);
   }
   const at = tokens[close]!.offset;
-  const before = upTo(query, at);
+  const before = textBefore(query, at);
   const comma = close === open + 1 || before.endsWith(",") ? "" : ", ";
   if (tokens.slice(open, close).some(({ offset }) => query.startsWith(filter, offset)))
     return query;
@@ -180,18 +182,21 @@ function hasStage({ tokens, close, end }: Pipeline, stage: string): boolean {
   // A parser that names its fields finds no others.
   return tokens
     .slice(close, end)
-    .some((token, at, all) => nameOf(token) === stage && all[at + 1]?.kind !== IDENTIFIER);
+    .some((token, at, all) => tokenName(token) === stage && all[at + 1]?.kind !== IDENTIFIER);
 }
 
 function insert(query: string, { tokens, end }: Pipeline, text: string): string {
-  const before = upTo(query, tokens[end]!.offset);
+  const before = textBefore(query, tokens[end]!.offset);
   if (before.endsWith(text.trim())) return query;
   const after = query.slice(tokens[end]!.offset);
   return before + text + (/^[|[\w]/.test(after) ? " " : "") + after;
 }
 
-/** The text before a place, ready for more: a comment at its end would swallow that. */
-function upTo(query: string, at: number): string {
+/**
+ * Returns the text before an offset, with a newline if a trailing comment would swallow appended
+ * text.
+ */
+function textBefore(query: string, at: number): string {
   const before = query.slice(0, at).trimEnd();
   return lex(`${before} x`).tokens.length > lex(before).tokens.length ? before : `${before}\n`;
 }

@@ -1,9 +1,9 @@
-/** The rows of the list: which lines have one, which is the current one, which are open. */
+/** The state of the list's rows: folded repeats, the current row, and expanded rows. */
 import { computed, signal } from "@preact/signals";
-import { foldsRepeats } from "./choices.ts";
 import type { Line } from "./line.ts";
-import { isAt, readPlace } from "./line-place.ts";
-import { hasMore, isLive, isPaused, lines, more, phase, searched } from "./search.ts";
+import { matchesLineRef, parseLineRef } from "./line-ref.ts";
+import { foldsRepeats } from "./preferences.ts";
+import { activeSearch, hasMore, isLive, isPaused, lines, loadMore, phase } from "./search.ts";
 import { view } from "./view.ts";
 
 /** The first of each run of equal lines, and how long the runs are. */
@@ -24,62 +24,67 @@ export const folded = computed(() => {
 
 export const rows = computed(() => folded.value.firsts);
 export const currentLine = signal<Line | undefined>(undefined);
-/** −1 when there is none. */
-export const current = computed(() =>
+/** The index of the current row, or −1. */
+export const currentRow = computed(() =>
   currentLine.value ? rows.value.indexOf(currentLine.value) : -1,
 );
-export const opened = signal<ReadonlySet<Line>>(new Set());
-/** Counted up when the current row is to be brought into sight. */
-export const revealed = signal(0);
+export const expandedLines = signal<ReadonlySet<Line>>(new Set());
+/** Incremented to scroll the current row into view. */
+export const revealCount = signal(0);
 
-searched.subscribe(() => {
+activeSearch.subscribe(() => {
   currentLine.value = undefined;
-  opened.value = new Set();
+  expandedLines.value = new Set();
 });
 
-/** The line that the address names. */
+/** The line that the URL links to. */
 export const markedLine = computed(() => {
-  const place = readPlace(view.value.line);
-  return place && lines.value.find((line) => isAt(place, line));
+  const place = parseLineRef(view.value.line);
+  return place && lines.value.find((line) => matchesLineRef(place, line));
 });
 
-/** Where moving begins; in a tail that is the end. */
-export function here(): number {
-  return current.value < 0 && isLive.value ? rows.value.length : current.value;
+/**
+ * Returns the row that navigation starts from; in a tail without a current row, that is the end.
+ */
+export function startRow(): number {
+  return currentRow.value < 0 && isLive.value ? rows.value.length : currentRow.value;
 }
 
-export function choose(line: Line | undefined): void {
+export function selectLine(line: Line | undefined): void {
   currentLine.value = line;
   if (isLive.value) isPaused.value = true;
 }
 
-export function go(to: number): void {
-  choose(rows.value[Math.max(0, Math.min(to, rows.value.length - 1))]);
-  revealed.value++;
+export function goToRow(to: number): void {
+  selectLine(rows.value[Math.max(0, Math.min(to, rows.value.length - 1))]);
+  revealCount.value++;
 }
 
-export function toggle(line: Line): void {
-  const open = new Set(opened.value);
+export function toggleExpanded(line: Line): void {
+  const open = new Set(expandedLines.value);
   if (!open.delete(line)) open.add(line);
-  opened.value = open;
+  expandedLines.value = open;
 }
 
-/** Lines that are loaded for one look further down. */
-const LOOKED_AHEAD = 10_000;
+/** The number of extra lines loaded when a forward search reaches the end. */
+const LOOKAHEAD_LINES = 10_000;
 
-/** The next row that fits, later in the list or earlier; false when there is none among the loaded lines and some more. */
-export async function goToNext(fits: (line: Line) => boolean, step: 1 | -1): Promise<boolean> {
-  const look = () => {
+/**
+ * Moves to the next or previous matching row. Returns false if the loaded lines and the lookahead
+ * have none.
+ */
+export async function goToNext(matches: (line: Line) => boolean, step: 1 | -1): Promise<boolean> {
+  const scan = () => {
     const { value: all } = rows;
-    for (let row = here() + step; row >= 0 && row < all.length; row += step) {
-      if (!fits(all[row]!)) continue;
-      go(row);
+    for (let row = startRow() + step; row >= 0 && row < all.length; row += step) {
+      if (!matches(all[row]!)) continue;
+      goToRow(row);
       return true;
     }
     return false;
   };
-  if (look()) return true;
+  if (scan()) return true;
   if (step < 0 || !hasMore.value || phase.value !== "ready") return false;
-  await more(LOOKED_AHEAD);
-  return look();
+  await loadMore(LOOKAHEAD_LINES);
+  return scan();
 }

@@ -1,11 +1,11 @@
 /** The text that the user has selected within one log line. */
 import { signal } from "@preact/signals";
 import { rows } from "./rows.ts";
-import { searched } from "./search.ts";
+import { activeSearch } from "./search.ts";
 
 export const selectedText = signal("");
 
-searched.subscribe(() => (selectedText.value = ""));
+activeSearch.subscribe(() => (selectedText.value = ""));
 
 document.addEventListener("selectionchange", () => {
   const selection = getSelection();

@@ -1,17 +1,20 @@
-/** The answer of a metric query as columns over the same times, and the way from a point back to its lines. */
+/**
+ * Aligns the series of a metric result on shared timestamps, and maps a point back to its log
+ * lines.
+ */
 
 import { parsePromDuration } from "../../../core/golang/duration.ts";
 import { quote } from "../../../core/golang/quote.ts";
 import { lex } from "../../../core/logql/syntax/lexer.ts";
 import { RANGE, TOKEN_NAMES } from "../../../core/logql/syntax/tokens.ts";
-import type { Names } from "./line.ts";
-import { linesOf, selectorFor, withStage } from "./query-edit.ts";
+import type { LabelMap } from "./line.ts";
+import { extractLogQuery, formatSelector, withStage } from "./query-edit.ts";
 import type { Series } from "./search.ts";
-import { type Bounds, nsOfSeconds } from "./time-range.ts";
+import { type Bounds, secondsToNs } from "./time-range.ts";
 
 export interface SeriesColumn {
   readonly name: string;
-  readonly labels: Names;
+  readonly labels: LabelMap;
   /** Null where the series has no finite value. */
   readonly values: (number | null)[];
   readonly min: number;
@@ -27,14 +30,14 @@ export interface SeriesTable {
   readonly columns: readonly SeriesColumn[];
 }
 
-export function tableOf(
+export function buildSeriesTable(
   series: readonly Series[],
   { start, end }: Bounds,
   step: number,
 ): SeriesTable {
   // A server may move the steps to round times.
-  const some = series[0]?.values[0]?.[0] ?? 0;
-  const first = some - step * Math.ceil((some - Number(start) / 1e9 - 0.002) / step);
+  const anchor = series[0]?.values[0]?.[0] ?? 0;
+  const first = anchor - step * Math.ceil((anchor - Number(start) / 1e9 - 0.002) / step);
   const length = Math.ceil((Number(end) / 1e9 - first - 0.002) / step) + 1;
   const columns = series.map(({ metric, values: points }) => {
     const values = Array<number | null>(length).fill(null);
@@ -42,13 +45,13 @@ export function tableOf(
     for (const [index, [seconds]] of points.entries()) {
       if (Number.isFinite(all[index])) values[Math.round((seconds - first) / step)] = all[index]!;
     }
-    const sums = {
+    const aggregates = {
       min: Math.min(...all),
       max: Math.max(...all),
       last: all.at(-1)!,
       sum: all.reduce((a, b) => a + b, 0),
     };
-    return { name: selectorFor(metric), labels: metric, values, ...sums };
+    return { name: formatSelector(metric), labels: metric, values, ...aggregates };
   });
   return {
     times: Array.from({ length }, (_, index) => first + index * step),
@@ -63,25 +66,25 @@ export function isSummable(query: string, step: number): boolean {
   return (
     /^(sum\s*((by|without)\s*\([^)]*\))?\s*\(\s*)?(count|bytes|sum)_over_time\b/.test(query) &&
     ranges.length === 1 &&
-    parsePromDuration(ranges[0]!.text) === nsOfSeconds(step)
+    parsePromDuration(ranges[0]!.text) === secondsToNs(step)
   );
 }
 
 /** The lines of the query's first selector that went into a point of a series. */
-export function linesBehind(
+export function buildSourceQuery(
   query: string,
-  labels: Names,
+  labels: LabelMap,
   seconds: number,
 ): (Bounds & { query: string }) | undefined {
   const { tokens } = lex(query);
   const at = tokens.findIndex(({ kind }) => kind === RANGE);
-  const lines = linesOf(query);
+  const lines = extractLogQuery(query);
   if (lines === undefined || at < 0) return undefined;
   const hasOffset = TOKEN_NAMES[tokens[at + 1]!.kind] === "offset";
   try {
-    // A window has its end and not its beginning; a search is the other way round.
+    // A metric window is (start, end], whereas a log search is [start, end).
     const end =
-      nsOfSeconds(seconds) + 1n - (hasOffset ? parsePromDuration(tokens[at + 2]!.text) : 0n);
+      secondsToNs(seconds) + 1n - (hasOffset ? parsePromDuration(tokens[at + 2]!.text) : 0n);
     const narrowed = Object.entries(labels).reduce(
       (text, [name, value]) => withStage(text, `| ${name}=${quote(value)}`),
       lines,

@@ -1,12 +1,15 @@
-/** What `/metrics` says of lines that came and were refused: of the chosen tenants, and of the process that answers. */
-import { ask } from "./api.ts";
+/**
+ * Reads received and rejected lines from `/metrics`, for the selected tenants and the responding
+ * process.
+ */
+import { apiFetch } from "./api.ts";
 import { view } from "./view.ts";
 
-export interface Refused {
+export interface Rejection {
   readonly tenant: string;
   readonly lines: number;
   readonly why: string;
-  /** The key that decides it; "" when the sender has to change. */
+  /** The setting that controls the limit; "" if the sender has to change. */
   readonly setting: string;
 }
 
@@ -17,10 +20,10 @@ export interface ServerMetrics {
   readonly bytes: number;
   readonly streams: number;
   readonly memoryBytes: number;
-  readonly refused: readonly Refused[];
+  readonly rejected: readonly Rejection[];
 }
 
-/** Keys without a dot are of `limits_config`. */
+/** Keys without a dot belong to `limits_config`. */
 const REASONS: Readonly<Record<string, readonly [why: string, key: string]>> = {
   greater_than_max_sample_age: ["too old", "reject_old_samples_max_age"],
   too_far_in_future: ["too far in the future", "creation_grace_period"],
@@ -40,9 +43,9 @@ const REASONS: Readonly<Record<string, readonly [why: string, key: string]>> = {
   blocked_ingestion: ["the tenant is blocked", "block_ingestion_until"],
 };
 
-export async function serverMetrics(signal: AbortSignal): Promise<ServerMetrics> {
-  const text = await (await ask("metrics", { signal })).text();
-  const { tenant: chosen } = view.value;
+export async function fetchServerMetrics(signal: AbortSignal): Promise<ServerMetrics> {
+  const text = await (await apiFetch("metrics", { signal })).text();
+  const { tenant: selected } = view.value;
   const samples = (name: string) =>
     Array.from(
       text.matchAll(new RegExp(`^${name}(\\{.*\\})? (\\S+)$`, "gm")),
@@ -51,9 +54,11 @@ export async function serverMetrics(signal: AbortSignal): Promise<ServerMetrics>
         reason: /\breason="([^"]*)"/.exec(labels)?.[1] ?? "",
         value: Number(value),
       }),
-    ).filter(({ tenant }) => tenant === "" || chosen === "" || chosen.split("|").includes(tenant));
+    ).filter(
+      ({ tenant }) => tenant === "" || selected === "" || selected.split("|").includes(tenant),
+    );
   const sum = (name: string) => samples(name).reduce((total, { value }) => total + value, 0);
-  const refused = samples("loki_discarded_samples_total").map(({ tenant, reason, value }) => {
+  const rejected = samples("loki_discarded_samples_total").map(({ tenant, reason, value }) => {
     const [why, key] = REASONS[reason] ?? [reason.replaceAll("_", " "), ""];
     return { tenant, lines: value, why, setting: /^\w+$/.test(key) ? `limits_config.${key}` : key };
   });
@@ -64,6 +69,6 @@ export async function serverMetrics(signal: AbortSignal): Promise<ServerMetrics>
     bytes: sum("loki_distributor_bytes_received_total"),
     streams: sum("loki_ingester_memory_streams"),
     memoryBytes: sum("process_resident_memory_bytes"),
-    refused: refused.filter(({ lines }) => lines > 0).sort((a, b) => b.lines - a.lines),
+    rejected: rejected.filter(({ lines }) => lines > 0).sort((a, b) => b.lines - a.lines),
   };
 }

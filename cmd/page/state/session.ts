@@ -1,7 +1,10 @@
-/** What the server says of itself and of who asks, so that nothing is offered that would be refused. */
+/**
+ * The server's features and the user's permissions, so that the UI offers nothing that would be
+ * rejected.
+ */
 import { signal } from "@preact/signals";
 import { getJson } from "./api.ts";
-import { show, view } from "./view.ts";
+import { updateView, view } from "./view.ts";
 
 type Access = "read" | "write" | "admin";
 
@@ -21,35 +24,35 @@ export interface Session {
 
 export const session = signal<Session | undefined>(undefined);
 
-/** Chooses a tenant where the address has none and the server names some. */
+/** Also selects a tenant if the URL has none and the server lists some. */
 export async function loadSession(): Promise<void> {
-  const told = await getJson<Session>("loki/api/v1/session");
-  const { wanted, default: usual, read } = told.tenants;
+  const response = await getJson<Session>("loki/api/v1/session");
+  const { wanted, default: defaultTenant, read } = response.tenants;
   const tenant = wanted
-    ? view.value.tenant || usual || read.find((name) => name !== "*") || ""
+    ? view.value.tenant || defaultTenant || read.find((name) => name !== "*") || ""
     : "";
   if (tenant === view.value.tenant) {
-    session.value = told;
+    session.value = response;
     return;
   }
-  show({ tenant }, { replace: true });
-  // What is switched on differs by tenant.
+  updateView({ tenant }, { replace: true });
+  // The enabled features differ by tenant.
   await loadSession();
 }
 
-/** The setting that would switch a part on; undefined when it is on. */
-export function settingFor(
+/** Returns the setting that would enable a feature, or undefined if it is enabled. */
+export function settingToEnable(
   name: "volume" | "deletes" | "patterns" | "retention",
 ): string | undefined {
   return session.value?.parts.find((part) => part.name === name && !part.on)?.setting;
 }
 
-export function may(access: Access): boolean {
+export function hasAccess(access: Access): boolean {
   const tenants = session.value?.tenants[access] ?? [];
   return tenants.includes("*") || tenants.includes(view.value.tenant || "fake");
 }
 
-export function isSeveral(): boolean {
+export function hasMultipleTenants(): boolean {
   return view.value.tenant.includes("|");
 }
 

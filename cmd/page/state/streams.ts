@@ -1,30 +1,30 @@
-/** Lines as Loki's own answers and tails have them: by stream. */
-import { byTime, type Line, type LineLabels, type Names, ReadLine } from "./line.ts";
+/** Converts Loki's response format, which groups entries by stream, into lines. */
+import { compareByTime, type LabelMap, LazyLevelLine, type Line, type LineLabels } from "./line.ts";
 
 export interface Stream {
-  readonly stream: Names;
+  readonly stream: LabelMap;
   readonly values: readonly (readonly [
     time: string,
     text: string,
-    more?: { parsed?: Names; structuredMetadata?: Names },
+    more?: { parsed?: LabelMap; structuredMetadata?: LabelMap },
   ])[];
 }
 
-/** Oldest first; lines of one moment stay as they came. */
-export function linesOfStreams(streams: readonly Stream[]): Line[] {
-  // A tail names the stream anew for each line.
-  const known = new Map<string, LineLabels>();
+/** Returns the oldest line first. Lines with equal timestamps keep their order. */
+export function flattenStreams(streams: readonly Stream[]): Line[] {
+  // A tail repeats the stream labels for each line, so intern them.
+  const interned = new Map<string, LineLabels>();
   const lines = streams.flatMap(({ stream, values }) => {
     const key = JSON.stringify(stream);
-    const plain = known.get(key) ?? { stream, metadata: {}, parsed: {} };
-    known.set(key, plain);
+    const plain = interned.get(key) ?? { stream, metadata: {}, parsed: {} };
+    interned.set(key, plain);
     return values.map(([time, text, { parsed, structuredMetadata: metadata } = {}]): Line => {
       const labels =
         parsed || metadata
           ? { ...plain, ...(parsed && { parsed }), ...(metadata && { metadata }) }
           : plain;
-      return new ReadLine(time, text, labels);
+      return new LazyLevelLine(time, text, labels);
     });
   });
-  return lines.sort(byTime);
+  return lines.sort(compareByTime);
 }

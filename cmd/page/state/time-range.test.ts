@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { UTC } from "../../../core/golang/zone.ts";
-import { printAddress, readAddress } from "./address.ts";
-import { LAST_HOUR, nsOfSeconds, rangeText, readRange } from "./time-range.ts";
+import { formatRange, LAST_HOUR, parseRange, secondsToNs } from "./time-range.ts";
+import { formatFragment, parseFragment } from "./url-fragment.ts";
 
-const near = { zone: UTC, now: nsOfSeconds(Date.UTC(2026, 11, 18, 16) / 1000) };
+const timeContext = { zone: UTC, now: secondsToNs(Date.UTC(2026, 11, 18, 16) / 1000) };
 
-test("readRange() takes times as people type and paste them, and as the page shows them", () => {
+test("parseRange() accepts typed, pasted and displayed times", () => {
   for (const [typed, shown] of [
     ["14:05", "14:00 – 14:10"],
     ["17:05", "2026-12-17 17:00 – 17:10"],
@@ -29,26 +29,26 @@ test("readRange() takes times as people type and paste them, and as the page sho
     ["Dec 18 14:05:00", "14:00 – 14:10"],
     ["1797602700", "14:00 – 14:10"],
   ] as const) {
-    const range = readRange(typed, near);
-    assert.equal(range && rangeText(range, near), shown, typed);
-    assert.deepEqual(readRange(shown, near), range, shown);
+    const range = parseRange(typed, timeContext);
+    assert.equal(range && formatRange(range, timeContext), shown, typed);
+    assert.deepEqual(parseRange(shown, timeContext), range, shown);
   }
   for (const typed of ["soon", "25:00", "0m", "today to yesterday", "15"])
-    assert.equal(readRange(typed, near), undefined, typed);
+    assert.equal(parseRange(typed, timeContext), undefined, typed);
 });
 
-test("an address gives back the view that it was made of", () => {
+test("a view survives a round trip through the URL fragment", () => {
   const view = {
-    ...readAddress(""),
+    ...parseFragment(""),
     query: '{a=~".+"} |= "100% & #1"',
     tenant: "a|b",
     columns: [{ name: "msg", width: 40 }],
     line: "12-9f",
   };
-  assert.deepEqual(readAddress(printAddress(view)), view);
+  assert.deepEqual(parseFragment(formatFragment(view)), view);
 });
 
-test("what an address has wrong is left out", () => {
-  const { range, tenant, screen } = readAddress("#from=&to=now&tenant=a;rm&screen=x&cols=%25");
+test("invalid fragment parameters fall back to their defaults", () => {
+  const { range, tenant, screen } = parseFragment("#from=&to=now&tenant=a;rm&screen=x&cols=%25");
   assert.deepEqual([range, tenant, screen], [LAST_HOUR, "", "overview"]);
 });

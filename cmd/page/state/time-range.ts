@@ -1,8 +1,8 @@
-/** The time that is searched: as it stands in the address, as people type it, as nanoseconds. */
+/** Converts time ranges between their URL form, typed text, and nanoseconds. */
 import { parsePromDuration } from "../../../core/golang/duration.ts";
 import type { Zone } from "../../../core/golang/zone.ts";
 import { type Near, readTimeWords } from "../../common/time-words.ts";
-import { momentText } from "../text/times.ts";
+import { formatDateTime } from "../text/format-time.ts";
 
 /** Each bound is `now`, `now-1h` or nanoseconds. */
 export interface TimeRange {
@@ -17,42 +17,46 @@ export interface Bounds {
 
 export const LAST_HOUR: TimeRange = { from: "now-1h", to: "now" };
 
-/** What the list below the field offers. */
-export const OFFERED: readonly string[] = [
+/** The presets of the range picker. */
+export const RANGE_PRESETS: readonly string[] = [
   ...["5m", "15m", "1h", "3h", "12h", "24h", "3d", "7d", "30d"],
   ...["today", "yesterday"],
 ];
 
 const MINUTE = 60_000_000_000n;
 const DAY = 1440n * MINUTE;
-/** Around a moment that is named alone. */
-const AROUND = 5n * MINUTE;
+/** The margin on each side of a single timestamp. */
+const TIMESTAMP_MARGIN = 5n * MINUTE;
 
-/** Undefined for a text that is no time. */
-export function readRange(
+/** Returns undefined if the text is not a time or range. */
+export function parseRange(
   text: string,
   { zone, now }: { zone: Zone; now: bigint },
 ): TimeRange | undefined {
-  const words = ofLogStamp(text.trim().toLowerCase())
+  const words = normalizeLogTimestamp(text.trim().toLowerCase())
     .replace(/\bnow ?- ?(?=\d)/g, "-")
     .replace(/^(-\w+) to now$/, "$1");
-  const back = /^(?:last |-)?(\d+) ?([a-z]+)$/.exec(words);
-  if (back !== null) return lastOf(`${back[1]}${UNITS[back[2]!] ?? back[2]}`);
-  if (/^(last |-)?(\d+[smhdw])+$/.test(words)) return lastOf(words.replace(/^\D+/, ""));
-  // Nobody means the first seconds of 1970.
+  const relative = /^(?:last |-)?(\d+) ?([a-z]+)$/.exec(words);
+  if (relative !== null)
+    return relativeRange(`${relative[1]}${UNITS[relative[2]!] ?? relative[2]}`);
+  if (/^(last |-)?(\d+[smhdw])+$/.test(words)) return relativeRange(words.replace(/^\D+/, ""));
+  // A small number is not meant as Unix seconds.
   if (/^-?\d{1,8}$/.test(words)) return undefined;
-  const near: Near = { zone, now, isPast: true };
+  const timeContext: Near = { zone, now, isPast: true };
   const [first = "", second] = words.split(/ (?:to|until|-|–) |(?<=\d) ?– ?(?=\d)/);
-  const start = readTimeWords(first, near);
+  const start = readTimeWords(first, timeContext);
   if (start === undefined) return undefined;
-  if (second !== undefined) return between(start, second, near);
+  if (second !== undefined) return parseRangeEnd(start, second, timeContext);
   const isDay = !/:|^\d{10,}$|ago|^now/.test(first);
-  if (isDay) return range({ start, end: start + DAY });
-  return range({ start: start - AROUND, end: start + AROUND });
+  if (isDay) return toTimeRange({ start, end: start + DAY });
+  return toTimeRange({ start: start - TIMESTAMP_MARGIN, end: start + TIMESTAMP_MARGIN });
 }
 
-/** `[18/dec/2026:14:05:02 +0000]`, `[mon dec 05 19:15:57 2005]` and `mon, 05 dec 2005 19:15:57 gmt` as people would write it. */
-function ofLogStamp(text: string): string {
+/**
+ * Normalizes `[18/dec/2026:14:05:02 +0000]`, `[mon dec 05 19:15:57 2005]` and `mon, 05 dec 2005
+ * 19:15:57 gmt`.
+ */
+function normalizeLogTimestamp(text: string): string {
   return text
     .replace(/^["[]|["\]]$/g, "")
     .replace(/^(\d\d)\/([a-z]{3})\/(\d{4}):/, "$2 $1 $3 ")
@@ -66,7 +70,7 @@ const UNITS: Readonly<Record<string, string>> = {
   ...{ hour: "h", hours: "h", day: "d", days: "d", week: "w", weeks: "w" },
 };
 
-function lastOf(duration: string): TimeRange | undefined {
+function relativeRange(duration: string): TimeRange | undefined {
   try {
     return parsePromDuration(duration) > 0n ? { from: `now-${duration}`, to: "now" } : undefined;
   } catch {
@@ -74,41 +78,44 @@ function lastOf(duration: string): TimeRange | undefined {
   }
 }
 
-/** `13:00 to 14:30`: the second clock is that of the first one's day, or of the next. */
-function between(start: bigint, text: string, near: Near): TimeRange | undefined {
+/** In `13:00 to 14:30`, the end is on the day of the start or on the next day. */
+function parseRangeEnd(start: bigint, text: string, timeContext: Near): TimeRange | undefined {
   if (text === "now") return { from: String(start), to: "now" };
   const isClock = /^\d{1,2}:\d\d/.test(text);
-  const end = readTimeWords(text, isClock ? { ...near, now: start, isPast: false } : near);
+  const end = readTimeWords(
+    text,
+    isClock ? { ...timeContext, now: start, isPast: false } : timeContext,
+  );
   if (end === undefined) return undefined;
-  if (end > start) return range({ start, end });
-  return isClock ? range({ start, end: end + DAY }) : undefined;
+  if (end > start) return toTimeRange({ start, end });
+  return isClock ? toTimeRange({ start, end: end + DAY }) : undefined;
 }
 
-export function range({ start, end }: Bounds): TimeRange {
+export function toTimeRange({ start, end }: Bounds): TimeRange {
   return { from: String(start), to: String(end) };
 }
 
-/** Throws for bounds that an address has and no range: they are read before. */
-export function boundsOf({ from, to }: TimeRange, now: bigint): Bounds {
-  return { start: momentOf(from, now), end: momentOf(to, now) };
+/** Throws for malformed bounds; those from the URL are validated beforehand with `isRange`. */
+export function resolveRange({ from, to }: TimeRange, now: bigint): Bounds {
+  return { start: resolveBound(from, now), end: resolveBound(to, now) };
 }
 
 export function isRange({ from, to }: TimeRange, now = nowNs()): boolean {
   if (![from, to].every((bound) => /^(\d{1,19}$|now)/.test(bound))) return false;
   try {
-    return momentOf(from, now) < momentOf(to, now);
+    return resolveBound(from, now) < resolveBound(to, now);
   } catch {
     return false;
   }
 }
 
-function momentOf(text: string, now: bigint): bigint {
+function resolveBound(text: string, now: bigint): bigint {
   if (text === "now") return now;
   if (text.startsWith("now-")) return now - parsePromDuration(text.slice(4));
   return BigInt(text);
 }
 
-const NAMES: readonly (readonly [suffix: string, one: string])[] = [
+const UNIT_NAMES: readonly (readonly [suffix: string, one: string])[] = [
   ["s", "second"],
   ["m", "minute"],
   ["h", "hour"],
@@ -117,35 +124,39 @@ const NAMES: readonly (readonly [suffix: string, one: string])[] = [
 ];
 
 /** `Last 1 hour`, `13:00 – 14:30`, `2026-12-18 13:00 – 14:30`. */
-export function rangeText(asked: TimeRange, near: { zone: Zone; now: bigint }): string {
-  const back = /^now-(\d+)([smhdw])$/.exec(asked.from);
-  if (asked.to === "now" && back !== null) {
-    const name = NAMES.find(([suffix]) => suffix === back[2])![1];
-    return `Last ${back[1]} ${name}${back[1] === "1" ? "" : "s"}`;
+export function formatRange(
+  timeRange: TimeRange,
+  timeContext: { zone: Zone; now: bigint },
+): string {
+  const relative = /^now-(\d+)([smhdw])$/.exec(timeRange.from);
+  if (timeRange.to === "now" && relative !== null) {
+    const name = UNIT_NAMES.find(([suffix]) => suffix === relative[2])![1];
+    return `Last ${relative[1]} ${name}${relative[1] === "1" ? "" : "s"}`;
   }
-  if (asked.to === "now" && asked.from.startsWith("now-")) return `Last ${asked.from.slice(4)}`;
-  const { start, end } = boundsOf(asked, near.now);
-  const first = momentText(start, near);
-  if (asked.to === "now") return `${first} – now`;
-  // The day is said once.
-  return `${first} – ${momentText(end, { zone: near.zone, now: first.includes(" ") ? start : near.now })}`;
+  if (timeRange.to === "now" && timeRange.from.startsWith("now-"))
+    return `Last ${timeRange.from.slice(4)}`;
+  const { start, end } = resolveRange(timeRange, timeContext.now);
+  const first = formatDateTime(start, timeContext);
+  if (timeRange.to === "now") return `${first} – now`;
+  // Do not repeat the date.
+  return `${first} – ${formatDateTime(end, { zone: timeContext.zone, now: first.includes(" ") ? start : timeContext.now })}`;
 }
 
-/** The range before or after, as long as this one. */
-export function moved(asked: TimeRange, steps: number, now: bigint): TimeRange {
-  const { start, end } = boundsOf(asked, now);
+/** Shifts the range by `steps` times its length. */
+export function shiftRange(timeRange: TimeRange, steps: number, now: bigint): TimeRange {
+  const { start, end } = resolveRange(timeRange, now);
   const length = (end - start) * BigInt(steps);
-  return range({ start: start + length, end: end + length });
+  return toTimeRange({ start: start + length, end: end + length });
 }
 
 const STEP_SECONDS = [
   1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10_800, 21_600, 43_200,
 ];
 
-/** The shortest round time of which the bounds have at most so many. */
+/** Returns the smallest round step that gives at most `stepsMax` steps. */
 export function stepSeconds({ start, end }: Bounds, stepsMax: number): number {
-  const least = Number(end - start) / 1e9 / stepsMax;
-  return STEP_SECONDS.find((step) => step >= least) ?? 86_400 * Math.ceil(least / 86_400);
+  const minimum = Number(end - start) / 1e9 / stepsMax;
+  return STEP_SECONDS.find((step) => step >= minimum) ?? 86_400 * Math.ceil(minimum / 86_400);
 }
 
 const CHOSEN_STEPS_MAX = 1500;
@@ -159,10 +170,10 @@ export function allowedSteps({ start, end }: Bounds): number[] {
 }
 
 export function nowNs(): bigint {
-  return nsOfSeconds(Date.now() / 1000);
+  return secondsToNs(Date.now() / 1000);
 }
 
-/** To the millisecond. */
-export function nsOfSeconds(seconds: number): bigint {
+/** Rounds to the millisecond. */
+export function secondsToNs(seconds: number): bigint {
   return BigInt(Math.round(seconds * 1000)) * 1_000_000n;
 }

@@ -1,14 +1,17 @@
-/** The chart above the lines: lines by level where counting them is cheap or wanted, until then bytes from the index. */
+/**
+ * Data for the volume chart: line counts by level if counting is cheap or requested, otherwise
+ * bytes from the index.
+ */
 
 import { computed, signal } from "@preact/signals";
-import { type Level, levelNamed } from "../text/level.ts";
-import { dataOf, problemOf } from "./api.ts";
+import { type Level, parseLevel } from "../text/level.ts";
+import { errorMessage, fetchData } from "./api.ts";
 import { fetchCounts } from "./counts.ts";
-import { labelNames } from "./label-names.ts";
-import { selectorOf } from "./query-edit.ts";
-import { chartStep, cursor, lines, type Series, searched, searchSignal } from "./search.ts";
-import { isWithinBudget, settingFor } from "./session.ts";
-import { type Bounds, nsOfSeconds } from "./time-range.ts";
+import { fetchLabelNames } from "./label-names.ts";
+import { extractSelector } from "./query-edit.ts";
+import { activeSearch, chartStep, cursor, lines, type Series, searchSignal } from "./search.ts";
+import { isWithinBudget, settingToEnable } from "./session.ts";
+import { type Bounds, secondsToNs } from "./time-range.ts";
 import { view } from "./view.ts";
 
 export interface Bar extends Bounds {
@@ -21,7 +24,7 @@ export interface Bar extends Bounds {
 
 export interface Volume {
   readonly bars: readonly Bar[];
-  /** Seconds of a bar. */
+  /** The width of a bar in seconds. */
   readonly step: number;
   readonly state: "bytes" | "counting" | "counted";
   /** The grouping label; "" groups by level. */
@@ -29,20 +32,20 @@ export interface Volume {
   readonly problem?: string;
 }
 
-/** Up to here lines are counted without being asked for. */
-export const COUNTED_BYTES = 300e6;
-/** Below, the count is there before bars of bytes could be looked at. */
+/** Lines are counted automatically up to this size. */
+export const AUTO_COUNT_BYTES_MAX = 300e6;
+/** Below this size counting is so fast that the byte estimate is skipped. */
 const QUICK_BYTES = 2e6;
 const BAR_PIXELS = 9;
 
 export const volume = signal<Volume | undefined>(undefined);
-/** The bar at which a selection began, and that at which it ends. */
+/** The indexes of the bars where the selection starts and ends. */
 export const selection = signal<readonly [number, number] | undefined>(undefined);
 
 /** Label names of all selected streams. */
 export const streamLabels = signal<readonly string[]>([]);
 
-searched.subscribe(() => {
+activeSearch.subscribe(() => {
   streamLabels.value = [];
   volume.value = selection.value = undefined;
 });
@@ -54,7 +57,7 @@ export const selectedBounds = computed((): Bounds | undefined => {
   );
 });
 
-/** Of the whole search, once they are counted. */
+/** The number of lines of the whole search, once they are counted. */
 export const totalLines = computed(() =>
   volume.value?.state === "counted"
     ? volume.value.bars.reduce((sum, bar) => sum + bar.lines, 0)
@@ -62,29 +65,29 @@ export const totalLines = computed(() =>
 );
 
 export async function loadStreamLabels(): Promise<void> {
-  const asked = searched.value!;
+  const request = activeSearch.value!;
   // If the index fails, the search itself reports it.
-  const names = await labelNames(
-    { ...asked, query: selectorOf(asked.query)! },
+  const names = await fetchLabelNames(
+    { ...request, query: extractSelector(request.query)! },
     searchSignal(),
   ).catch(() => []);
-  if (searched.value === asked) streamLabels.value = names;
+  if (activeSearch.value === request) streamLabels.value = names;
 }
 
 /** Another step or grouping supersedes the count under way. */
 let counting = new AbortController();
 
 export async function loadVolume({ atAnyCost = false } = {}): Promise<void> {
-  const { query, start, end, cost } = searched.value!;
+  const { query, start, end, cost } = activeSearch.value!;
   counting.abort();
   counting = new AbortController();
   const signal = AbortSignal.any([searchSignal(), counting.signal]);
   const { by } = view.value;
   const step = chartStep({ start, end }, innerWidth / BAR_PIXELS);
-  const size = nsOfSeconds(step);
-  const bars = barsOf({ start, end }, size);
+  const size = secondsToNs(step);
+  const bars = createBars({ start, end }, size);
   const barAt = (time: bigint) => bars[Number(time / size - start / size)];
-  const tell = (state: Volume["state"], problem?: string) => {
+  const publish = (state: Volume["state"], problem?: string) => {
     if (volume.value?.step !== step) selection.value = undefined;
     volume.value = { bars, step, state, by, ...(problem && { problem }) };
   };
@@ -95,7 +98,7 @@ export async function loadVolume({ atAnyCost = false } = {}): Promise<void> {
     bar.levels[level] += lines;
     bar.groups.set(group, (bar.groups.get(group) ?? 0) + lines);
   };
-  // Fast path: every line is here.
+  // Fast path: every line is loaded.
   if (cursor.value === undefined) {
     for (const {
       time,
@@ -105,37 +108,44 @@ export async function loadVolume({ atAnyCost = false } = {}): Promise<void> {
       const label = (name: string) => stream[name] ?? metadata[name] ?? parsed[name] ?? "";
       count(BigInt(time), level, label(by), 1);
     }
-    return tell("counted");
+    return publish("counted");
   }
   try {
-    if (cost.bytes > QUICK_BYTES && settingFor("volume") === undefined) {
-      const asked = { query: selectorOf(query), start, end, step, aggregateBy: "labels", limit: 1 };
-      const { result } = await dataOf<{ result: Partial<Series>[] }>(
+    if (cost.bytes > QUICK_BYTES && settingToEnable("volume") === undefined) {
+      const request = {
+        query: extractSelector(query),
+        start,
+        end,
+        step,
+        aggregateBy: "labels",
+        limit: 1,
+      };
+      const { result } = await fetchData<{ result: Partial<Series>[] }>(
         "index/volume_range",
-        asked,
+        request,
         signal,
       );
       for (const [seconds, bytes] of result.flatMap(({ values }) => values ?? [])) {
-        const bar = barAt(nsOfSeconds(seconds));
+        const bar = barAt(secondsToNs(seconds));
         if (bar !== undefined) bar.bytes += Number(bytes);
       }
     }
-    if (!atAnyCost && !isWithinBudget(cost, COUNTED_BYTES)) return tell("bytes");
-    tell("counting");
+    if (!atAnyCost && !isWithinBudget(cost, AUTO_COUNT_BYTES_MAX)) return publish("bytes");
+    publish("counting");
     const counted = await fetchCounts("line_counts", { start, end }, { query, step, by }, signal);
     for (const { value, level, counts } of counted.series) {
       for (const [ms, lines] of counts)
-        count(nsOfSeconds(ms / 1000), levelNamed(level), value, lines);
+        count(secondsToNs(ms / 1000), parseLevel(level), value, lines);
     }
-    tell("counted");
+    publish("counted");
   } catch (error) {
-    if (!signal.aborted) tell("bytes", problemOf(error));
-    else if (volume.value?.bars === bars) tell("bytes");
+    if (!signal.aborted) publish("bytes", errorMessage(error));
+    else if (volume.value?.bars === bars) publish("bytes");
   }
 }
 
-/** At round times, so the first and the last may be short. */
-export function barsOf({ start, end }: Bounds, size: bigint): Bar[] {
+/** Bars are aligned to multiples of `size`, so the first and the last may be shorter. */
+export function createBars({ start, end }: Bounds, size: bigint): Bar[] {
   const bars: Bar[] = [];
   for (let at = start - (start % size); at < end; at += size) {
     const levels = { error: 0, warn: 0, info: 0, debug: 0, none: 0 };

@@ -1,14 +1,17 @@
-/** A real browser for tests of the page. It sees this machine only, and tells of everything that a page must not do. */
-// Drives a browser and brings none: https://playwright.dev.
+/**
+ * Launches a browser for UI tests. It can reach only localhost, and records errors and policy
+ * violations.
+ */
+// Playwright's core package drives a browser without bundling one: https://playwright.dev.
 import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright-core";
 
-/** This machine by a name that the browser does not trust as it does 127.0.0.1: plain http as others have it. */
+/** An alias of localhost that, unlike 127.0.0.1, is not a secure context. It tests plain HTTP. */
 export const PLAIN_HOST = "logs.test";
 
 export async function openBrowser(): Promise<Browser> {
   return await chromium.launch({
     executablePath: Bun.which("chromium") ?? "chromium",
-    // No service of the browser's own is asked for anything, and no name is looked up.
+    // Disable the browser's background services and DNS lookups.
     args: [
       "--disable-quic",
       "--disable-sync",
@@ -19,33 +22,33 @@ export async function openBrowser(): Promise<Browser> {
   });
 }
 
-/** On a busy machine, for what a user sees within a moment. */
-const WAIT_MS = 60_000;
+/** The timeout is generous because the machine may be busy. */
+const TIMEOUT_MS = 60_000;
 
-export interface Watched {
+export interface MonitoredPage {
   readonly page: Page;
-  /** Violations of the policy, errors on the console, requests to other hosts. */
-  readonly wrongs: readonly string[];
+  /** Content Security Policy violations, console errors, and requests to other hosts. */
+  readonly violations: readonly string[];
 }
 
 export async function openPage(
   browser: Browser,
   options: BrowserContextOptions = {},
-): Promise<Watched> {
+): Promise<MonitoredPage> {
   const context = await browser.newContext({ viewport: { width: 1280, height: 800 }, ...options });
-  context.setDefaultTimeout(WAIT_MS);
+  context.setDefaultTimeout(TIMEOUT_MS);
   const page = await context.newPage();
-  const wrongs: string[] = [];
-  const tell = (text: string) => wrongs.push(text);
+  const violations: string[] = [];
+  const record = (text: string) => violations.push(text);
   page.on("console", (message) => {
-    if (message.type() === "error") tell(`console: ${message.text()}`);
+    if (message.type() === "error") record(`console: ${message.text()}`);
   });
-  page.on("pageerror", (error) => tell(`error: ${error.stack ?? error.message}`));
+  page.on("pageerror", (error) => record(`error: ${error.stack ?? error.message}`));
   page.on("request", (request) => {
     if (request.isNavigationRequest()) return;
-    const [asked, { host }] = [new URL(request.url()), new URL(page.url())];
-    if (asked.protocol !== "data:" && asked.protocol !== "blob:" && asked.host !== host) {
-      tell(`request to ${asked.host}`);
+    const [url, { host }] = [new URL(request.url()), new URL(page.url())];
+    if (url.protocol !== "data:" && url.protocol !== "blob:" && url.host !== host) {
+      record(`request to ${url.host}`);
     }
   });
   await page.addInitScript(() => {
@@ -53,5 +56,5 @@ export async function openPage(
       console.error(`policy: ${event.violatedDirective} ${event.blockedURI} ${event.sample}`);
     });
   });
-  return { page, wrongs };
+  return { page, violations };
 }

@@ -1,4 +1,7 @@
-/** Somebody at the page. One without a mouse gets to everything by the tab key: what that does not reach fails the test. */
+/**
+ * A simulated user. In keyboard mode it reaches controls with Tab, and an unreachable control fails
+ * the test.
+ */
 import type { Locator, Page } from "playwright-core";
 
 const TABS_MAX = 80;
@@ -13,66 +16,70 @@ export class User {
     this.byKeyboard = byKeyboard;
   }
 
-  /** As a new document, also when only what stands behind `#` is new. */
-  async visits(url: string): Promise<void> {
+  /** Forces a full page load, even if only the fragment differs. */
+  async visit(url: string): Promise<void> {
     const address = new URL(url);
     address.search = String(visits++);
     await this.#page.goto(address.href);
   }
 
-  /** A button or link by its name, or the key that does the same. */
-  async presses(target: string | RegExp | Locator, key?: string): Promise<void> {
-    if (this.byKeyboard && key !== undefined) return await this.keys(key);
+  /** Activates a control by its name or, in keyboard mode, by the shortcut `key`. */
+  async activate(target: string | RegExp | Locator, key?: string): Promise<void> {
+    if (this.byKeyboard && key !== undefined) return await this.pressKeys(key);
     const control =
-      typeof target === "string" || target instanceof RegExp ? this.#named(target) : target;
+      typeof target === "string" || target instanceof RegExp ? this.#findControl(target) : target;
     if (!this.byKeyboard) return await control.click();
-    await this.reaches(control);
-    await this.keys((await control.getAttribute("type")) === "checkbox" ? "Space" : "Enter");
+    await this.tabTo(control);
+    await this.pressKeys((await control.getAttribute("type")) === "checkbox" ? "Space" : "Enter");
   }
 
-  /** In place of what the field has. */
-  async writes(label: string, text: string, ...keys: string[]): Promise<void> {
+  /** Replaces the text of a field. */
+  async fill(label: string, text: string, ...keys: string[]): Promise<void> {
     const field = this.#page.getByLabel(label, { exact: true });
-    await (this.byKeyboard ? this.reaches(field) : field.click());
-    await this.keys("Control+a");
+    await (this.byKeyboard ? this.tabTo(field) : field.click());
+    await this.pressKeys("Control+a");
     await this.#page.keyboard.insertText(text);
-    await this.keys(...keys);
+    await this.pressKeys(...keys);
   }
 
-  async keys(...keys: string[]): Promise<void> {
+  async pressKeys(...keys: string[]): Promise<void> {
     for (const key of keys) await this.#page.keyboard.press(key);
   }
 
-  async sees(text: string | RegExp, within = "body"): Promise<void> {
+  async waitForText(text: string | RegExp, within = "body"): Promise<void> {
     await this.#page.locator(within, { hasText: text }).first().waitFor();
   }
 
-  async reaches(control: Locator): Promise<void> {
+  async tabTo(control: Locator): Promise<void> {
     const handle = await control.elementHandle();
     for (let tabs = 0; tabs < TABS_MAX; tabs++) {
       const key = await handle.evaluate((element) => {
-        const place = document.activeElement!.compareDocumentPosition(element);
-        return place === 0 ? "" : place & Node.DOCUMENT_POSITION_FOLLOWING ? "Tab" : "Shift+Tab";
+        const position = document.activeElement!.compareDocumentPosition(element);
+        return position === 0
+          ? ""
+          : position & Node.DOCUMENT_POSITION_FOLLOWING
+            ? "Tab"
+            : "Shift+Tab";
       });
       if (key === "") return;
-      await this.keys(key);
+      await this.pressKeys(key);
     }
     throw new Error(`${TABS_MAX} tabs do not reach ${control}`);
   }
 
-  async pastes(): Promise<string> {
-    await this.sees(/(?<!be) copied/, ".notice");
+  async readClipboard(): Promise<string> {
+    await this.waitForText(/(?<!be) copied/, ".notice");
     return await this.#page.evaluate(() => navigator.clipboard.readText());
   }
 
-  /** Minutes of the shop's hour, in the chart. */
-  async selects(from: number, to: number): Promise<void> {
+  /** Selects a range of the chart, in minutes of the demo hour. */
+  async selectMinutes(from: number, to: number): Promise<void> {
     const bars = this.#page.locator(".bars");
     if (this.byKeyboard) {
-      await this.reaches(bars);
+      await this.tabTo(bars);
       // A page is ten bars of 30 s.
       const pages = (key: string, minutes: number) => Array<string>(minutes / 5).fill(key);
-      return await this.keys(
+      return await this.pressKeys(
         "Home",
         ...pages("PageUp", from),
         ...pages("Shift+PageUp", to - from),
@@ -87,9 +94,10 @@ export class User {
     await mouse.up();
   }
 
-  #named(name: string | RegExp): Locator {
+  #findControl(name: string | RegExp): Locator {
     const top = this.#page.locator("dialog[open], body:not(:has(dialog[open]))");
-    const of = (role: "button" | "link" | "checkbox") => top.getByRole(role, { name, exact: true });
-    return of("button").or(of("link")).or(of("checkbox")).first();
+    const byRole = (role: "button" | "link" | "checkbox") =>
+      top.getByRole(role, { name, exact: true });
+    return byRole("button").or(byRole("link")).or(byRole("checkbox")).first();
   }
 }

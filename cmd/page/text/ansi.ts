@@ -1,13 +1,14 @@
 /**
- * A terminal's colours (SGR of ECMA-48) as classes. Every colour becomes the nearest of six hues that can be read in
- * each theme, and grounds, blinking and hiding are left out, so no line can make itself unreadable. Other codes stay text.
+ * Converts ANSI colours (ECMA-48 SGR) to CSS classes. Each colour maps to the nearest of six hues
+ * that are readable in both themes. Backgrounds, blinking and concealment are ignored, so no line
+ * can make itself unreadable. Other codes stay text.
  */
 export interface Span {
   readonly text: string;
   readonly classes: string;
 }
 
-/** By their bits: red 1, green 2, blue 4. Black and white are the colour of all text. */
+/** Indexed by bits: red 1, green 2, blue 4. Black and white use the default text colour. */
 const HUES = ["", "red", "green", "yellow", "blue", "magenta", "cyan", ""];
 
 export function ansiSpans(text: string): Span[] {
@@ -28,8 +29,8 @@ export function ansiSpans(text: string): Span[] {
       else if (code === 1 || code === 22) style.weight = code === 1 ? "bold" : "";
       else if (code === 3 || code === 23) style.slant = code === 3 ? "italic" : "";
       else if (code === 4 || code === 24) style.line = code === 4 ? "underline" : "";
-      else if (code === 38) style.hue = takeColour(codes);
-      else if (code === 48 || code === 58) takeColour(codes);
+      else if (code === 38) style.hue = readExtendedColour(codes);
+      else if (code === 48 || code === 58) readExtendedColour(codes);
       else if ((code >= 30 && code <= 39) || (code >= 90 && code <= 97))
         style.hue = HUES[code % 10] ?? "";
     }
@@ -38,14 +39,16 @@ export function ansiSpans(text: string): Span[] {
 }
 
 /** `2;r;g;b`, or `5;n`: sixteen named colours, a cube of six by six by six, greys. */
-function takeColour(codes: number[]): string {
-  if (codes.shift() === 2) return hueOf(codes.splice(0, 3));
+function readExtendedColour(codes: number[]): string {
+  if (codes.shift() === 2) return nearestHue(codes.splice(0, 3));
   const number = codes.shift() ?? 0;
   if (number < 16) return HUES[number % 8]!;
-  return number > 231 ? "" : hueOf([36, 6, 1].map((size) => Math.floor((number - 16) / size) % 6));
+  return number > 231
+    ? ""
+    : nearestHue([36, 6, 1].map((size) => Math.floor((number - 16) / size) % 6));
 }
 
-function hueOf(parts: readonly number[]): string {
-  const middle = (Math.max(...parts) + Math.min(...parts)) / 2;
-  return HUES[parts.reduce((bits, part, at) => bits | (part > middle ? 1 << at : 0), 0)]!;
+function nearestHue(channels: readonly number[]): string {
+  const middle = (Math.max(...channels) + Math.min(...channels)) / 2;
+  return HUES[channels.reduce((bits, channel, at) => bits | (channel > middle ? 1 << at : 0), 0)]!;
 }

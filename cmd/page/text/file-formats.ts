@@ -1,8 +1,8 @@
-/** Lines as files have them, by the ending of the file's name. */
+/** The download formats, by file extension. */
 import type { Line } from "../state/line.ts";
-import { fieldsOf } from "../state/line-fields.ts";
-import { selectorFor } from "../state/query-edit.ts";
-import { exactText } from "./times.ts";
+import { extractFields } from "../state/line-fields.ts";
+import { formatSelector } from "../state/query-edit.ts";
+import { formatRfc3339 } from "./format-time.ts";
 
 export type FileFormat = "log" | "jsonl" | "csv";
 
@@ -13,23 +13,23 @@ interface Printer {
 }
 
 export const FILE_FORMATS: Readonly<Record<FileFormat, Printer>> = {
-  log: { name: "Text", print: ({ time, text }) => `${exactText(BigInt(time))} ${text}\n` },
+  log: { name: "Text", print: ({ time, text }) => `${formatRfc3339(BigInt(time))} ${text}\n` },
   jsonl: {
     name: "JSON lines",
     print: ({ time, text, labels: { stream, metadata, parsed } }) =>
-      `${JSON.stringify({ labels: { ...stream, ...metadata, ...parsed }, line: text, timestamp: exactText(BigInt(time)) })}\n`,
+      `${JSON.stringify({ labels: { ...stream, ...metadata, ...parsed }, line: text, timestamp: formatRfc3339(BigInt(time)) })}\n`,
   },
   csv: {
     name: "CSV",
     head: (columns) => csvRow(["time", "labels", ...columns, "line"]),
     print: (line, columns) => {
-      const fields = columns.length > 0 ? fieldsOf(line) : [];
+      const fields = columns.length > 0 ? extractFields(line) : [];
       const cells = columns.map(
         (column) => fields.find(({ name }) => name === column)?.value ?? "",
       );
       return csvRow([
-        exactText(BigInt(line.time)),
-        selectorFor(line.labels.stream),
+        formatRfc3339(BigInt(line.time)),
+        formatSelector(line.labels.stream),
         ...cells,
         line.text,
       ]);
@@ -37,7 +37,10 @@ export const FILE_FORMATS: Readonly<Record<FileFormat, Printer>> = {
   },
 };
 
-/** RFC 4180. What a spreadsheet would run as a formula gets a `'` before it. */
+/**
+ * Formats a row per RFC 4180. A cell that a spreadsheet would run as a formula is prefixed with
+ * `'`.
+ */
 export function csvRow(cells: readonly string[]): string {
   const safe = cells
     .map((cell) => (/^[=+\-@\t\r]/.test(cell) && Number.isNaN(Number(cell)) ? `'${cell}` : cell))

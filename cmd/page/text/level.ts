@@ -2,23 +2,22 @@
 import { LEVEL_NAMES } from "../../../core/model/levels.ts";
 import { LEVEL_LABELS, lineLevel } from "../../../core/model/line-level.ts";
 
-/** As the page tells them apart. */
 export const SHOWN_LEVELS = ["error", "warn", "info", "debug", "none"] as const;
 export type Level = (typeof SHOWN_LEVELS)[number];
 
-export function levelOf(
+export function detectLevel(
   text: string,
   ...labels: readonly Readonly<Record<string, string>>[]
 ): Level {
   const stated = LEVEL_LABELS.flatMap((name) => labels.map((set) => set[name]));
-  return levelNamed(lineLevel(text, stated));
+  return parseLevel(lineLevel(text, stated));
 }
 
-export function levelNamed(name: string): Level {
+export function parseLevel(name: string): Level {
   const level = LEVEL_NAMES.get(name.toLowerCase());
   if (level === undefined) return "none";
   if (level === "critical" || level === "fatal") return "error";
   return level === "trace" ? "debug" : (level as Level);
 }
 
-export const LETTERS = { error: "E", warn: "W", info: "I", debug: "D", none: "" } as const;
+export const LEVEL_LETTERS = { error: "E", warn: "W", info: "I", debug: "D", none: "" } as const;

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ansiSpans } from "./ansi.ts";
+import { abbreviate } from "./escape.ts";
 import { csvRow } from "./file-formats.ts";
-import { levelOf } from "./level.ts";
-import { shownShort } from "./marks.ts";
+import { detectLevel } from "./level.ts";
 
-test("ansiSpans() reads colours of all three kinds, and hides nothing", () => {
+test("ansiSpans() parses 16-colour, 256-colour and RGB codes, and hides no text", () => {
   for (const [codes, classes] of [
     ["1;31", "a-red a-bold"],
     ["92", "a-green"],
@@ -27,19 +27,19 @@ test("ansiSpans() reads colours of all three kinds, and hides nothing", () => {
   }
 });
 
-test("levelOf() believes labels, then fields, then words", () => {
-  assert.equal(levelOf("level=info", { detected_level: "fatal" }), "error");
-  assert.equal(levelOf('error gone level="debug"'), "debug");
-  assert.equal(levelOf("[WARNING] low"), "warn");
-  assert.equal(levelOf("\x1b[31mERROR\x1b[0m low"), "error");
-  assert.equal(levelOf("terrors"), "none");
+test("detectLevel() prefers labels, then fields, then words", () => {
+  assert.equal(detectLevel("level=info", { detected_level: "fatal" }), "error");
+  assert.equal(detectLevel('error gone level="debug"'), "debug");
+  assert.equal(detectLevel("[WARNING] low"), "warn");
+  assert.equal(detectLevel("\x1b[31mERROR\x1b[0m low"), "error");
+  assert.equal(detectLevel("terrors"), "none");
 });
 
-test("shownShort() cuts no character in two", () => {
-  assert.equal(shownShort("a😀b", 2), "a😀…");
+test("abbreviate() does not split a surrogate pair", () => {
+  assert.equal(abbreviate("a😀b", 2), "a😀…");
 });
 
-test("csvRow() quotes, and gives a spreadsheet no formula", () => {
+test("csvRow() quotes cells and neutralizes formulas", () => {
   assert.equal(csvRow(["x;=1+1;y", 'a\n@b;"+c']), `"x;'=1+1;y","a\n'@b;'""+c"\r\n`);
   assert.equal(csvRow(['a"b', "c\nd", "=1+1", "-2"]), `"a""b","c\nd",'=1+1,-2\r\n`);
 });

@@ -1,21 +1,21 @@
-/** The frame around all screens. */
+/** The root component: header, navigation, the current screen and dialog. */
 
 import { effect } from "@preact/signals";
-import { printAddress, SCREENS } from "../state/address.ts";
-import { largeText, theme } from "../state/choices.ts";
 import { needsSignIn } from "../state/credentials.ts";
 import { dialog, openDialog } from "../state/dialog.ts";
-import { problem } from "../state/search.ts";
+import { largeText, theme } from "../state/preferences.ts";
+import { searchError } from "../state/search.ts";
 import { session } from "../state/session.ts";
+import { formatFragment, SCREENS } from "../state/url-fragment.ts";
 import { screen, view } from "../state/view.ts";
-import { shownShort } from "../text/marks.ts";
-import { Button, Notice, Problem } from "./controls.tsx";
+import { abbreviate } from "../text/escape.ts";
+import { Button, ErrorMessage, Notice } from "./controls.tsx";
 import { Icon } from "./icon.tsx";
-import { Later } from "./later.tsx";
+import { Lazy } from "./lazy.tsx";
 import { OverviewScreen } from "./overview-screen.tsx";
 import { SearchScreen } from "./search-screen.tsx";
 
-const NAMES = {
+const SCREEN_TITLES = {
   overview: "Overview",
   search: "Search",
   alerts: "Alerts",
@@ -26,44 +26,48 @@ const NAMES = {
 
 effect(() => {
   document.documentElement.className = `${theme.value}${largeText.value ? " large" : ""}`;
-  const query = screen.value === "search" && shownShort(view.value.query, 60);
-  document.title = `${query || NAMES[screen.value]} · lokits`;
+  const query = screen.value === "search" && abbreviate(view.value.query, 60);
+  document.title = `${query || SCREEN_TITLES[screen.value]} · lokits`;
 });
 
 export function App() {
-  const isIn = needsSignIn.value === "";
-  const who = [session.value?.name, view.value.tenant].filter(Boolean).join(" · ");
+  const isSignedIn = needsSignIn.value === "";
+  const identity = [session.value?.name, view.value.tenant].filter(Boolean).join(" · ");
   return (
     <>
       <header class="top">
         <h1>lokits</h1>
-        {isIn && (
+        {isSignedIn && (
           <nav aria-label="Screens">
-            {SCREENS.map((each) => (
+            {SCREENS.map((name) => (
               <a
-                key={each}
-                href={printAddress({ ...view.value, screen: each, line: "", by: "" })}
-                aria-current={each === screen.value ? "page" : undefined}
+                key={name}
+                href={formatFragment({ ...view.value, screen: name, line: "", by: "" })}
+                aria-current={name === screen.value ? "page" : undefined}
               >
-                {NAMES[each]}
+                {SCREEN_TITLES[name]}
               </a>
             ))}
           </nav>
         )}
         <div class="row">
-          {isIn && who && (
-            <Button kind="bare" act={() => openDialog("TenantDialog")}>
-              {shownShort(who, 24)} <Icon name="chevronDown" />
+          {isSignedIn && identity && (
+            <Button kind="bare" onClick={() => openDialog("TenantDialog")}>
+              {abbreviate(identity, 24)} <Icon name="chevronDown" />
             </Button>
           )}
-          <Button icon="contrast" name="Light or dark" act={switchTheme} />
-          {isIn && (
-            <Button icon="circleQuestionMark" name="Keys" act={() => openDialog("KeysDialog")} />
+          <Button icon="contrast" name="Light or dark" onClick={toggleTheme} />
+          {isSignedIn && (
+            <Button
+              icon="circleQuestionMark"
+              name="Keys"
+              onClick={() => openDialog("KeysDialog")}
+            />
           )}
         </div>
       </header>
-      {isIn ? <Screen /> : <Later part="SignIn" />}
-      {isIn && dialog.value && <Later part={dialog.value} />}
+      {isSignedIn ? <Screen /> : <Lazy component="SignIn" />}
+      {isSignedIn && dialog.value && <Lazy component={dialog.value} />}
       {!dialog.value && <Notice />}
     </>
   );
@@ -73,19 +77,19 @@ function Screen() {
   if (screen.value === "search") return <SearchScreen />;
   return (
     <main class="screen">
-      <Problem text={problem.value} />
+      <ErrorMessage text={searchError.value} />
       {session.value &&
         (screen.value === "overview" ? (
           <OverviewScreen key={view.value.tenant} />
         ) : (
-          <Later key={view.value.tenant} part={screen.value} />
+          <Lazy key={view.value.tenant} component={screen.value} />
         ))}
     </main>
   );
 }
 
-/** To the one that the system does not have, and back to following it. */
-function switchTheme(): void {
+/** Toggles between the system theme and its opposite. */
+function toggleTheme(): void {
   const other = matchMedia("(prefers-color-scheme: dark)").matches ? "light" : "dark";
   theme.value = theme.value === other ? "" : other;
 }

@@ -1,25 +1,25 @@
-/** Small things that all screens have. */
+/** Buttons, form controls and messages shared by all screens. */
 
 import type { Signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
+import { addFieldFilter } from "../state/actions.ts";
 import type { Field } from "../state/line-fields.ts";
 import { notice } from "../state/notice.ts";
 import { warnings } from "../state/search.ts";
-import { filterFor } from "../state/steps.ts";
-import { shownLines, shownShort } from "../text/marks.ts";
+import { abbreviate, escapeLines } from "../text/escape.ts";
 import { Icon, type IconName } from "./icon.tsx";
 
 interface ButtonProps {
-  readonly act: () => unknown;
+  readonly onClick: () => unknown;
   readonly icon?: IconName;
-  /** Of a button without text, or whose text says too little. */
+  /** The accessible name, for a button whose text is missing or ambiguous. */
   readonly name?: string;
   readonly kind?: string;
   readonly pressed?: boolean;
   readonly children?: ComponentChildren;
 }
 
-export function Button({ act, icon, name, kind, pressed, children }: ButtonProps) {
+export function Button({ onClick, icon, name, kind, pressed, children }: ButtonProps) {
   return (
     <button
       type="button"
@@ -27,7 +27,7 @@ export function Button({ act, icon, name, kind, pressed, children }: ButtonProps
       aria-label={name}
       title={name}
       aria-pressed={pressed}
-      onClick={() => void act()}
+      onClick={() => void onClick()}
     >
       {icon && <Icon name={icon} />}
       {children}
@@ -36,62 +36,72 @@ export function Button({ act, icon, name, kind, pressed, children }: ButtonProps
 }
 
 export function FilterButton({ field, without = false }: { field: Field; without?: boolean }) {
-  const name = `${without ? "Without" : "Only"} lines with ${field.name} ${shownShort(field.value, 40)}`;
+  const name = `${without ? "Without" : "Only"} lines with ${field.name} ${abbreviate(field.value, 40)}`;
   return (
     <Button
       icon={without ? "equalNot" : "equal"}
       name={name}
-      act={() => filterFor(field, { without })}
+      onClick={() => addFieldFilter(field, { without })}
     />
   );
 }
 
-export function Check({
-  on,
-  set,
+export function Checkbox({
+  checked,
+  onChange,
   children,
 }: {
-  on: boolean;
-  set: (on: boolean) => void;
+  checked: boolean;
+  onChange: (on: boolean) => void;
   children: ComponentChildren;
 }) {
   return (
     <label class="check">
       <input
         type="checkbox"
-        checked={on}
-        onChange={({ currentTarget }) => set(currentTarget.checked)}
+        checked={checked}
+        onChange={({ currentTarget }) => onChange(currentTarget.checked)}
       />
       {children}
     </label>
   );
 }
 
-export function Switch({ of, children }: { of: Signal<boolean>; children: ComponentChildren }) {
+export function Switch({
+  state,
+  children,
+}: {
+  state: Signal<boolean>;
+  children: ComponentChildren;
+}) {
   return (
-    <Check on={of.value} set={(on) => (of.value = on)}>
+    <Checkbox checked={state.value} onChange={(on) => (state.value = on)}>
       {children}
-    </Check>
+    </Checkbox>
   );
 }
 
-/** One of a few, side by side. */
-export function Choice<T extends string>({
+/** Selects one of a few options shown side by side. */
+export function SegmentedControl<T extends string>({
   name,
-  of,
-  among,
-  text,
+  state,
+  options,
+  format,
 }: {
   name: string;
-  of: Signal<T>;
-  among: readonly T[];
-  text?: (each: T) => string;
+  state: Signal<T>;
+  options: readonly T[];
+  format?: (option: T) => string;
 }) {
   return (
     <div class="choice" role="group" aria-label={name}>
-      {among.map((each) => (
-        <Button key={each} pressed={each === of.value} act={() => (of.value = each)}>
-          {text?.(each) ?? each}
+      {options.map((option) => (
+        <Button
+          key={option}
+          pressed={option === state.value}
+          onClick={() => (state.value = option)}
+        >
+          {format?.(option) ?? option}
         </Button>
       ))}
     </div>
@@ -101,15 +111,15 @@ export function Choice<T extends string>({
 export function Select({
   name,
   value,
-  among,
-  text,
-  set,
+  options,
+  format,
+  onChange,
 }: {
   name: string;
   value: string;
-  among: readonly string[];
-  text: (each: string) => string;
-  set: (value: string) => void;
+  options: readonly string[];
+  format: (option: string) => string;
+  onChange: (value: string) => void;
 }) {
   return (
     <label class="select">
@@ -117,11 +127,11 @@ export function Select({
       <select
         aria-label={name}
         value={value}
-        onChange={({ currentTarget }) => set(currentTarget.value)}
+        onChange={({ currentTarget }) => onChange(currentTarget.value)}
       >
-        {[...new Set([...among, value])].map((each) => (
+        {[...new Set([...options, value])].map((each) => (
           <option key={each} value={each}>
-            {text(each)}
+            {format(each)}
           </option>
         ))}
       </select>
@@ -129,23 +139,23 @@ export function Select({
   );
 }
 
-/** What the server left out of its answers. */
+/** Shows the server's warnings about incomplete results. */
 export function Warnings() {
   return (
     <>
       {warnings.value.map((text) => (
         <p class="warning" key={text}>
-          {shownLines(text)}
+          {escapeLines(text)}
         </p>
       ))}
     </>
   );
 }
 
-export function Problem({ text }: { text: string | undefined }) {
+export function ErrorMessage({ text }: { text: string | undefined }) {
   return text ? (
     <p class="problem" role="alert">
-      {shownLines(text)}
+      {escapeLines(text)}
     </p>
   ) : null;
 }
@@ -153,7 +163,7 @@ export function Problem({ text }: { text: string | undefined }) {
 export function Notice() {
   return (
     <p class={notice.value === "" ? "unseen" : "notice"} role="status">
-      {shownShort(notice.value, 300)}
+      {abbreviate(notice.value, 300)}
     </p>
   );
 }

@@ -1,77 +1,90 @@
 /**
- * The lines: only those that can be seen are in the document, however many there are. They follow each other as in any
- * document, below as much room as the rows before them take; a row that was never drawn counts as one of the usual height.
+ * The virtualized line list: only visible rows are in the document. They use normal flow, offset by
+ * the height of the rows before them. A row that was never rendered counts as the default height.
  */
 import { useLayoutEffect, useMemo, useReducer, useRef } from "preact/hooks";
-import { foldsRepeats } from "../state/choices.ts";
-import { Heights } from "../state/heights.ts";
-import { gapBefore, showsDay, source } from "../state/list-shape.ts";
-import { current, folded, go, markedLine, opened, revealed, rows } from "../state/rows.ts";
-import { isLive, isPaused, more, phase } from "../state/search.ts";
+import { gapBefore, showsDay, source } from "../state/list-layout.ts";
+import { foldsRepeats } from "../state/preferences.ts";
+import { RowHeights } from "../state/row-heights.ts";
+import {
+  currentRow,
+  expandedLines,
+  folded,
+  goToRow,
+  markedLine,
+  revealCount,
+  rows,
+} from "../state/rows.ts";
+import { isLive, isPaused, loadMore, phase } from "../state/search.ts";
 import { view } from "../state/view.ts";
-import { shownShort } from "../text/marks.ts";
+import { abbreviate } from "../text/escape.ts";
 import { LineRow } from "./line-row.tsx";
 
 export const ROW_HEIGHT = 24;
-/** Rows drawn above and below what is seen. */
-const SPARE = 4;
-/** Browsers cut elements that are higher; beyond, the scrollbar stands for more than it shows. */
+/** The number of rows rendered above and below the viewport. */
+const OVERSCAN_ROWS = 4;
+/** Browsers clamp taller elements, so beyond this height the scroll position is scaled. */
 const HEIGHT_MAX = 15_000_000;
-/** Rows before the end at which the next page is asked for. */
-const AHEAD = 200;
+/** The next page is requested this many rows before the end. */
+const PREFETCH_ROWS = 200;
 
 export function LineList() {
-  const box = useRef<HTMLDivElement>(null);
+  const container = useRef<HTMLDivElement>(null);
   const [, redraw] = useReducer<number, void>((count) => count + 1, 0);
-  const seen = useRef({ scrolled: 0, height: 600, revealed: revealed.peek() }).current;
+  const viewport = useRef({ scrolled: 0, height: 600, revealed: revealCount.peek() }).current;
   const { isWrapped, columns } = view.value;
-  const [all, chosen, toReveal] = [rows.value, current.value, revealed.value];
+  const [all, selected, toReveal] = [rows.value, currentRow.value, revealCount.value];
   const follows = isLive.value && !isPaused.value;
-  const heights = useMemo(() => new Heights(ROW_HEIGHT), [all[0], foldsRepeats.value]);
+  const heights = useMemo(() => new RowHeights(ROW_HEIGHT), [all[0], foldsRepeats.value]);
   heights.resize(all.length);
 
   const { total } = heights;
-  const drawn = Math.min(total, HEIGHT_MAX);
-  const scale = drawn === total ? 1 : (total - seen.height) / (drawn - seen.height);
-  const scrolled = follows ? Math.max(0, drawn - seen.height) : seen.scrolled;
+  const contentHeight = Math.min(total, HEIGHT_MAX);
+  const scale =
+    contentHeight === total ? 1 : (total - viewport.height) / (contentHeight - viewport.height);
+  const scrolled = follows ? Math.max(0, contentHeight - viewport.height) : viewport.scrolled;
   const from = scrolled * scale;
   const topmost = heights.at(from);
-  const first = Math.max(0, topmost - SPARE);
-  const last = Math.min(all.length, heights.at(from + seen.height) + SPARE + 1);
+  const first = Math.max(0, topmost - OVERSCAN_ROWS);
+  const last = Math.min(all.length, heights.at(from + viewport.height) + OVERSCAN_ROWS + 1);
   const shown = Array.from({ length: last - first }, (_, index) => first + index);
-  // Where the focus is, there is a row.
-  if (chosen >= last) shown.push(chosen);
-  if (chosen >= 0 && chosen < first) shown.unshift(chosen);
+  // The focused row is always rendered.
+  if (selected >= last) shown.push(selected);
+  if (selected >= 0 && selected < first) shown.unshift(selected);
 
   useLayoutEffect(() => {
-    const watch = new ResizeObserver(() => requestAnimationFrame(() => redraw()));
-    watch.observe(box.current!);
-    watch.observe(box.current!.querySelector(".drawn")!);
-    return () => watch.disconnect();
+    const observer = new ResizeObserver(() => requestAnimationFrame(() => redraw()));
+    observer.observe(container.current!);
+    observer.observe(container.current!.querySelector(".drawn")!);
+    return () => observer.disconnect();
   }, []);
 
-  const needsMore = last >= all.length - AHEAD && phase.value === "ready";
-  useLayoutEffect(() => void (needsMore && more()), [needsMore, all.length]);
+  const needsMore = last >= all.length - PREFETCH_ROWS && phase.value === "ready";
+  useLayoutEffect(() => void (needsMore && loadMore()), [needsMore, all.length]);
 
   useLayoutEffect(() => {
-    const list = box.current!;
+    const list = container.current!;
     const before = heights.top(topmost);
     for (const row of list.querySelectorAll<HTMLElement>(".line:not(.unseen)"))
       heights.set(Number(row.ariaRowIndex) - 1, row.offsetHeight);
-    const isSettled = heights.total === total && seen.height === list.clientHeight;
-    seen.height = list.clientHeight;
-    // What is in sight stays where it is.
+    const isSettled = heights.total === total && viewport.height === list.clientHeight;
+    viewport.height = list.clientHeight;
+    // Keep the visible rows in place when the heights above them change.
     let move = heights.top(topmost) - before;
     if (follows) move = list.scrollHeight;
-    else if (seen.revealed !== toReveal && chosen >= 0)
-      move = wayTo(heights.top(chosen) - from, heights.height(chosen), seen.height);
-    const was = list.scrollTop;
+    else if (viewport.revealed !== toReveal && selected >= 0)
+      move = scrollDistance(
+        heights.top(selected) - from,
+        heights.height(selected),
+        viewport.height,
+      );
+    const previousScrollTop = list.scrollTop;
     if (move !== 0) {
       list.scrollTop += move / scale;
-      seen.scrolled = list.scrollTop;
+      viewport.scrolled = list.scrollTop;
     }
-    if (!isSettled || (!follows && list.scrollTop !== was)) redraw();
-    else seen.revealed = toReveal;
+    if (!isSettled || (!follows && list.scrollTop !== previousScrollTop)) redraw();
+    else viewport.revealed = toReveal;
   });
 
   const pause = () => (isPaused.value = isLive.value);
@@ -88,7 +101,7 @@ export function LineList() {
           {source.value.name && <span class="source">{source.value.name}</span>}
           {columns.map(({ name, width }) => (
             <span class="column" key={name} style={{ width: `${width}ch` }}>
-              {shownShort(name)}
+              {abbreviate(name)}
             </span>
           ))}
           line
@@ -97,24 +110,28 @@ export function LineList() {
       <div
         class={isWrapped ? "lines wrapped" : "lines"}
         id="lines"
-        ref={box}
+        ref={container}
         style={widths}
         role="grid"
         tabIndex={0}
         aria-label="Lines"
         aria-rowcount={all.length}
-        aria-activedescendant={chosen >= 0 ? `line-${chosen}` : undefined}
+        aria-activedescendant={selected >= 0 ? `line-${selected}` : undefined}
         onFocus={({ currentTarget }) =>
-          current.value < 0 && !follows && currentTarget.matches(":focus-visible") && go(topmost)
+          currentRow.value < 0 &&
+          !follows &&
+          currentTarget.matches(":focus-visible") &&
+          goToRow(topmost)
         }
         onWheel={follows ? ({ deltaY }) => deltaY < 0 && pause() : undefined}
         onScroll={({ currentTarget: { scrollTop, scrollHeight } }) => {
-          if (scrollTop < seen.scrolled && scrollHeight - scrollTop - seen.height > 2) pause();
-          seen.scrolled = scrollTop;
+          if (scrollTop < viewport.scrolled && scrollHeight - scrollTop - viewport.height > 2)
+            pause();
+          viewport.scrolled = scrollTop;
           redraw();
         }}
       >
-        <div class="all" role="presentation" style={{ height: `${drawn}px` }}>
+        <div class="all" role="presentation" style={{ height: `${contentHeight}px` }}>
           <div
             class="drawn"
             role="rowgroup"
@@ -129,8 +146,8 @@ export function LineList() {
                   line={line}
                   index={row}
                   state={state}
-                  isCurrent={row === chosen}
-                  isOpen={opened.value.has(line)}
+                  isCurrent={row === selected}
+                  isOpen={expandedLines.value.has(line)}
                   source={source.value.name}
                   gapMs={gapBefore(row)}
                   repeats={folded.value.repeats.get(line)}
@@ -144,9 +161,9 @@ export function LineList() {
   );
 }
 
-/** How far to scroll until a row is in sight with some of its neighbours; of a tall one, its beginning. */
-function wayTo(top: number, height: number, sight: number): number {
-  const margin = Math.min(3 * ROW_HEIGHT, Math.floor(sight / 4));
-  const way = Math.min(top - margin, Math.max(0, top + height + margin - sight));
-  return Math.abs(way) < 4 ? 0 : way;
+/** Returns how far to scroll to show a row with some neighbours, or the top of a tall row. */
+function scrollDistance(top: number, height: number, viewportHeight: number): number {
+  const margin = Math.min(3 * ROW_HEIGHT, Math.floor(viewportHeight / 4));
+  const distance = Math.min(top - margin, Math.max(0, top + height + margin - viewportHeight));
+  return Math.abs(distance) < 4 ? 0 : distance;
 }

@@ -1,28 +1,28 @@
-/** One line of the list, with what stands before it and, when it is open, below it. */
+/** One row of the line list: gap marker, timestamp, columns, text, and details when expanded. */
 
 import type { Line } from "../state/line.ts";
-import { fieldsOf } from "../state/line-fields.ts";
-import { showsDay } from "../state/list-shape.ts";
-import { choose, toggle } from "../state/rows.ts";
+import { extractFields } from "../state/line-fields.ts";
+import { showsDay } from "../state/list-layout.ts";
+import { selectLine, toggleExpanded } from "../state/rows.ts";
 import { view } from "../state/view.ts";
-import { LETTERS } from "../text/level.ts";
-import { shownShort } from "../text/marks.ts";
-import { countText } from "../text/sizes.ts";
-import { clockText, dayText, spanText } from "../text/times.ts";
-import { zone } from "../text/zone.ts";
-import { Later } from "./later.tsx";
+import { abbreviate } from "../text/escape.ts";
+import { formatCount } from "../text/format-number.ts";
+import { formatClock, formatDate, formatDuration } from "../text/format-time.ts";
+import { LEVEL_LETTERS } from "../text/level.ts";
+import { zone } from "../text/time-zone.ts";
+import { Lazy } from "./lazy.tsx";
 import { LineText } from "./line-text.tsx";
 
 interface RowProps {
   readonly line: Line;
   readonly index: number;
-  /** More classes. */
+  /** Additional CSS classes. */
   readonly state: string;
   readonly isCurrent: boolean;
   readonly isOpen: boolean;
   /** The label by which streams differ; "" when there is one stream. */
   readonly source: string;
-  /** Milliseconds without lines before this one, when they are worth telling. */
+  /** Milliseconds without lines before this one; 0 if the gap is too short to show. */
   readonly gapMs: number;
   readonly repeats: number | undefined;
 }
@@ -38,14 +38,14 @@ export function LineRow({
   repeats,
 }: RowProps) {
   const { columns } = view.value;
-  const fields = columns.length > 0 ? fieldsOf(line) : [];
+  const fields = columns.length > 0 ? extractFields(line) : [];
   const time = BigInt(line.time);
   const onClick = (event: MouseEvent) => {
-    if (event.composedPath().some((each) => (each as Element).matches?.("a, button, .detail")))
+    if (event.composedPath().some((item) => (item as Element).matches?.("a, button, .detail")))
       return;
-    choose(line);
-    // Whoever marks a piece of a line with the mouse does not want to open it.
-    if (getSelection()?.isCollapsed !== false) toggle(line);
+    selectLine(line);
+    // Selecting text with the mouse must not toggle the row.
+    if (getSelection()?.isCollapsed !== false) toggleExpanded(line);
   };
   return (
     <div
@@ -58,19 +58,19 @@ export function LineRow({
     >
       {gapMs > 0 && (
         <div class="gap" role="gridcell">
-          {spanText(gapMs)} without lines
+          {formatDuration(gapMs)} without lines
         </div>
       )}
       <time role="gridcell">
-        {(showsDay.value ? `${dayText(time, zone.value).slice(5)} ` : "") +
-          clockText(time, zone.value)}
+        {(showsDay.value ? `${formatDate(time, zone.value).slice(5)} ` : "") +
+          formatClock(time, zone.value)}
       </time>
       <b role="gridcell" aria-label={line.level === "none" ? undefined : line.level}>
-        {LETTERS[line.level]}
+        {LEVEL_LETTERS[line.level]}
       </b>
       {source !== "" && (
         <span class="source" role="gridcell">
-          {shownShort(line.labels.stream[source] ?? "")}
+          {abbreviate(line.labels.stream[source] ?? "")}
         </span>
       )}
       {columns.map(({ name, width }) => (
@@ -81,14 +81,14 @@ export function LineRow({
           title={name}
           style={{ width: `${width}ch` }}
         >
-          {shownShort(fields.find((field) => field.name === name)?.value ?? "")}
+          {abbreviate(fields.find((field) => field.name === name)?.value ?? "")}
         </span>
       ))}
       <span class="text" role="gridcell" aria-expanded={isOpen}>
-        {repeats && <em>×{countText(repeats)}</em>}
+        {repeats && <em>×{formatCount(repeats)}</em>}
         <LineText text={line.text} isOpen={isOpen} />
       </span>
-      {isOpen && !line.isMark && <Later part="LineDetail" props={{ line }} />}
+      {isOpen && !line.isMark && <Lazy component="LineDetail" props={{ line }} />}
     </div>
   );
 }

@@ -1,40 +1,45 @@
-/** The text of a line, as text. */
+/** Renders the text of a line with ANSI colours, highlights and links, never as markup. */
 import type { ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import { ansiColours } from "../state/choices.ts";
-import { highlighted } from "../state/find.ts";
+import { highlightPattern } from "../state/find.ts";
+import { ansiColours } from "../state/preferences.ts";
 import { view, windowWidth } from "../state/view.ts";
 import { ansiSpans } from "../text/ansi.ts";
-import { cutText, shownLines } from "../text/marks.ts";
-import { countOf, sizeText } from "../text/sizes.ts";
+import { escapeLines, truncate } from "../text/escape.ts";
+import { formatBytes, pluralize } from "../text/format-number.ts";
 import { Button } from "./controls.tsx";
 
-/** So much of a line is shown until somebody asks for the rest: browsers lay out long lines for seconds. */
+/** The number of characters shown initially. Browsers take seconds to lay out very long lines. */
 const SHOWN_LENGTH = 2000;
-/** So much more each time: it is laid out at once. */
+/** The number of characters that each click adds; this much lays out quickly. */
 const MORE_LENGTH = 100_000;
-/** What a row has no room for is not laid out; colour codes take none. */
+/** Used to avoid laying out text that does not fit the row. Colour codes take no width. */
 const LETTER_PIXELS = 7.5;
 const ROW_LENGTH_MIN = 160;
 const LINK = /(https?:\/\/[\w.~:/?#@!$&*+,;=%-]*[\w/=])/;
 
 export function LineText({ text, isOpen }: { text: string; isOpen: boolean }) {
   const [length, setLength] = useState(SHOWN_LENGTH);
-  const breaks = useMemo(() => breaksIn(text), [text]);
+  const breaks = useMemo(() => countLineBreaks(text), [text]);
   const fitting = view.value.isWrapped
     ? SHOWN_LENGTH
     : Math.max(ROW_LENGTH_MIN, Math.ceil(windowWidth.value / LETTER_PIXELS));
-  const begun = cutText(
+  const prefix = truncate(
     text,
     isOpen ? length : text.slice(0, fitting).includes("\x1b") ? SHOWN_LENGTH : fitting,
   );
-  const shown = isOpen ? begun : begun.split("\n", 1)[0]!;
+  const shown = isOpen ? prefix : prefix.split("\n", 1)[0]!;
   const rest = text.length - shown.length;
-  const marked = (piece: string) =>
-    splitAt(piece, highlighted.value, (hit) => <mark>{shownLines(hit)}</mark>, shownLines);
-  // Links of closed lines would be as many stops for the tab key.
-  const linked = (piece: string) =>
-    splitAt(
+  const renderHighlights = (piece: string) =>
+    renderMatches(
+      piece,
+      highlightPattern.value,
+      (hit) => <mark>{escapeLines(hit)}</mark>,
+      escapeLines,
+    );
+  // Collapsed lines have no links, since each would be a tab stop.
+  const renderLinks = (piece: string) =>
+    renderMatches(
       piece,
       isOpen ? LINK : undefined,
       (url) => (
@@ -42,47 +47,47 @@ export function LineText({ text, isOpen }: { text: string; isOpen: boolean }) {
           {url}
         </a>
       ),
-      marked,
+      renderHighlights,
     );
   return (
     <>
       {ansiColours.value && shown.includes("\x1b")
         ? ansiSpans(shown).map(({ text, classes }, index) => (
             <span key={index} class={classes}>
-              {linked(text)}
+              {renderLinks(text)}
             </span>
           ))
-        : linked(shown)}
+        : renderLinks(shown)}
       {!isOpen &&
-        (breaks > 0 ? <em>+{countOf(breaks, "line")}</em> : begun.length < text.length && "…")}
+        (breaks > 0 ? <em>+{pluralize(breaks, "line")}</em> : prefix.length < text.length && "…")}
       {isOpen && rest > 0 && (
-        <Button kind="link" act={() => setLength(length + MORE_LENGTH)}>
+        <Button kind="link" onClick={() => setLength(length + MORE_LENGTH)}>
           Show{" "}
           {rest > MORE_LENGTH
-            ? `${sizeText(MORE_LENGTH)} more of ${sizeText(rest)}`
-            : `all (${sizeText(rest)} more)`}
+            ? `${formatBytes(MORE_LENGTH)} more of ${formatBytes(rest)}`
+            : `all (${formatBytes(rest)} more)`}
         </Button>
       )}
     </>
   );
 }
 
-type Show = (text: string) => ComponentChildren;
+type Renderer = (text: string) => ComponentChildren;
 
-/** The pattern is one group. */
-function splitAt(
+/** The pattern must be a single capture group. */
+function renderMatches(
   text: string,
   pattern: RegExp | undefined,
-  hit: Show,
-  between: Show,
+  hit: Renderer,
+  between: Renderer,
 ): ComponentChildren {
   return pattern
     ? text.split(pattern).map((piece, index) => (index % 2 ? hit : between)(piece))
     : between(text);
 }
 
-/** One at the very end begins no line. */
-function breaksIn(text: string): number {
+/** A trailing line break is not counted. */
+function countLineBreaks(text: string): number {
   let count = 0;
   for (
     let at = text.indexOf("\n");

@@ -14,22 +14,22 @@ export function Menu({
   children: ComponentChildren;
 }) {
   const isOpen = useSignal(false);
-  const box = useRef<HTMLDivElement>(null);
+  const container = useRef<HTMLDivElement>(null);
   const close = () => {
     isOpen.value = false;
-    box.current!.querySelector("button")!.focus();
+    container.current!.querySelector("button")!.focus();
   };
   useLayoutEffect(() => {
-    const ended = new AbortController();
+    const controller = new AbortController();
     const leave = ({ target }: Event) => {
-      if (!box.current!.contains(target as Node)) isOpen.value = false;
+      if (!container.current!.contains(target as Node)) isOpen.value = false;
     };
     for (const name of ["pointerdown", "focusin"])
-      document.addEventListener(name, leave, { signal: ended.signal });
-    return () => ended.abort();
+      document.addEventListener(name, leave, { signal: controller.signal });
+    return () => controller.abort();
   }, []);
   return (
-    <div class="menu" ref={box} onKeyDown={({ key }) => key === "Escape" && close()}>
+    <div class="menu" ref={container} onKeyDown={({ key }) => key === "Escape" && close()}>
       <button
         type="button"
         aria-expanded={isOpen.value}
@@ -42,9 +42,9 @@ export function Menu({
         <div
           class="panel"
           onClickCapture={({ target }) => {
-            // The dialog that a button opens gives the focus back to where it is now.
+            // Focus the menu button, so that a dialog opened from here restores the focus to it.
             if ((target as Element).closest("button"))
-              box.current!.querySelector("button")!.focus();
+              container.current!.querySelector("button")!.focus();
           }}
         >
           {children}

@@ -2,59 +2,59 @@
 import { useSignal } from "@preact/signals";
 import { useCallback, useRef } from "preact/hooks";
 import { ALL_STREAMS } from "../../../core/model/matcher.ts";
-import { costOf, costText } from "../state/cost.ts";
+import { estimateCost, formatCost } from "../state/cost.ts";
 import { sum } from "../state/health.ts";
 import { incidentBounds, loadOverview, type Overview, type Service } from "../state/overview.ts";
 import { warnings } from "../state/search.ts";
 import { isWithinBudget } from "../state/session.ts";
-import { boundsOf, nowNs } from "../state/time-range.ts";
-import { searchAddress, show, view } from "../state/view.ts";
-import { shownShort } from "../text/marks.ts";
-import { countOf, countText, percentText } from "../text/sizes.ts";
-import { shownBounds, shownMoment } from "../text/zone.ts";
-import { stacked } from "./bar-shapes.ts";
-import { Button, Problem, Select, Warnings } from "./controls.tsx";
-import { Later } from "./later.tsx";
+import { nowNs, resolveRange } from "../state/time-range.ts";
+import { searchUrl, updateView, view } from "../state/view.ts";
+import { abbreviate } from "../text/escape.ts";
+import { formatCount, formatPercent, pluralize } from "../text/format-number.ts";
+import { displayRange, displayTime } from "../text/time-zone.ts";
+import { buildStackedPaths } from "./bar-geometry.ts";
+import { Button, ErrorMessage, Select, Warnings } from "./controls.tsx";
+import { Lazy } from "./lazy.tsx";
 import { QueryBox } from "./query-box.tsx";
 import { RangePicker } from "./range-picker.tsx";
 import { AutoRefresh } from "./refresh.tsx";
-import { useAnswer } from "./use-answer.ts";
+import { useAsync } from "./use-async.ts";
 
 const PAGE_ROWS = 50;
 
 export function OverviewScreen() {
   const { range, by } = view.value;
-  const turn = useSignal(0);
+  const refreshCount = useSignal(0);
   const approved = useSignal<typeof range | undefined>(undefined);
   const rows = useSignal(PAGE_ROWS);
-  const { value, problem, isFresh } = useAnswer(
+  const { value, problem, isFresh } = useAsync(
     async (signal) => {
-      const bounds = boundsOf(range, nowNs());
-      const cost = await costOf(ALL_STREAMS, bounds, signal);
+      const bounds = resolveRange(range, nowNs());
+      const cost = await estimateCost(ALL_STREAMS, bounds, signal);
       const mayRun = approved.value === range || isWithinBudget(cost);
       warnings.value = [];
       return { cost, overview: mayRun ? await loadOverview(bounds, by, signal) : undefined };
     },
-    [range, by, turn.value, approved.value],
+    [range, by, refreshCount.value, approved.value],
   );
   // A refresh must not cancel a load that takes longer than the interval.
   const isIdle = useRef(false);
   isIdle.current = isFresh;
-  const refresh = useCallback(() => isIdle.current && turn.value++, []);
+  const refresh = useCallback(() => isIdle.current && refreshCount.value++, []);
   const overview = value?.overview;
   const services = overview?.services ?? [];
-  const total = (key: "lines" | "errors") => sum(services.map((each) => sum(each[key])));
+  const total = (key: "lines" | "errors") => sum(services.map((item) => sum(item[key])));
   return (
     <>
       <section class="ask brief" aria-label="Search">
         <QueryBox />
         <RangePicker />
       </section>
-      <Problem text={problem} />
+      <ErrorMessage text={problem} />
       <Warnings />
-      {overview && <Later part="FiringAlerts" props={{ turn: turn.value }} />}
+      {overview && <Lazy component="FiringAlerts" props={{ refreshCount: refreshCount.value }} />}
       {overview && services.length === 0 ? (
-        <Later part="NoLines" props={{ query: ALL_STREAMS, bounds: overview }} />
+        <Lazy component="NoLines" props={{ query: ALL_STREAMS, bounds: overview }} />
       ) : (
         <section class="card stack">
           <div class="row">
@@ -63,28 +63,28 @@ export function OverviewScreen() {
               {!isFresh
                 ? "Counting …"
                 : overview &&
-                  `${countText(services.length)}, the worst first · ${countOf(total("lines"), "line")} · ${countOf(total("errors"), "error")}`}
+                  `${formatCount(services.length)}, the worst first · ${pluralize(total("lines"), "line")} · ${pluralize(total("errors"), "error")}`}
             </p>
             <div class="row end">
               <Select
                 name="Group by"
                 value={by}
-                among={["", ...(overview?.labels ?? [])]}
-                text={(each) => each || "service"}
-                set={(by) => show({ by })}
+                options={["", ...(overview?.labels ?? [])]}
+                format={(item) => item || "service"}
+                onChange={(by) => updateView({ by })}
               />
               <AutoRefresh refresh={refresh} />
             </div>
           </div>
           {value && !overview && (
-            <Button act={() => (approved.value = range)}>Count {costText(value.cost)}</Button>
+            <Button onClick={() => (approved.value = range)}>Count {formatCost(value.cost)}</Button>
           )}
           {overview && (
             <div>
               <small class="service" aria-hidden="true">
                 <span class="timeline">
-                  <span>{shownMoment(overview.start)}</span>
-                  {shownMoment(overview.end)}
+                  <span>{displayTime(overview.start)}</span>
+                  {displayTime(overview.end)}
                 </span>
               </small>
               <ol>
@@ -100,8 +100,8 @@ export function OverviewScreen() {
             </div>
           )}
           {services.length > rows.value && (
-            <Button act={() => (rows.value *= 4)}>
-              Show more ({countText(services.length - rows.value)} left)
+            <Button onClick={() => (rows.value *= 4)}>
+              Show more ({formatCount(services.length - rows.value)} left)
             </Button>
           )}
         </section>
@@ -133,17 +133,17 @@ function ServiceRow({
       <button
         type="button"
         class="bare fold"
-        aria-label={`Messages of ${shownShort(name)}`}
+        aria-label={`Messages of ${abbreviate(name)}`}
         aria-expanded={isOpen}
         onClick={() => (toggled.value = !isOpen)}
       />
       <div>
-        <a href={searchAddress(selector)}>{shownShort(name)}</a>
+        <a href={searchUrl(selector)}>{abbreviate(name)}</a>
         {during && (
           <small class={incident.kind === "errors" ? "a-red" : "a-yellow"}>
             {incident.kind === "silence"
-              ? `No lines since ${shownMoment(during.start)}`
-              : `More ${incident.kind} ${shownBounds(during)}`}
+              ? `No lines since ${displayTime(during.start)}`
+              : `More ${incident.kind} ${displayRange(during)}`}
           </small>
         )}
       </div>
@@ -153,19 +153,19 @@ function ServiceRow({
         preserveAspectRatio="none"
         aria-hidden="true"
       >
-        {stacked(layers).map((path, index) => (
+        {buildStackedPaths(layers).map((path, index) => (
           <path key={index} class={["error", "warn", "rest"][index]} d={path} />
         ))}
       </svg>
       <div class="number">
         {sum(errors) > 0 && (
           <b>
-            {countOf(sum(errors), "error")} · {percentText(sum(errors) / sum(lines))}
+            {pluralize(sum(errors), "error")} · {formatPercent(sum(errors) / sum(lines))}
           </b>
         )}
-        <small>{countOf(sum(lines), "line")}</small>
+        <small>{pluralize(sum(lines), "line")}</small>
       </div>
-      {isOpen && <Later part="ServiceMessages" props={{ service, overview }} />}
+      {isOpen && <Lazy component="ServiceMessages" props={{ service, overview }} />}
     </li>
   );
 }

@@ -1,16 +1,18 @@
-/** Where a query is written: a text field of the browser's, behind it the same text in colours, below it what could come next. */
+/**
+ * The query editor: a native textarea over a highlighted copy of its text, with a suggestion list.
+ */
 import { computed, useSignal } from "@preact/signals";
 import { useRef } from "preact/hooks";
-import type { Offers } from "../state/offers.ts";
-import { isPlain, splitInput } from "../state/plain-search.ts";
-import { checkQuery } from "../state/query-colours.ts";
-import { draft, run } from "../state/steps.ts";
+import { draft, runSearch } from "../state/actions.ts";
+import { isPlainSearch, splitInput } from "../state/plain-search.ts";
+import { checkQuery } from "../state/query-syntax.ts";
+import type { Suggestions } from "../state/suggestions.ts";
 import { view } from "../state/view.ts";
-import { shownShort } from "../text/marks.ts";
-import { loadRest } from "./later.tsx";
+import { abbreviate } from "../text/escape.ts";
+import { loadLazyChunk } from "./lazy.tsx";
 
 /** Undefined unless the input starts with LogQL. Words after that are not coloured. */
-export const checked = computed(() => {
+export const draftCheck = computed(() => {
   const { value: text } = draft;
   const { logql, words } = splitInput(text, view.value.query);
   if (!text.trimStart().startsWith(logql)) return undefined;
@@ -21,45 +23,45 @@ export const checked = computed(() => {
 
 export function QueryBox() {
   const field = useRef<HTMLTextAreaElement>(null);
-  const offers = useSignal<Offers | undefined>(undefined);
-  const chosen = useSignal(-1);
-  /** Counted up by whatever makes offers that are on their way too late. */
-  const turn = useRef(0);
-  const items = offers.value?.items ?? [];
+  const suggestions = useSignal<Suggestions | undefined>(undefined);
+  const selected = useSignal(-1);
+  /** Incremented to invalidate suggestions that are still loading. */
+  const generation = useRef(0);
+  const items = suggestions.value?.items ?? [];
 
   const close = () => {
-    turn.current++;
-    offers.value = undefined;
-    chosen.value = -1;
+    generation.current++;
+    suggestions.value = undefined;
+    selected.value = -1;
   };
-  const offer = async () => {
+  const suggest = async () => {
     close();
-    const own = turn.current;
+    const startedGeneration = generation.current;
     const { value, selectionStart } = field.current!;
-    const found = await (await loadRest())?.offersAt(value, selectionStart);
-    if (own === turn.current) offers.value = found;
+    const found = await (await loadLazyChunk())?.offersAt(value, selectionStart);
+    if (startedGeneration === generation.current) suggestions.value = found;
   };
-  const take = (index: number) => {
-    const { from, to } = offers.value!;
+  const accept = (index: number) => {
+    const { from, to } = suggestions.value!;
     field.current!.setSelectionRange(from, to);
     document.execCommand("insertText", false, items[index]!.text);
     close();
   };
-  /** False leaves the key to the browser. */
+  /** Returns false to leave the key to the browser. */
   const onKey = ({ key, shiftKey, ctrlKey }: KeyboardEvent): boolean => {
     const step = key === "ArrowDown" ? 1 : key === "ArrowUp" ? -1 : 0;
     const isTab = key === "Tab" && !shiftKey && items.length > 0;
-    if (chosen.value >= 0 && (isTab || key === "Enter")) take(chosen.value);
-    else if (isTab && offers.value?.begun) take(0);
+    if (selected.value >= 0 && (isTab || key === "Enter")) accept(selected.value);
+    else if (isTab && suggestions.value?.begun) accept(0);
     else if (step !== 0 && items.length > 0) {
-      chosen.value = (Math.max(chosen.value + step, -1) + items.length) % items.length;
-      document.getElementById(`offer-${chosen.value}`)?.scrollIntoView({ block: "nearest" });
+      selected.value = (Math.max(selected.value + step, -1) + items.length) % items.length;
+      document.getElementById(`offer-${selected.value}`)?.scrollIntoView({ block: "nearest" });
     } else if (step < 0 && draft.value === "") draft.value = view.value.query;
-    else if (key === " " && ctrlKey) void offer();
+    else if (key === " " && ctrlKey) void suggest();
     else if (key === "Escape" && items.length > 0) close();
     else if (key === "Enter" && !shiftKey) {
       close();
-      void run();
+      void runSearch();
     } else {
       if (/^(Arrow|Home|End)/.test(key)) close();
       return false;
@@ -69,7 +71,7 @@ export function QueryBox() {
   return (
     <div class="query">
       <pre aria-hidden="true">
-        {checked.value?.pieces.map(({ text, kind }, index) => (
+        {draftCheck.value?.pieces.map(({ text, kind }, index) => (
           <span key={index} class={`q-${kind}`}>
             {text}
           </span>
@@ -88,19 +90,19 @@ export function QueryBox() {
         aria-autocomplete="list"
         aria-controls="offers"
         aria-describedby={view.value.screen === "search" ? "query-hint" : undefined}
-        aria-invalid={Boolean(checked.value?.problem)}
-        aria-activedescendant={chosen.value < 0 ? undefined : `offer-${chosen.value}`}
+        aria-invalid={Boolean(draftCheck.value?.problem)}
+        aria-activedescendant={selected.value < 0 ? undefined : `offer-${selected.value}`}
         placeholder="Search: words, status>=500, LogQL"
         value={draft.value}
         onInput={({ currentTarget: { value }, data }) => {
           draft.value = value;
           if (
-            isPlain(value) ||
+            isPlainSearch(value) ||
             (data?.length ?? 0) > 1 ||
-            (/["}\])]$/.test(data ?? "") && !checked.value?.problem)
+            (/["}\])]$/.test(data ?? "") && !draftCheck.value?.problem)
           )
             close();
-          else void offer();
+          else void suggest();
         }}
         onKeyDown={(event) => !event.isComposing && onKey(event) && event.preventDefault()}
         onBlur={close}
@@ -120,10 +122,10 @@ export function QueryBox() {
             key={index}
             id={`offer-${index}`}
             role="option"
-            aria-selected={index === chosen.value}
-            onClick={() => take(index)}
+            aria-selected={index === selected.value}
+            onClick={() => accept(index)}
           >
-            <code>{shownShort(text, 80)}</code> <small>{kind}</small>
+            <code>{abbreviate(text, 80)}</code> <small>{kind}</small>
           </div>
         ))}
       </div>

@@ -1,12 +1,12 @@
 /** The auto-refresh control. */
 import { useEffect } from "preact/hooks";
 import { dialog } from "../state/dialog.ts";
-import { remembered } from "../state/remembered.ts";
-import { spanText } from "../text/times.ts";
+import { persistedString } from "../state/local-storage.ts";
+import { formatDuration } from "../text/format-time.ts";
 import { Select } from "./controls.tsx";
 
 const SECONDS = ["", "5", "30", "60", "300"];
-const seconds = remembered("refresh", "");
+const seconds = persistedString("refresh", "");
 
 /** `refresh` must keep its identity between renders, or the timer starts over. */
 export function AutoRefresh({ refresh }: { refresh: () => void }) {
@@ -20,9 +20,9 @@ export function AutoRefresh({ refresh }: { refresh: () => void }) {
     <Select
       name="Refresh"
       value={seconds.value}
-      among={SECONDS}
-      set={(value) => (seconds.value = value)}
-      text={(each) => (each ? spanText(1000 * Number(each)) : "off")}
+      options={SECONDS}
+      onChange={(value) => (seconds.value = value)}
+      format={(item) => (item ? formatDuration(1000 * Number(item)) : "off")}
     />
   );
 }

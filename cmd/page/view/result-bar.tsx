@@ -1,66 +1,79 @@
-/** Above the lines: how many there are, and how they are shown. */
-import { ansiColours, foldsRepeats, largeText } from "../state/choices.ts";
+/** The toolbar above the line list: result count, find, and view options. */
+
+import { runSearch } from "../state/actions.ts";
 import { openDialog } from "../state/dialog.ts";
-import { findNext, foundCount, sought } from "../state/find.ts";
-import { cursor, hasMore, isLive, LINES_MAX, lines, more, phase, tookMs } from "../state/search.ts";
-import { run } from "../state/steps.ts";
-import { show, view } from "../state/view.ts";
+import { findNext, findText, matchCount } from "../state/find.ts";
+import { ansiColours, foldsRepeats, largeText } from "../state/preferences.ts";
+import {
+  cursor,
+  hasMore,
+  isLive,
+  LINES_MAX,
+  lines,
+  loadMore,
+  phase,
+  tookMs,
+} from "../state/search.ts";
+import { updateView, view } from "../state/view.ts";
 import { totalLines } from "../state/volume.ts";
-import { countOf, countText } from "../text/sizes.ts";
-import { spanText } from "../text/times.ts";
-import { Button, Check, Switch } from "./controls.tsx";
+import { formatCount, pluralize } from "../text/format-number.ts";
+import { formatDuration } from "../text/format-time.ts";
+import { Button, Checkbox, Switch } from "./controls.tsx";
 import { Menu } from "./menu.tsx";
 
 export function ResultBar() {
   const { isWrapped, oldestFirst } = view.value;
   const setOrder = (oldestFirst: boolean) => {
-    show({ oldestFirst });
-    void run();
+    updateView({ oldestFirst });
+    void runSearch();
   };
   return (
     <div class="result-bar">
-      <p role={isLive.value ? undefined : "status"}>{stateText()}</p>
+      <p role={isLive.value ? undefined : "status"}>{formatStatus()}</p>
       {hasMore.value && phase.value === "ready" && (
-        <Button kind="link" act={() => more(LINES_MAX)}>
+        <Button kind="link" onClick={() => loadMore(LINES_MAX)}>
           Load{" "}
-          {(totalLines.value ?? Infinity) > LINES_MAX ? `up to ${countText(LINES_MAX)}` : "all"}
+          {(totalLines.value ?? Infinity) > LINES_MAX ? `up to ${formatCount(LINES_MAX)}` : "all"}
         </Button>
       )}
       <div class="tools">
-        <small role="status">{sought.value && `${countText(foundCount.value)} found`}</small>
+        <small role="status">{findText.value && `${formatCount(matchCount.value)} found`}</small>
         <input
           id="find"
           type="search"
           placeholder="Find in loaded lines"
           aria-label="Find in loaded lines"
-          value={sought.value}
-          onInput={({ currentTarget }) => (sought.value = currentTarget.value)}
+          value={findText.value}
+          onInput={({ currentTarget }) => (findText.value = currentTarget.value)}
           onKeyDown={({ key, shiftKey }) => key === "Enter" && void findNext(shiftKey ? -1 : 1)}
         />
-        <Button kind="narrow" icon="columns3" act={() => openDialog("FieldsDialog")}>
+        <Button kind="narrow" icon="columns3" onClick={() => openDialog("FieldsDialog")}>
           Fields
         </Button>
         <Menu label="View" icon="wrapText">
-          <Check on={isWrapped} set={(isWrapped) => show({ isWrapped }, { replace: true })}>
+          <Checkbox
+            checked={isWrapped}
+            onChange={(isWrapped) => updateView({ isWrapped }, { replace: true })}
+          >
             Wrap long lines
-          </Check>
+          </Checkbox>
           {!isLive.value && (
-            <Check on={oldestFirst} set={setOrder}>
+            <Checkbox checked={oldestFirst} onChange={setOrder}>
               Oldest first
-            </Check>
+            </Checkbox>
           )}
-          <Switch of={foldsRepeats}>Fold repeated lines</Switch>
-          <Switch of={ansiColours}>ANSI colours</Switch>
-          <Switch of={largeText}>Larger text</Switch>
-          <Button icon="columns3" act={() => openDialog("ColumnsDialog")}>
+          <Switch state={foldsRepeats}>Fold repeated lines</Switch>
+          <Switch state={ansiColours}>ANSI colours</Switch>
+          <Switch state={largeText}>Larger text</Switch>
+          <Button icon="columns3" onClick={() => openDialog("ColumnsDialog")}>
             Columns
           </Button>
-          <Button icon="menu" act={() => openDialog("PlainDialog")}>
+          <Button icon="menu" onClick={() => openDialog("PlainDialog")}>
             Plain text
           </Button>
         </Menu>
         {!isLive.value && (
-          <Button icon="download" act={() => openDialog("DownloadDialog")}>
+          <Button icon="download" onClick={() => openDialog("DownloadDialog")}>
             Download
           </Button>
         )}
@@ -69,14 +82,14 @@ export function ResultBar() {
   );
 }
 
-function stateText(): string {
+function formatStatus(): string {
   const { length } = lines.value;
-  const loaded = countOf(length, "line");
+  const loaded = pluralize(length, "line");
   if (isLive.value) return length === 0 ? "Waiting for lines …" : loaded;
   if (phase.value === "loading") return "Searching …";
   if (phase.value === "stopped" || phase.value === "failed") return `Stopped after ${loaded}`;
-  const order = `${view.value.oldestFirst ? "oldest" : "newest"} first · ${spanText(tookMs.value)}`;
+  const order = `${view.value.oldestFirst ? "oldest" : "newest"} first · ${formatDuration(tookMs.value)}`;
   if (cursor.value === undefined) return `${loaded} · ${order}`;
   const { value: total } = totalLines;
-  return `${total ? `${countText(length)} of ${countOf(total, "line")}` : `${loaded} and more`} · ${order}`;
+  return `${total ? `${formatCount(length)} of ${pluralize(total, "line")}` : `${loaded} and more`} · ${order}`;
 }

@@ -1,38 +1,37 @@
-/** The search: what is asked, and what came. */
+/** The search screen: query controls and results. */
 
 import { computed } from "@preact/signals";
-import { costOf, costText } from "../state/cost.ts";
+import { draft, runSearch, toggleLive } from "../state/actions.ts";
+import { estimateCost, formatCost } from "../state/cost.ts";
 import { openDialog } from "../state/dialog.ts";
-import { opened } from "../state/rows.ts";
+import { expandedLines } from "../state/rows.ts";
 import {
+  activeSearch,
   isLive,
   lines,
-  numbers,
+  metricResult,
   phase,
-  problem,
   resolveQuery,
-  searched,
-  stop,
+  searchError,
+  stopSearch,
 } from "../state/search.ts";
 import { selectedText } from "../state/selected-text.ts";
-import { draft, run, switchLive } from "../state/steps.ts";
-import { boundsOf, nowNs } from "../state/time-range.ts";
+import { nowNs, resolveRange } from "../state/time-range.ts";
 import { view } from "../state/view.ts";
 import { selection, volume } from "../state/volume.ts";
-import { shownShort } from "../text/marks.ts";
-import { Button, Problem, Warnings } from "./controls.tsx";
-import { Fields } from "./fields.tsx";
-import { Later } from "./later.tsx";
+import { abbreviate } from "../text/escape.ts";
+import { Button, ErrorMessage, Warnings } from "./controls.tsx";
+import { Fields } from "./field-sidebar.tsx";
+import { Lazy } from "./lazy.tsx";
 import { LineList } from "./line-list.tsx";
-import { checked, QueryBox } from "./query-box.tsx";
+import { draftCheck, QueryBox } from "./query-box.tsx";
 import { RangePicker } from "./range-picker.tsx";
 import { AutoRefresh } from "./refresh.tsx";
 import { ResultBar } from "./result-bar.tsx";
-import { useAnswer } from "./use-answer.ts";
+import { useAsync } from "./use-async.ts";
 import { VolumeChart } from "./volume-chart.tsx";
 
-/** After the last key. */
-const COST_MS = 300;
+const COST_DEBOUNCE_MS = 300;
 const isEmpty = computed(
   () => lines.value.length === 0 && phase.value !== "loading" && !isLive.value,
 );
@@ -44,47 +43,54 @@ export function SearchScreen() {
       <section class="ask" aria-label="Search">
         <QueryBox />
         <RangePicker />
-        <Button kind="main" icon={isRunning ? "square" : "play"} act={isRunning ? stop : run}>
+        <Button
+          kind="main"
+          icon={isRunning ? "square" : "play"}
+          onClick={isRunning ? stopSearch : runSearch}
+        >
           {isRunning ? "Stop" : "Run"}
         </Button>
-        <Button icon="radio" pressed={isLive.value} act={switchLive}>
+        <Button icon="radio" pressed={isLive.value} onClick={toggleLive}>
           Live
         </Button>
         <QueryHint />
         <div class="tools">
           {!isLive.value && <AutoRefresh refresh={refresh} />}
-          <Button icon="clock" act={() => openDialog("HistoryDialog")}>
+          <Button icon="clock" onClick={() => openDialog("HistoryDialog")}>
             History
           </Button>
-          <Button icon="listTree" act={() => openDialog("ExplainDialog")}>
+          <Button icon="listTree" onClick={() => openDialog("ExplainDialog")}>
             Explain
           </Button>
-          <Button icon="bookmark" act={() => openDialog("SavedDialog")}>
+          <Button icon="bookmark" onClick={() => openDialog("SavedDialog")}>
             Saved
           </Button>
-          <Button icon="link" act={() => openDialog("ShareDialog")}>
+          <Button icon="link" onClick={() => openDialog("ShareDialog")}>
             Share
           </Button>
         </div>
       </section>
-      <Problem text={problem.value} />
+      <ErrorMessage text={searchError.value} />
       <Warnings />
       {selectedText.value && (
-        <Later part="TextFilters" props={{ text: selectedText.value, kind: "card selection" }} />
+        <Lazy
+          component="TextFilters"
+          props={{ text: selectedText.value, kind: "card selection" }}
+        />
       )}
-      {numbers.value ? (
-        <Later part="Numbers" />
+      {metricResult.value ? (
+        <Lazy component="Numbers" />
       ) : isEmpty.value ? (
-        <Later part="EmptyState" />
+        <Lazy component="EmptyState" />
       ) : (
         <>
-          {isLive.value ? <Later part="LiveBar" /> : <VolumeChart />}
+          {isLive.value ? <Lazy component="LiveBar" /> : <VolumeChart />}
           <div class="card found">
             <section class="results" aria-label="Results">
               <ResultBar />
               <LineList />
             </section>
-            <Fields patterns={<Later part="Patterns" />} />
+            <Fields patterns={<Lazy component="Patterns" />} />
           </div>
         </>
       )}
@@ -92,43 +98,47 @@ export function SearchScreen() {
   );
 }
 
-/** Skipped while the user is typing or reading: a new result would take their place away. */
+/**
+ * Does nothing while the user is typing or reading, because a new result would lose their position.
+ */
 function refresh(): void {
   const isReading =
-    opened.value.size > 0 ||
+    expandedLines.value.size > 0 ||
     selection.value ||
     selectedText.value ||
     document.getElementById("lines")?.scrollTop;
   const isDone = ["ready", "failed"].includes(phase.value) && volume.value?.state !== "counting";
   if (isDone && !isReading && draft.value === view.value.query)
-    void run({ ofAddress: true, atAnyCost: searched.value !== undefined });
+    void runSearch({ fromUrl: true, ignoreCost: activeSearch.value !== undefined });
 }
 
 /** What is wrong with the query, or what it would cost. */
 function QueryHint() {
   const { value: text } = draft;
   const { range, query } = view.value;
-  const wrong = checked.value?.problem;
-  const hasWords = checked.value?.words !== "";
-  const isNew = text !== query && !wrong && !hasWords;
-  const bounds = boundsOf(range, nowNs());
-  const asked = useAnswer(
+  const syntaxError = draftCheck.value?.problem;
+  const hasWords = draftCheck.value?.words !== "";
+  const isNew = text !== query && !syntaxError && !hasWords;
+  const bounds = resolveRange(range, nowNs());
+  const estimate = useAsync(
     async (signal) =>
-      isNew ? await costOf(resolveQuery(text, bounds), bounds, signal) : undefined,
+      isNew ? await estimateCost(resolveQuery(text, bounds), bounds, signal) : undefined,
     [text, range],
-    COST_MS,
+    COST_DEBOUNCE_MS,
   );
-  const refused = wrong || (isNew && asked.isFresh && asked.problem);
-  const cost = isNew ? asked.isFresh && asked.value : !isLive.value && searched.value?.cost;
+  const error = syntaxError || (isNew && estimate.isFresh && estimate.problem);
+  const cost = isNew
+    ? estimate.isFresh && estimate.value
+    : !isLive.value && activeSearch.value?.cost;
   const hint = hasWords
     ? 'word, "a phrase", -without, this OR that, field=value, status>=500; { begins LogQL'
     : cost &&
       (cost.streams > 0
-        ? `May read ${costText(cost)}`
+        ? `May read ${formatCost(cost)}`
         : isNew && "No stream has these labels in this time");
   return (
-    <p id="query-hint" class={refused ? "wrong" : "soft"}>
-      {refused ? shownShort(refused) : hint}
+    <p id="query-hint" class={error ? "wrong" : "soft"}>
+      {error ? abbreviate(error) : hint}
     </p>
   );
 }

@@ -1,8 +1,8 @@
 /** The time step of the histogram and of metric queries. */
-import { searched } from "../state/search.ts";
+import { activeSearch } from "../state/search.ts";
 import { allowedSteps } from "../state/time-range.ts";
-import { show, view } from "../state/view.ts";
-import { spanText } from "../text/times.ts";
+import { updateView, view } from "../state/view.ts";
+import { formatDuration } from "../text/format-time.ts";
 import { Select } from "./controls.tsx";
 
 export function StepSelect({ step, reload }: { step: number; reload: () => unknown }) {
@@ -11,12 +11,16 @@ export function StepSelect({ step, reload }: { step: number; reload: () => unkno
     <Select
       name="Step"
       value={isChosen ? String(step) : ""}
-      among={["", ...(searched.value ? allowedSteps(searched.value) : []).map(String)]}
-      text={(each) =>
-        each ? spanText(1000 * Number(each)) : isChosen ? "auto" : `auto (${spanText(1000 * step)})`
+      options={["", ...(activeSearch.value ? allowedSteps(activeSearch.value) : []).map(String)]}
+      format={(item) =>
+        item
+          ? formatDuration(1000 * Number(item))
+          : isChosen
+            ? "auto"
+            : `auto (${formatDuration(1000 * step)})`
       }
-      set={(value) => {
-        show({ step: Number(value) }, { replace: true });
+      onChange={(value) => {
+        updateView({ step: Number(value) }, { replace: true });
         reload();
       }}
     />

@@ -1,12 +1,12 @@
 /** Lines over time. For keyboards and screen readers the bars are one slider: each alone would be too small a target. */
 
 import { useSignal } from "@preact/signals";
+import { setQuery, zoom, zoomHistory, zoomOut } from "../state/actions.ts";
 import { openDialog } from "../state/dialog.ts";
 import { sum } from "../state/health.ts";
 import { selectedLevels, withLevels } from "../state/level-filter.ts";
-import { searched } from "../state/search.ts";
-import { setQuery, zoom, zoomBack, zoomedFrom } from "../state/steps.ts";
-import { show } from "../state/view.ts";
+import { activeSearch } from "../state/search.ts";
+import { updateView } from "../state/view.ts";
 import {
   loadVolume,
   selectedBounds,
@@ -15,70 +15,81 @@ import {
   type Volume,
   volume,
 } from "../state/volume.ts";
+import { abbreviate } from "../text/escape.ts";
+import { formatBytes, formatCompact, formatCount, pluralize } from "../text/format-number.ts";
 import { type Level, SHOWN_LEVELS } from "../text/level.ts";
-import { shownShort } from "../text/marks.ts";
-import { compactText, countOf, countText, sizeText } from "../text/sizes.ts";
-import { shownBounds, shownMoment } from "../text/zone.ts";
-import { axisMax, chartLayers, type Layer, levelName, stacked, ticksOf } from "./bar-shapes.ts";
-import { Button, Check, FilterButton, Select } from "./controls.tsx";
+import { displayRange, displayTime } from "../text/time-zone.ts";
+import {
+  axisMax,
+  buildStackedPaths,
+  chartLayers,
+  computeTicks,
+  type Layer,
+  levelName,
+} from "./bar-geometry.ts";
+import { Button, Checkbox, FilterButton, Select } from "./controls.tsx";
 import { StepSelect } from "./step-select.tsx";
 
 export function VolumeChart() {
-  const { value: shown } = volume;
+  const { value: data } = volume;
   const { value: bounds } = selectedBounds;
-  const layers = shown ? chartLayers(shown) : [];
-  const reload = () => void loadVolume({ atAnyCost: shown?.state !== "bytes" });
+  const layers = data ? chartLayers(data) : [];
+  const reload = () => void loadVolume({ atAnyCost: data?.state !== "bytes" });
   return (
     <section class="card volume" aria-label="Lines over time">
-      {shown && <Bars shown={shown} layers={layers} />}
-      {shown && (
+      {data && <Bars data={data} layers={layers} />}
+      {data && (
         <div class="row">
-          {shown.state === "bytes" ? (
+          {data.state === "bytes" ? (
             <>
-              <Button act={() => loadVolume({ atAnyCost: true })}>
-                Count lines ({sizeText(searched.value!.cost.bytes)})
+              <Button onClick={() => loadVolume({ atAnyCost: true })}>
+                Count lines ({formatBytes(activeSearch.value!.cost.bytes)})
               </Button>
-              <small>{shown.problem ?? "Bars are all bytes of these streams"}</small>
+              <small>{data.problem ?? "Bars are all bytes of these streams"}</small>
             </>
-          ) : shown.state === "counting" ? (
+          ) : data.state === "counting" ? (
             <small class="pending">Counting …</small>
-          ) : shown.by ? (
-            <GroupLegend by={shown.by} layers={layers} />
+          ) : data.by ? (
+            <GroupLegend by={data.by} layers={layers} />
           ) : (
-            <LevelLegend shown={shown} />
+            <LevelLegend data={data} />
           )}
           <div class="row end">
             {bounds ? (
               <>
-                <span>{shownBounds(bounds)}</span>
-                <Button act={() => zoom(bounds)}>Zoom</Button>
-                <Button kind="main" act={() => openDialog("DifferenceDialog")}>
+                <span>{displayRange(bounds)}</span>
+                <Button onClick={() => zoom(bounds)}>Zoom</Button>
+                <Button kind="main" onClick={() => openDialog("DifferenceDialog")}>
                   What is different here?
                 </Button>
-                <Button icon="x" name="Select nothing" act={() => (selection.value = undefined)} />
+                <Button
+                  icon="x"
+                  name="Select nothing"
+                  onClick={() => (selection.value = undefined)}
+                />
               </>
             ) : (
               <>
                 <small class="wide">Drag to select</small>
                 <Select
                   name="Group by"
-                  value={shown.by}
-                  among={["", ...streamLabels.value]}
-                  text={(each) => each || "log level"}
-                  set={(by) => {
-                    show({ by }, { replace: true });
+                  value={data.by}
+                  options={["", ...streamLabels.value]}
+                  format={(item) => item || "log level"}
+                  onChange={(by) => {
+                    updateView({ by }, { replace: true });
                     reload();
                   }}
                 />
-                <StepSelect step={shown.step} reload={reload} />
+                <StepSelect step={data.step} reload={reload} />
               </>
             )}
-            {zoomedFrom.value.length > 0 && (
-              <Button kind="link" act={zoomBack}>
+            {zoomHistory.value.length > 0 && (
+              <Button kind="link" onClick={zoomOut}>
                 Zoom out
               </Button>
             )}
-            <Button kind="link" act={() => openDialog("CountsDialog")}>
+            <Button kind="link" onClick={() => openDialog("CountsDialog")}>
               Table
             </Button>
           </div>
@@ -88,8 +99,8 @@ export function VolumeChart() {
   );
 }
 
-function LevelLegend({ shown: { bars } }: { shown: Volume }) {
-  const query = searched.value?.query ?? "";
+function LevelLegend({ data: { bars } }: { data: Volume }) {
+  const query = activeSearch.value?.query ?? "";
   const selected = selectedLevels(query);
   const select = (levels: readonly Level[]) => setQuery(withLevels(query, levels));
   return (
@@ -100,16 +111,16 @@ function LevelLegend({ shown: { bars } }: { shown: Volume }) {
         if (isOn && count === 0) return null;
         return (
           <div class={`legend ${level}`} key={level}>
-            <Check
-              on={isOn}
-              set={(on) =>
-                select(on ? [...selected, level] : selected.filter((each) => each !== level))
+            <Checkbox
+              checked={isOn}
+              onChange={(on) =>
+                select(on ? [...selected, level] : selected.filter((item) => item !== level))
               }
             >
-              {levelName(level)} {isOn && <b>{countText(count)}</b>}
-            </Check>
+              {levelName(level)} {isOn && <b>{formatCount(count)}</b>}
+            </Checkbox>
             {isOn && selected.length > 1 && (
-              <Button kind="link" name={`Only ${levelName(level)}`} act={() => select([level])}>
+              <Button kind="link" name={`Only ${levelName(level)}`} onClick={() => select([level])}>
                 only
               </Button>
             )}
@@ -117,7 +128,7 @@ function LevelLegend({ shown: { bars } }: { shown: Volume }) {
         );
       })}
       {selected.length < SHOWN_LEVELS.length && (
-        <Button kind="link" act={() => select(SHOWN_LEVELS)}>
+        <Button kind="link" onClick={() => select(SHOWN_LEVELS)}>
           All levels
         </Button>
       )}
@@ -134,7 +145,7 @@ function GroupLegend({ by, layers }: { by: string; layers: readonly Layer[] }) {
             <div class="legend" key={kind}>
               <i class={`dot ${kind}`} />
               <span>
-                {shownShort(name, 24)} <b>{countText(sum(counts))}</b>
+                {abbreviate(name, 24)} <b>{formatCount(sum(counts))}</b>
               </span>
               {kind !== "none" && (
                 <FilterButton field={{ name: by, value: name, origin: "stream" }} />
@@ -146,41 +157,35 @@ function GroupLegend({ by, layers }: { by: string; layers: readonly Layer[] }) {
   );
 }
 
-function Bars({
-  shown: { bars, state, step },
-  layers,
-}: {
-  shown: Volume;
-  layers: readonly Layer[];
-}) {
+function Bars({ data: { bars, state, step }, layers }: { data: Volume; layers: readonly Layer[] }) {
   const isCounted = state === "counted";
   const drawn = isCounted ? layers : [{ kind: "bytes", counts: bars.map(({ bytes }) => bytes) }];
   const heights = bars.map((_, index) => drawn.map(({ counts }) => counts[index]!));
   const top = axisMax(Math.max(...heights.map(sum)));
   /** `14:05, 103 lines: 91 error, 12 warn` */
-  const barText = (index: number) => {
+  const describeBar = (index: number) => {
     const { start, bytes, lines } = bars[index]!;
     const parts = layers.flatMap(({ name, counts }) =>
-      counts[index] ? `${countText(counts[index])} ${shownShort(name, 24)}` : [],
+      counts[index] ? `${formatCount(counts[index])} ${abbreviate(name, 24)}` : [],
     );
-    return `${shownMoment(start)}, ${isCounted ? countOf(lines, "line") : sizeText(bytes)}${parts.length > 0 ? ": " : ""}${parts.join(", ")}`;
+    return `${displayTime(start)}, ${isCounted ? pluralize(lines, "line") : formatBytes(bytes)}${parts.length > 0 ? ": " : ""}${parts.join(", ")}`;
   };
   const hovered = useSignal<number | undefined>(undefined);
   const { value: ends } = selection;
   const last = bars.length - 1;
   const at = ends?.[1] ?? last;
-  const told = Math.min(last, hovered.value ?? at);
+  const described = Math.min(last, hovered.value ?? at);
   const percent = (count: number) => `${(100 * count) / bars.length}%`;
-  const within = (index: number) => Math.max(0, Math.min(last, index));
+  const clamp = (index: number) => Math.max(0, Math.min(last, index));
   const select = (index: number, widens: boolean) => {
-    selection.value = [widens ? (selection.value?.[0] ?? at) : within(index), within(index)];
+    selection.value = [widens ? (selection.value?.[0] ?? at) : clamp(index), clamp(index)];
   };
-  const under = ({ clientX, currentTarget }: PointerEvent) => {
+  const barAtPointer = ({ clientX, currentTarget }: PointerEvent) => {
     const { left, width } = (currentTarget as Element).getBoundingClientRect();
-    return within(Math.floor(((clientX - left) / width) * bars.length));
+    return clamp(Math.floor(((clientX - left) / width) * bars.length));
   };
   const onKeyDown = (event: KeyboardEvent) => {
-    const by = {
+    const delta = {
       ArrowLeft: -1,
       ArrowDown: -1,
       ArrowRight: 1,
@@ -190,7 +195,7 @@ function Bars({
       Home: -at,
       End: last,
     }[event.key];
-    if (by !== undefined && !event.altKey) select(at + by, event.shiftKey);
+    if (delta !== undefined && !event.altKey) select(at + delta, event.shiftKey);
     else if (event.key === "Enter" && selectedBounds.value) zoom(selectedBounds.value);
     else if (event.key === "Escape") selection.value = undefined;
     else return;
@@ -205,15 +210,16 @@ function Bars({
       aria-valuemin={0}
       aria-valuemax={last}
       aria-valuenow={at}
-      aria-valuetext={barText(at)}
+      aria-valuetext={describeBar(at)}
       onKeyDown={onKeyDown}
       onPointerDown={(event) => {
         event.currentTarget.setPointerCapture(event.pointerId);
-        select(under(event), event.shiftKey);
+        select(barAtPointer(event), event.shiftKey);
       }}
       onPointerMove={(event) => {
-        hovered.value = under(event);
-        if (event.currentTarget.hasPointerCapture(event.pointerId)) select(under(event), true);
+        hovered.value = barAtPointer(event);
+        if (event.currentTarget.hasPointerCapture(event.pointerId))
+          select(barAtPointer(event), true);
       }}
       onPointerLeave={() => (hovered.value = undefined)}
     >
@@ -226,22 +232,22 @@ function Bars({
         />
       )}
       <svg viewBox={`0 0 ${bars.length} 1`} preserveAspectRatio="none" aria-hidden="true">
-        {stacked(heights, top).map((path, index) => (
+        {buildStackedPaths(heights, top).map((path, index) => (
           <path key={index} class={drawn[index]!.kind} d={path} />
         ))}
       </svg>
       <div class="axis">
         {[top, top / 2, 0].map((tick) => (
-          <div key={tick}>{(isCounted ? compactText : sizeText)(tick)}</div>
+          <div key={tick}>{(isCounted ? formatCompact : formatBytes)(tick)}</div>
         ))}
       </div>
-      {ticksOf(bars, step).map(([place, text]) => (
+      {computeTicks(bars, step).map(([place, text]) => (
         <small key={place} style={{ left: percent(place) }}>
           {text}
         </small>
       ))}
-      <span style={{ left: percent(told + 0.5), translate: `-${percent(told)}` }}>
-        {barText(told)}
+      <span style={{ left: percent(described + 0.5), translate: `-${percent(described)}` }}>
+        {describeBar(described)}
       </span>
     </div>
   );

@@ -1,0 +1,86 @@
+/** Accessibility tests of the search screen and its dialogs, in both themes and down to 320 px. */
+import assert from "node:assert/strict";
+import { mkdir, writeFile } from "node:fs/promises";
+import { checkAccessibility } from "../testing/accessibility.ts";
+import { pageTest, SHOP } from "../testing/fixture.ts";
+
+const SCREENSHOTS = new URL("../../../fixtures/page/", import.meta.url);
+
+pageTest("screens: the search, and the README's pictures of it", async ({ page, user, open }) => {
+  await open('{namespace="shop"} != "GET"');
+  await user.waitForText(/1,000 of 3,\d+ lines/);
+  await user.selectMinutes(35, 45);
+  await page.mouse.move(0, 0);
+  await user.pressKeys("e");
+  await page.locator("#lines").evaluate((list) => list.scrollBy(0, 15 * 24));
+  await user.pressKeys("e", "Enter");
+  await user.waitForText("Lines around");
+  await page.locator("#lines").blur();
+  for (const colorScheme of ["dark", "light"] as const) {
+    await page.emulateMedia({ colorScheme });
+    const screenshot = await page.screenshot();
+    assert.ok(screenshot.length <= 200_000, `${screenshot.length} bytes`);
+    if (process.env["LOKITS_PICTURES"] === undefined) continue;
+    await mkdir(SCREENSHOTS, { recursive: true });
+    await writeFile(new URL(`${colorScheme}.png`, SCREENSHOTS), screenshot);
+  }
+  await checkAccessibility(page, "search");
+});
+
+pageTest("screens: dialogs, which give the focus back", async ({ page, user, open }) => {
+  await open('{app="payments"} |= "certificate"', { cols: "level" });
+  for (const path of [
+    ["Share"],
+    ["Saved"],
+    ["Download"],
+    ["Keys"],
+    ["Table"],
+    ["View", "Columns"],
+    ["View", "Plain text"],
+  ]) {
+    for (const name of path) await user.activate(name);
+    await page.locator("dialog").waitFor();
+    await checkAccessibility(page, path.at(-1)!.toLowerCase());
+    await user.pressKeys("Escape");
+    await page
+      .getByRole("button", { name: path[0]!, exact: true })
+      .and(page.locator(":focus"))
+      .waitFor();
+  }
+  const background = () => page.evaluate(() => getComputedStyle(document.body).backgroundColor);
+  const light = await background();
+  await user.activate("Light or dark");
+  await page.reload();
+  assert.notEqual(await background(), light);
+  await user.activate("Light or dark");
+  await user.activate("View");
+  await checkAccessibility(page, "view");
+  await user.fill("Time", "soon", "Enter");
+  await user.waitForText("That is no time");
+  await checkAccessibility(page, "time");
+});
+
+pageTest(
+  "screens: on a phone fields are a sheet",
+  async ({ page, user, open }) => {
+    await page.setViewportSize({ width: 320, height: 640 });
+    await open(SHOP);
+    await user.activate("Fields");
+    await user.waitForText("payments", "dialog");
+    await checkAccessibility(page, "sheet");
+    await user.activate(/^payments/);
+    await user.waitForText(/^72\d lines/, ".result-bar");
+  },
+  { ownTab: true },
+);
+
+pageTest("screens: a search that finds nothing says why", async ({ page, user, open }) => {
+  await open('{app="payments"} |= "error" | json | total > 1000');
+  await user.waitForText(/\|= "error"102/, "tr");
+  await checkAccessibility(page, "filtered");
+  await user.fill("Query", '{app="nothing"}', "Enter");
+  await user.waitForText("No stream has these labels");
+  await user.fill("Query", '{pod="archive-1"}', "Enter");
+  await user.activate("Go there");
+  await user.waitForText(/^500 lines/, ".result-bar");
+});

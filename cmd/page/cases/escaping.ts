@@ -1,0 +1,53 @@
+/** Browser test that markup and control characters in lines and labels render as inert text. */
+import assert from "node:assert/strict";
+import { checkAccessibility } from "../testing/accessibility.ts";
+import { pageTest } from "../testing/fixture.ts";
+import { createStream, push } from "../testing/server.ts";
+
+const COLOURED = [1, 2, 3, 4, 5, 6, 7].map((hue) => `\x1b[3${hue}mhue`).join(" ");
+
+const SAMPLES: readonly (readonly [sent: string, shown?: string])[] = [
+  // UTF-8 has no lone surrogates, so the server stores U+FFFD. A JSON escape can still put one in a
+  // field.
+  ['{"half":"a\\ud800b","link":"https://docs.test/a javascript:alert(1)"}'],
+  ["a\ud800b", "a\ufffdb"],
+  ['<img src=x onerror="alert(1)"><script>alert(1)</script>&amp;'],
+  ["abc\u202edef\u2066", "abc⟪U+202E⟫def⟪U+2066⟫"],
+  ["nul\0 \x1b[2J\r", "nul␀ ␛[2J␍"],
+  [COLOURED, COLOURED.replaceAll("\x1b", "␛")],
+];
+
+pageTest(
+  "markup, ANSI codes, marks of direction, lone surrogates and NUL appear as written",
+  async ({ page, user, open, url, endMs }) => {
+    await push(
+      url,
+      SAMPLES.map(([sent], index) =>
+        createStream({ app: "odd", label: sent }, [sent], endMs - 1 - index),
+      ),
+    );
+    const shown = SAMPLES.map(([sent, shown = sent]) => shown);
+    await open('{app="odd"}');
+    await user.waitForText("hue", ".text .a-red");
+    await user.pressKeys("j", "Enter");
+    await user.waitForText("a⟪U+D800⟫b", ".field");
+    const links = await page
+      .locator("#lines a")
+      .evaluateAll((all: HTMLAnchorElement[]) => all.map(({ href, rel }) => `${href} ${rel}`));
+    assert.deepEqual([...new Set(links)], ["https://docs.test/a noreferrer"]);
+    await checkAccessibility(page, "odd");
+    await user.activate("View");
+    await user.activate("ANSI colours");
+    for (const selector of [".text", ".source", ".value"])
+      assert.deepEqual(await page.locator(selector).allTextContents(), shown, selector);
+    assert.equal(await page.locator("body :is(img, script)").count(), 0);
+    // Each of these values must also work as a filter.
+    for (const index of [2, 3, 4]) {
+      await user.activate(page.locator(".value").nth(index));
+      await user.waitForText(/^1 line/, ".result-bar");
+      assert.equal(await page.locator(".text").textContent(), shown[index]);
+      await page.goBack();
+      await user.waitForText(/^6 lines/, ".result-bar");
+    }
+  },
+);

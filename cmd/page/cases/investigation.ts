@@ -1,0 +1,130 @@
+/**
+ * Browser tests of reading logs: find a cause, share it, compare periods, trace a request,
+ * download.
+ */
+import assert from "node:assert/strict";
+import { readFile } from "node:fs/promises";
+import { gunzipSync } from "node:zlib";
+import { checkAccessibility } from "../testing/accessibility.ts";
+import { formatHourMinute, MINUTE, pageTest, SHOP, taskTest } from "../testing/fixture.ts";
+import { shopStreams } from "../testing/server.ts";
+
+const CAUSE = "the certificate of pay.example has expired";
+
+taskTest("job 1: what went wrong at a time", async ({ page, user, open, endMs }) => {
+  await open(SHOP);
+  await user.fill("Time", formatHourMinute(endMs - 25 * MINUTE), "Enter");
+  await user.waitForText(/1,000 of 2,\d+ lines/);
+  if (user.byKeyboard) {
+    await user.pressKeys("e");
+    await user.waitForText("error", ".line.current");
+    // The warning is beyond the first page.
+    await user.pressKeys("w");
+  } else {
+    await user.activate(/^payments/);
+    await user.activate(page.getByTitle("Only lines with level warn"));
+    await user.waitForText(/^1 line/, ".result-bar");
+    await user.activate(page.locator(".line.warn"));
+  }
+  await user.waitForText(CAUSE, ".line.current");
+  await user.activate("Lines around", "c");
+  await user.waitForText(CAUSE, "dialog .marked");
+  assert.equal(await page.locator("dialog li").count(), 21);
+  if (!user.byKeyboard) await checkAccessibility(page, "around");
+  await user.activate("20 earlier");
+  await page.locator("dialog li").nth(40).waitFor();
+  await user.tabTo(page.getByLabel("Streams", { exact: true }));
+  await user.pressKeys("End");
+  await user.waitForText("web", "dialog .source");
+  await user.waitForText(CAUSE, "dialog .marked");
+});
+
+taskTest("job 3: a link shows others the same", async ({ page, user, open }) => {
+  await open('{app="checkout"}', { from: "now-3h", to: "now", cols: "order:8" });
+  await user.activate(page.locator("#line-0"), "j");
+  const text = await page.locator(".current .text").innerText();
+  await user.activate("Copy link", "y");
+  const link = await user.readClipboard();
+  assert.doesNotMatch(link, /now/);
+  await user.visit(link);
+  await user.waitForText(text, ".line.marked");
+  await user.waitForText(/^A-\d+$/, ".marked .column");
+  // The linked line is found even when the query no longer matches it.
+  await user.visit(link.replace("&from", "!=%22order%22&from"));
+  await user.waitForText(text, "dialog .marked");
+});
+
+taskTest("job 6: errors jumped, what is different", async ({ page, user, open }) => {
+  await open(SHOP);
+  await user.waitForText("error 204");
+  await user.selectMinutes(35, 45);
+  await user.activate("What is different here?");
+  await user.waitForText(/^level error\d+%(0|<1)%/, "dialog tbody tr:first-child");
+  await user.waitForText("pay.example: timeout after 3s", "dialog");
+  await user.waitForText(/^new .*payment failed.*order=<_>/, "dialog tr");
+  if (!user.byKeyboard) await checkAccessibility(page, "difference");
+  await user.activate("Only lines with level error");
+  // Half of them are JSON, half logfmt.
+  await user.waitForText(/^204 lines/, ".result-bar");
+});
+
+taskTest("job 7: one request in all services", async ({ page, user, open }) => {
+  await open('{app="checkout"} |= "A-1420"');
+  await (user.byKeyboard ? user.pressKeys("j", "Enter") : user.activate(page.locator("#line-0")));
+  await user.activate("Find A-1420 in all streams");
+  await user.waitForText(/^5 lines/, ".result-bar");
+  assert.deepEqual(await page.locator(".source").allTextContents(), [
+    "web",
+    "checkout",
+    "payments",
+    "database",
+    "checkout",
+  ]);
+  assert.deepEqual(await page.locator("mark").allTextContents(), Array(5).fill("A-1420"));
+});
+
+taskTest("job 9: a download has every line, loaded or not", async ({ page, user, open, endMs }) => {
+  await open('{app="checkout"}');
+  await user.activate("Download");
+  await user.activate("JSON lines");
+  if (user.byKeyboard) await user.activate("Compress with gzip");
+  const [file] = await Promise.all([page.waitForEvent("download"), user.activate("Save the file")]);
+  const bytes = await readFile(await file.path());
+  const lines = String(user.byKeyboard ? gunzipSync(bytes) : bytes)
+    .trimEnd()
+    .split("\n");
+  const { values } = shopStreams(endMs).find(({ stream }) => stream["app"] === "checkout")!;
+  assert.deepEqual(
+    lines.map((line) => JSON.parse(line).line),
+    values.map(([, line]) => line),
+  );
+  await user.waitForText("Saved 1,440 lines");
+});
+
+pageTest("the chart zooms in and out, and switches levels off and on", async ({ user, open }) => {
+  await open('{app="checkout"}');
+  await user.activate(/^info 1,/);
+  await user.waitForText(/^102 lines/, ".result-bar");
+  await user.activate("info");
+  await user.waitForText("1,000 of 1,440 lines");
+  await user.activate("Only error");
+  await user.waitForText(/^102 lines/, ".result-bar");
+  await user.activate("All levels");
+  await user.waitForText("1,000 of 1,440 lines");
+  await user.selectMinutes(0, 10);
+  await user.activate("Zoom");
+  await user.waitForText(/^240 lines/, ".result-bar");
+  await user.pressKeys("Backspace");
+  await user.waitForText("1,000 of 1,440 lines");
+});
+
+pageTest("a pattern is hidden, and Back shows it again", async ({ page, user, open }) => {
+  await open('{app="payments"}');
+  await user.activate("Patterns");
+  await user.waitForText("charged", ".pattern");
+  await checkAccessibility(page, "patterns");
+  await user.activate("Hide");
+  await user.waitForText(/^104 lines/, ".result-bar");
+  await page.goBack();
+  await user.waitForText(/^722 lines/, ".result-bar");
+});

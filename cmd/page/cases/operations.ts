@@ -1,0 +1,133 @@
+/** Browser tests of operator tasks: disk usage, deletes, rejected lines, and first use. */
+import assert from "node:assert/strict";
+import { inFolder, startServer } from "../../testing/process.ts";
+import { run } from "../../testing/program.ts";
+import { checkAccessibility } from "../testing/accessibility.ts";
+import { MINUTE, pageTest, taskTest } from "../testing/fixture.ts";
+import { createStream, push, startPageServer } from "../testing/server.ts";
+
+const SMALL_QUERY = '{app="payments"} |= "certificate"';
+
+taskTest("job 4: which stream eats the disk", async ({ page, user, open }) => {
+  await open(SMALL_QUERY);
+  await user.activate("Storage");
+  await user.waitForText(/^archive2\.\d MB/, "tbody tr:first-child");
+  await user.waitForText("Free on its disk");
+  await user.activate("What would go within a day?");
+  await user.waitForText("500 lines in 1 chunk would go");
+  if (!user.byKeyboard) await checkAccessibility(page, "storage");
+  await user.activate("Split archive by the next label");
+  await user.activate("archive-1");
+  await user.waitForText(/^500 lines/, ".result-bar");
+});
+
+taskTest("job 5: delete and undo", async ({ page, user, open, url, endMs }) => {
+  const app = user.byKeyboard ? "cards-b" : "cards-a";
+  const query = `{app="${app}"} |= "card"`;
+  // The last line is exactly at the end of the range, which is exclusive.
+  await push(url, [createStream({ app }, ["card 1", "cash", "card 2", "card 3"], endMs)]);
+  const remainingLines = async () => {
+    const form = new URLSearchParams({
+      query: `{app="${app}"}`,
+      direction: "forward",
+      stream: "true",
+    });
+    return (await (await fetch(`${url}/loki/api/v1/query_range?${form}`)).text()).match(
+      /card \d|cash/g,
+    );
+  };
+  await open(query);
+  await user.activate("Deletes");
+  await user.activate("New delete");
+  await user.waitForText("card 2", "dialog li");
+  if (!user.byKeyboard) await checkAccessibility(page, "new-delete");
+  await user.activate("Delete 2 lines");
+  await user.waitForText("final at");
+  assert.deepEqual(await remainingLines(), ["cash", "card 3"]);
+  if (!user.byKeyboard) await checkAccessibility(page, "deletes");
+  await user.activate("Undo");
+  await user.waitForText("Nothing has been deleted");
+  await user.activate("Search");
+  await user.waitForText(/^2 lines/, ".result-bar");
+});
+
+taskTest("job 8: lines do not arrive", async ({ page, user, open, url, endMs }) => {
+  await assert.rejects(
+    push(url, [createStream({ app: "late" }, ["a", "b", "c"], endMs - 20 * 1440 * MINUTE)]),
+  );
+  await open('{app="late"}');
+  await user.waitForText(/refused \d lines: too old/);
+  await user.activate("Server");
+  await user.waitForText(/too old.*reject_old_samples_max_age/, "tr");
+  await user.waitForText("active", "tr");
+  if (!user.byKeyboard) await checkAccessibility(page, "server");
+  await user.activate("Send a test line");
+  await user.waitForText("it works", ".line");
+});
+
+pageTest(
+  "a new server without configuration shows how to send a line, and sends one",
+  async ({ page, user }) => {
+    await inFolder(async (cwd) => {
+      const server = await startServer([], { cwd });
+      try {
+        await user.visit(server.url);
+        await user.waitForText(`${server.url}/loki/api/v1/push`, ".snippet");
+        await checkAccessibility(page, "first-use");
+        const command = await page.locator(".snippet pre").innerText();
+        await user.activate("Send a test line");
+        await user.waitForText("it works", ".line");
+        assert.equal(await run("sh", ["-c", `${command} --noproxy '*' -w '%{http_code}'`]), "204");
+        const group = {
+          name: "g",
+          interval: "1s",
+          rules: [
+            {
+              alert: "Always",
+              expr: 'count_over_time({app="hello"} |= "the page" [1h])',
+              labels: { team: "a" },
+            },
+          ],
+        };
+        await fetch(`${server.url}/loki/api/v1/rules/tests`, {
+          method: "POST",
+          body: JSON.stringify(group),
+        });
+        await user.activate("Alerts");
+        await user.waitForText("Alwaysfiring", ".item");
+        await checkAccessibility(page, "alerts");
+        await user.activate("Lines behind");
+        await user.waitForText(/^1 line/, ".result-bar");
+        await user.activate("Server");
+        await user.activate("Write memory to the store");
+        await user.waitForText("writes its memory");
+        await user.activate("Storage");
+        await user.waitForText(/for ever.*In the store[1-9]/);
+        await user.activate("Deletes");
+        await user.waitForText("compactor.retention_enabled switches it on");
+      } finally {
+        await server.stop("SIGKILL");
+      }
+    });
+  },
+  { needs: ["curl"] },
+);
+
+pageTest("a server's own patterns are shown", async ({ user }) => {
+  const server = await startPageServer("auth_enabled: false\npattern_ingester: {enabled: true}");
+  try {
+    await push(server.url, [
+      createStream(
+        { app: "till" },
+        Array.from({ length: 60 }, (_, at) => `paid by card ${at}`),
+        Date.now() - MINUTE,
+      ),
+    ]);
+    await user.visit(server.url);
+    await user.activate("Search");
+    await user.activate("Patterns");
+    await user.waitForText(/paid by card <_>.*the server has seen/, ".side");
+  } finally {
+    await server.stop();
+  }
+});

@@ -1,0 +1,113 @@
+/** Browser tests of writing queries: cost estimates, completion, metric queries, saved searches. */
+import assert from "node:assert/strict";
+import { lokits } from "../../testing/process.ts";
+import { run } from "../../testing/program.ts";
+import { checkAccessibility } from "../testing/accessibility.ts";
+import { pageTest, taskTest } from "../testing/fixture.ts";
+
+taskTest("job 10: the cost of 30 days is known before", async ({ page, user, open }) => {
+  await open('{app="payments"}', { from: "now-30d", to: "now" });
+  await user.fill("Query", '{app="archive"} |= "copied"');
+  await user.waitForText(/2 streams, 2\.\d MB/, "#query-hint");
+  await user.pressKeys("Enter");
+  await user.waitForText("may read a lot", "dialog");
+  assert.equal(await page.locator(".line").count(), 0);
+  if (!user.byKeyboard) await checkAccessibility(page, "cost");
+  await user.activate("Explain");
+  await user.waitForText("would read 2 streams");
+  await user.activate("Run and measure");
+  await user.waitForText("did read");
+  if (!user.byKeyboard) await checkAccessibility(page, "explain");
+  await user.activate("Close", "Escape");
+  await user.activate("Run");
+  await user.activate("Run anyway");
+  await page.locator('path.bytes[d^="M"]').waitFor();
+  await user.activate(/^Count lines/);
+  await user.waitForText("1,000 of 2,500 lines");
+});
+
+pageTest(
+  "words become LogQL; a query is completed and checked; a filter is undone",
+  async ({ page, user, open }) => {
+    await open("certificate -renewed");
+    const query = page.locator("#query");
+    assert.equal(await query.inputValue(), '{__all__=~".*"} |~ "(?i)certificate" !~ "(?i)renewed"');
+    await user.pressKeys("/", "Control+a");
+    for (const [typed, suggestion] of [
+      ["{ap", "app"],
+      ['="ch', '"checkout"'],
+      ["} | lo", "logfmt"],
+      [" | le", "level"],
+    ]) {
+      await page.keyboard.type(typed!);
+      await user.waitForText(suggestion!, "#offer-0");
+      await user.pressKeys("Tab");
+    }
+    await user.pressKeys("=");
+    await user.waitForText("the query ends too early, expecting", "#query-hint");
+    await user.waitForText('"info"', "#offers");
+    await checkAccessibility(page, "completion");
+    await user.pressKeys("ArrowUp", "Enter", "Enter");
+    const written = '{app="checkout"} | logfmt | level="info"';
+    assert.equal(await query.inputValue(), written);
+    await user.waitForText("1,000 of 1,338 lines");
+    await user.activate(/^items/);
+    await user.activate(page.getByTitle("Only lines with items 1"));
+    assert.equal(await query.inputValue(), `${written} | json | items="1"`);
+    await user.pressKeys("/", "Control+z");
+    assert.equal(await query.inputValue(), written);
+  },
+);
+
+pageTest(
+  "numbers have a chart, a table, and exactly their lines behind them",
+  async ({ page, user, open }) => {
+    await open('{app="payments"}');
+    await user.activate("Chart by level");
+    await user.waitForText(/level="error".*102/, "tr");
+    await user.fill(
+      "Query",
+      'sum by (app) (count_over_time({namespace="shop"} |~ "error|404|charged" [5m]))',
+      "Enter",
+    );
+    await user.waitForText('app="web"', "tr");
+    await page.locator("canvas").waitFor();
+    await checkAccessibility(page, "numbers");
+    await user.activate("Bars");
+    const count = await page.locator("tbody b").first().innerText();
+    await user.activate("Lines behind");
+    await user.waitForText(new RegExp(`^${count} lines`), ".result-bar");
+  },
+);
+
+pageTest("saved searches come back, and their filters combine", async ({ user, open }) => {
+  await open('{app="web"} != "\\"status\\":200"');
+  await user.activate("Saved");
+  await user.fill("Name of this search", "Failures", "Enter");
+  await open('{app="web"}');
+  await user.activate("Saved");
+  await user.activate("Use its filters");
+  await user.waitForText(/^(1[5-9]|2\d)\d lines/, ".result-bar");
+  await user.pressKeys("Tab", "Tab", "Tab", "Space");
+  await user.waitForText(/^102 lines/, ".result-bar");
+  await user.activate("No health checks");
+  await user.waitForText(/^720 lines/, ".result-bar");
+});
+
+pageTest(
+  "shared commands give the same lines",
+  async ({ page, user, open }) => {
+    await open(`{app="database"} |= "'A-1420'"`);
+    await user.activate("Share");
+    const command = () => page.locator(".snippet pre").innerText();
+    const [, ...args] = (await run("sh", ["-c", `printf '%s\\n' ${await command()}`]))
+      .trimEnd()
+      .split("\n");
+    assert.match((await lokits(args)).stdout, /^[^\n]*FOR 'A-1420'\n$/);
+    await user.activate("curl");
+    assert.match(await run("sh", ["-c", `${await command()} --noproxy '*'`]), /FOR 'A-1420'/);
+    const link = new URL((await page.getByText("Open in Grafana").getAttribute("href"))!);
+    assert.equal(JSON.parse(link.searchParams.get("panes")!).a.queries[0].datasource.uid, "logs");
+  },
+  { needs: ["curl"] },
+);

@@ -1,0 +1,203 @@
+/** Components shared by the lazily loaded dialogs and screens. */
+import type { ComponentChildren } from "preact";
+import { errorMessage } from "../state/api.ts";
+import { copyToClipboard } from "../state/clipboard.ts";
+import type { Line } from "../state/line.ts";
+import { notify } from "../state/notice.ts";
+import { abbreviate, escapeLines } from "../text/escape.ts";
+import { formatClock } from "../text/format-time.ts";
+import { LEVEL_LETTERS } from "../text/level.ts";
+import { zone } from "../text/time-zone.ts";
+import { Button, ErrorMessage } from "../view/controls.tsx";
+import { LineText } from "../view/line-text.tsx";
+import type { AsyncResult } from "../view/use-async.ts";
+
+export function AsyncContent<T>({
+  result,
+  children,
+}: {
+  result: AsyncResult<T>;
+  children: (value: T) => ComponentChildren;
+}) {
+  if (result.problem !== undefined) return <ErrorMessage text={result.problem} />;
+  return (
+    <>
+      {"value" in result ? (
+        children(result.value as T)
+      ) : (
+        <p class="soft pending" role="status">
+          Asking the server …
+        </p>
+      )}
+    </>
+  );
+}
+
+export function Card({
+  title,
+  actions,
+  children,
+}: {
+  title: string;
+  actions?: ComponentChildren;
+  children: ComponentChildren;
+}) {
+  return (
+    <section class="card stack">
+      <div class="row">
+        <h2>{title}</h2>
+        <div class="row end">{actions}</div>
+      </div>
+      {children}
+    </section>
+  );
+}
+
+/** A header prefixed with `#` marks a numeric column; one with `_` is for screen readers only. */
+export function Table({
+  name,
+  headers,
+  kind = "",
+  children,
+}: {
+  name: string;
+  kind?: string;
+  headers: readonly string[];
+  children: ComponentChildren;
+}) {
+  return (
+    <div class={`table ${kind}`} role="group" aria-label={name} tabIndex={0}>
+      <table>
+        <thead>
+          <tr>
+            {headers.map((header) => (
+              <th key={header} class={header[0] === "#" ? "number" : undefined}>
+                <span class={header[0] === "_" ? "unseen" : undefined}>
+                  {header.replace(/^[#_]/, "")}
+                </span>
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>{children}</tbody>
+      </table>
+    </div>
+  );
+}
+
+/** Shows named statistics, omitting those without a value. */
+export function Stats({
+  values,
+}: {
+  values: Readonly<Record<string, string | false | undefined>>;
+}) {
+  return (
+    <dl class="figures">
+      {Object.entries(values).map(
+        ([name, value]) =>
+          value && (
+            <div key={name}>
+              <dt>{name}</dt>
+              <dd>{value}</dd>
+            </div>
+          ),
+      )}
+    </dl>
+  );
+}
+
+export function Snippet({ name, text }: { name: string; text: string }) {
+  return (
+    <div class="snippet">
+      <pre>{escapeLines(text)}</pre>
+      <Button icon="copy" name={`Copy ${name}`} onClick={() => copyToClipboard(text, name)} />
+    </div>
+  );
+}
+
+export function Meter({ share, kind = "" }: { share: number; kind?: string }) {
+  return <span class={`meter ${kind}`} style={{ "--share": `${100 * share || 0}%` }} />;
+}
+
+export function Sparkline({ counts }: { counts: readonly number[] }) {
+  const max = Math.max(1, ...counts);
+  return (
+    <svg
+      class="spark"
+      viewBox={`0 0 ${counts.length} 1`}
+      preserveAspectRatio="none"
+      aria-hidden="true"
+    >
+      <path
+        d={counts.map((count, at) => `M${at} 1v-${Math.max(0.05, count / max)}h.75V1z`).join("")}
+      />
+    </svg>
+  );
+}
+
+/** Shows a short list of expanded lines, without virtualization. */
+export function LineExcerpt({
+  lines,
+  marked,
+}: {
+  lines: readonly Line[];
+  marked?: Line | undefined;
+}) {
+  const first = lines[0]?.labels.stream ?? {};
+  const differing = Object.keys(first).find((name) =>
+    lines.some(({ labels }) => labels.stream[name] !== first[name]),
+  );
+  return (
+    <ol class="some wrapped">
+      {lines.map((line, index) => (
+        <li
+          key={index}
+          class={`line ${line.level}${line === marked ? " marked" : ""}`}
+          aria-current={line === marked}
+        >
+          <time>{formatClock(BigInt(line.time), zone.value)}</time>
+          <b>{LEVEL_LETTERS[line.level]}</b>
+          {differing && (
+            <span class="source">{abbreviate(line.labels.stream[differing] ?? "")}</span>
+          )}
+          <span class="text">
+            <LineText text={line.text} isOpen />
+          </span>
+        </li>
+      ))}
+    </ol>
+  );
+}
+
+/** A form that passes its fields to a callback instead of submitting them. */
+export function Form({
+  onSubmit,
+  kind = "stack",
+  children,
+}: {
+  onSubmit: (field: (name: string) => string) => unknown;
+  kind?: string;
+  children: ComponentChildren;
+}) {
+  const handleSubmit = (event: SubmitEvent) => {
+    event.preventDefault();
+    const fields = new FormData(event.target as HTMLFormElement);
+    onSubmit((name) => String(fields.get(name) ?? ""));
+  };
+  return (
+    <form class={kind} onSubmit={handleSubmit}>
+      {children}
+    </form>
+  );
+}
+
+/** Shows a notice on success. On failure it stores the message, so that it stays on screen. */
+export async function reportOutcome(
+  work: Promise<unknown>,
+  successMessage: string,
+  problem: { value: string },
+): Promise<boolean> {
+  problem.value = await work.then(() => "", errorMessage);
+  if (problem.value === "") notify(successMessage);
+  return problem.value === "";
+}

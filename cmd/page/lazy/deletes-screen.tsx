@@ -1,0 +1,213 @@
+/** The delete requests screen: preview a delete, cancel it in time, and copy its receipt. */
+
+import { useSignal } from "@preact/signals";
+import { ALL_LABEL } from "../../../core/model/matcher.ts";
+import { copyToClipboard } from "../state/clipboard.ts";
+import {
+  type DeletePreview,
+  type DeleteRequest,
+  listDeletes,
+  previewDelete,
+  requestDelete,
+  undoDelete,
+} from "../state/deletes.ts";
+import { hasAccess, hasMultipleTenants, settingToEnable } from "../state/session.ts";
+import { formatRange, nowNs, parseRange, resolveRange, secondsToNs } from "../state/time-range.ts";
+import { view } from "../state/view.ts";
+import { abbreviate } from "../text/escape.ts";
+import { formatCount, pluralize } from "../text/format-number.ts";
+import { displayRange, displayTime, zone } from "../text/time-zone.ts";
+import { Button, ErrorMessage } from "../view/controls.tsx";
+import { useAsync } from "../view/use-async.ts";
+import { AsyncContent, Card, LineExcerpt, reportOutcome } from "./components.tsx";
+import { Dialog } from "./dialog.tsx";
+
+const PREVIEW_DEBOUNCE_MS = 400;
+
+export function DeletesScreen() {
+  const setting = settingToEnable("deletes");
+  if (setting)
+    return (
+      <Card title="Deletes">
+        <p>
+          Deleting lines is off here. The setting <code>{setting}</code> switches it on.
+          {setting === "compactor.retention_enabled" && (
+            <>
+              {" "}
+              So does <code>lokits serve --retention 0</code>, which expires nothing.
+            </>
+          )}
+        </p>
+      </Card>
+    );
+  return hasMultipleTenants() ? (
+    <Card title="Deletes">
+      <p>Choose one tenant to see its deletes.</p>
+    </Card>
+  ) : (
+    <Deletes />
+  );
+}
+
+function Deletes() {
+  const isAdding = useSignal(false);
+  const changes = useSignal(0);
+  const problem = useSignal("");
+  const result = useAsync(listDeletes, [changes.value]);
+  const undo = async (request: DeleteRequest) => {
+    await reportOutcome(undoDelete(request), "undone: the lines are back", problem);
+    changes.value++;
+  };
+  const close = () => {
+    isAdding.value = false;
+    changes.value++;
+  };
+  return (
+    <Card
+      title="Deletes"
+      actions={
+        hasAccess("admin") && (
+          <Button icon="plus" onClick={() => (isAdding.value = true)}>
+            New delete
+          </Button>
+        )
+      }
+    >
+      <p class="soft">
+        Deleted lines vanish from answers at once, and from the store when the delete has become
+        final.
+      </p>
+      {!hasAccess("admin") && (
+        <p class="warning">
+          To delete or undo you need the right <code>admin</code> for this tenant.
+        </p>
+      )}
+      <ErrorMessage text={problem.value} />
+      <AsyncContent result={result}>
+        {(requests) =>
+          requests.length === 0 ? (
+            <p class="item">Nothing has been deleted.</p>
+          ) : (
+            requests.map((request) => (
+              <DeleteRow key={request.request_id} request={request} undo={() => undo(request)} />
+            ))
+          )
+        }
+      </AsyncContent>
+      {isAdding.value && <NewDelete close={close} />}
+    </Card>
+  );
+}
+
+function DeleteRow({ request, undo }: { request: DeleteRequest; undo: () => unknown }) {
+  const { query, start_time, end_time, status, cancel_until = 0, receipt } = request;
+  const canUndo = 1000 * cancel_until > Date.now();
+  return (
+    <div class="item row" role="group" aria-label={abbreviate(query)}>
+      <div class="grow">
+        <code>{abbreviate(query, 2000)}</code>
+        <p class="soft">
+          {displayRange({ start: secondsToNs(start_time), end: secondsToNs(end_time + 0.001) })}
+          {canUndo && ` · final at ${displayTime(secondsToNs(cancel_until))}`}
+          {receipt &&
+            ` · ${formatCount(receipt.lines_matched)} matched, ${formatCount(receipt.lines_removed)} removed, ${pluralize(receipt.chunks_rewritten, "chunk")} rewritten`}
+        </p>
+      </div>
+      <span class={status === "processed" ? "badge" : "badge warn"}>
+        {canUndo ? "hidden" : ({ processed: "done", received: "final" }[status] ?? status)}
+      </span>
+      {canUndo && hasAccess("admin") && (
+        <Button icon="undo2" onClick={undo}>
+          Undo
+        </Button>
+      )}
+      {receipt && (
+        <Button
+          icon="copy"
+          onClick={() => copyToClipboard(JSON.stringify(request, undefined, 2), "receipt")}
+        >
+          Copy receipt
+        </Button>
+      )}
+    </div>
+  );
+}
+
+function NewDelete({ close }: { close: () => void }) {
+  const timeContext = { zone: zone.value, now: nowNs() };
+  // Never prefill a query that would delete from all streams.
+  const query = useSignal(view.value.query.includes(ALL_LABEL) ? "" : view.value.query);
+  const time = useSignal<string | undefined>(undefined);
+  const problem = useSignal("");
+  const isSending = useSignal(false);
+  const preview = useAsync(
+    async (signal) => {
+      const range =
+        time.value === undefined ? view.value.range : parseRange(time.value, timeContext);
+      if (range === undefined)
+        throw new Error("That is no time. Try 3d, yesterday or 13:00 to 14:30.");
+      return query.value.trim() === ""
+        ? undefined
+        : await previewDelete(query.value, resolveRange(range, nowNs()), signal);
+    },
+    [query.value, time.value],
+    PREVIEW_DEBOUNCE_MS,
+  );
+  const send = async (previewed: DeletePreview) => {
+    if (isSending.value) return;
+    isSending.value = true;
+    if (
+      await reportOutcome(
+        requestDelete(previewed),
+        `${pluralize(previewed.count, "line")} deleted`,
+        problem,
+      )
+    )
+      close();
+    isSending.value = false;
+  };
+  return (
+    <Dialog title="New delete" kind="broad" close={close}>
+      <label>
+        Lines of this query{" "}
+        <input
+          class="mono"
+          value={query.value}
+          placeholder='{app="shop"} |= "card"'
+          spellcheck={false}
+          autofocus
+          onInput={({ currentTarget }) => (query.value = currentTarget.value)}
+        />
+      </label>
+      <label>
+        In this time ({zone.value.name}){" "}
+        <input
+          value={time.value ?? formatRange(view.value.range, timeContext)}
+          onInput={({ currentTarget }) => (time.value = currentTarget.value)}
+        />
+      </label>
+      {/* Hide a stale preview, so that its count is not mistaken for this query's. */}
+      <AsyncContent result={preview.isFresh ? preview : { isFresh: false }}>
+        {(previewed) =>
+          previewed && (
+            <>
+              <p role="status">
+                <b>{pluralize(previewed.count, "line")}</b> of {displayRange(previewed)}
+                {previewed.count > previewed.lines.length && "; the newest:"}
+              </p>
+              <LineExcerpt lines={previewed.lines} />
+              {previewed.count > 0 && (
+                <div class="row">
+                  <Button kind="main danger" icon="trash2" onClick={() => send(previewed)}>
+                    Delete {pluralize(previewed.count, "line")}
+                  </Button>
+                </div>
+              )}
+            </>
+          )
+        }
+      </AsyncContent>
+      <ErrorMessage text={problem.value} />
+    </Dialog>
+  );
+}

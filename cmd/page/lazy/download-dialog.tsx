@@ -1,0 +1,84 @@
+/** Downloads every line of the search. Closing the dialog cancels the download. */
+import { useSignal } from "@preact/signals";
+import { DOWNLOAD_BYTES_MAX, download } from "../state/download.ts";
+import { formatCommand } from "../state/export-query.ts";
+import { extractSelector } from "../state/query-edit.ts";
+import { activeSearch } from "../state/search.ts";
+import { view } from "../state/view.ts";
+import { FILE_FORMATS, type FileFormat } from "../text/file-formats.ts";
+import { formatBytes, pluralize } from "../text/format-number.ts";
+import { displayRange } from "../text/time-zone.ts";
+import { Button, ErrorMessage, SegmentedControl, Switch } from "../view/controls.tsx";
+import { useAsync } from "../view/use-async.ts";
+import { Snippet } from "./components.tsx";
+import { Dialog } from "./dialog.tsx";
+import { currentQueryRequest } from "./share-dialog.tsx";
+
+export function DownloadDialog() {
+  const format = useSignal<FileFormat>("log");
+  const gzip = useSignal(false);
+  const attempts = useSignal(0);
+  const received = useSignal({ lines: 0, bytes: 0 });
+  const { value: request } = activeSearch;
+  const saved = useAsync(
+    async (signal) => {
+      if (attempts.value === 0) return undefined;
+      const columns = view.value.columns.map(({ name }) => name);
+      const progress = (lines: number, bytes: number) => (received.value = { lines, bytes });
+      return await download(request!, {
+        format: format.value,
+        gzip: gzip.value,
+        columns,
+        progress,
+        signal,
+      });
+    },
+    [attempts.value],
+  );
+  if (request === undefined) return null;
+  // The size of a filtered result is known only after it has been received.
+  const bytes = Math.max(
+    received.value.bytes,
+    request.query === extractSelector(request.query) ? request.cost.bytes : 0,
+  );
+  const amount = `${pluralize(received.value.lines, "line")}, ${formatBytes(received.value.bytes)}`;
+  return (
+    <Dialog title="Download">
+      {bytes > DOWNLOAD_BYTES_MAX ? (
+        <>
+          <p role="alert">
+            More than {formatBytes(DOWNLOAD_BYTES_MAX)} is too much for a browser. This command
+            saves all of it:
+          </p>
+          <Snippet
+            name="command"
+            text={`${formatCommand("lokits", currentQueryRequest(), 0)} --forward > lines.log`}
+          />
+        </>
+      ) : (
+        <>
+          <p class="soft">
+            Every matching line of {displayRange(request)}, loaded or not, oldest first.
+          </p>
+          <div class="row">
+            <SegmentedControl
+              name="Format"
+              state={format}
+              options={["log", "jsonl", "csv"]}
+              format={(item) => FILE_FORMATS[item].name}
+            />
+            <Switch state={gzip}>Compress with gzip</Switch>
+          </div>
+          <div class="row">
+            <Button kind="main" icon="download" onClick={() => attempts.value++}>
+              Save the file
+            </Button>
+            {attempts.value > 0 && !saved.isFresh && `${amount} …`}
+            <span role="status">{saved.isFresh && saved.value && `Saved ${amount}`}</span>
+          </div>
+          <ErrorMessage text={saved.problem ?? saved.value?.join("\n")} />
+        </>
+      )}
+    </Dialog>
+  );
+}

@@ -1,0 +1,105 @@
+/** Explains why a search found nothing, and offers the next step. */
+
+import { setQuery, setRange } from "../state/actions.ts";
+import { diagnoseEmptyResult, type EmptyReason, MINUTE } from "../state/empty-result.ts";
+import { withoutStages } from "../state/query-edit.ts";
+import { activeSearch, phase } from "../state/search.ts";
+import { fetchServerMetrics } from "../state/server-metrics.ts";
+import { type Bounds, toTimeRange } from "../state/time-range.ts";
+import { abbreviate } from "../text/escape.ts";
+import { formatCount, pluralize } from "../text/format-number.ts";
+import { displayTime } from "../text/time-zone.ts";
+import { Button } from "../view/controls.tsx";
+import { useAsync } from "../view/use-async.ts";
+import { Meter, Table } from "./components.tsx";
+import { FirstUse } from "./onboarding.tsx";
+
+export function EmptyState() {
+  const { value: request } = activeSearch;
+  if (phase.value === "failed") return null;
+  if (phase.value === "ready" && request) return <NoLines query={request.query} bounds={request} />;
+  return (
+    <section class="card empty" aria-live="polite">
+      <h2>{phase.value === "stopped" ? "Stopped" : "Not run"}</h2>
+    </section>
+  );
+}
+
+export function NoLines({ query, bounds }: { query: string; bounds: Bounds }) {
+  const reason = useAsync((signal) => diagnoseEmptyResult({ ...bounds, query }, signal), [bounds]);
+  const rejected = useAsync(fetchServerMetrics, [bounds]).value?.rejected ?? [];
+  return (
+    <section class="card empty" aria-live="polite">
+      {reason.value ? <Reason why={reason.value} query={query} /> : <h2>No lines</h2>}
+      {reason.value?.kind !== "filtered" &&
+        rejected.map(({ lines, why: reason, setting }, index) => (
+          <p class="warning" key={index}>
+            The server has refused {pluralize(lines, "line")}: {reason}. <code>{setting}</code>
+          </p>
+        ))}
+    </section>
+  );
+}
+
+function Reason({ why: reason, query }: { why: EmptyReason; query: string }) {
+  switch (reason.kind) {
+    case "first":
+      return <FirstUse />;
+    case "unknown":
+      return (
+        <>
+          <h2>No stream has these labels</h2>
+          <p class="soft">
+            <code>{abbreviate(reason.selector)}</code> matches nothing of the last 30 days.
+          </p>
+          <Button kind="main" onClick={() => setQuery("")}>
+            Show all streams
+          </Button>
+        </>
+      );
+    case "elsewhen": {
+      const newest = BigInt(reason.newest);
+      const end = (newest / MINUTE + 1n) * MINUTE;
+      return (
+        <>
+          <h2>No lines in this time</h2>
+          <p class="soft">The newest is from {displayTime(newest)}.</p>
+          <Button
+            kind="main"
+            onClick={() => setRange(toTimeRange({ start: end - 60n * MINUTE, end }))}
+          >
+            Go there
+          </Button>
+        </>
+      );
+    }
+    case "filtered":
+      return (
+        <>
+          <h2>The filters leave no line</h2>
+          <p class="soft">
+            Words search the text of a line. For labels and metadata, write <code>name=value</code>.
+            For that text itself, put it in quotes.
+          </p>
+          {reason.stages.length > 0 && (
+            <Table name="Lines left after each stage" headers={["After", "_Share", "#Lines left"]}>
+              {reason.stages.map(({ stage, lines }, index) => (
+                <tr key={index}>
+                  <td>
+                    <code>{abbreviate(stage)}</code>
+                  </td>
+                  <td class="share">
+                    <Meter share={lines / reason.stages[0]!.lines} />
+                  </td>
+                  <td class="number">{formatCount(lines)}</td>
+                </tr>
+              ))}
+            </Table>
+          )}
+          <Button kind="main" onClick={() => setQuery(withoutStages(query))}>
+            Search without filters
+          </Button>
+        </>
+      );
+  }
+}

@@ -1,0 +1,75 @@
+/** The dialogs that show a query's plan and confirm an expensive query. */
+import { useState } from "preact/hooks";
+import { draft, runSearch, setRange, toLogQl } from "../state/actions.ts";
+import { fetchData } from "../state/api.ts";
+import { formatCost, highCost } from "../state/cost.ts";
+import { openDialog } from "../state/dialog.ts";
+import { chartStep, resolveQuery } from "../state/search.ts";
+import { LAST_HOUR, nowNs, resolveRange } from "../state/time-range.ts";
+import { view } from "../state/view.ts";
+import { Button } from "../view/controls.tsx";
+import { useAsync } from "../view/use-async.ts";
+import { AsyncContent, Snippet } from "./components.tsx";
+import { Dialog } from "./dialog.tsx";
+
+export function ExplainDialog() {
+  const [runs, setRuns] = useState(0);
+  const result = useAsync(
+    async (signal) => {
+      const bounds = resolveRange(view.value.range, nowNs());
+      const direction = view.value.oldestFirst ? "forward" : "backward";
+      const request = {
+        ...bounds,
+        query: resolveQuery(await toLogQl(draft.value, signal), bounds),
+        step: chartStep(bounds),
+        direction,
+        limit: 1000,
+      };
+      return await fetchData<{ text: string }>(
+        "explain",
+        { ...request, analyze: runs > 0, format: "json" },
+        signal,
+      );
+    },
+    [runs],
+  );
+  return (
+    <Dialog title="Explain" kind="broad">
+      <AsyncContent result={result}>
+        {({ text }) => <Snippet name="plan" text={text} />}
+      </AsyncContent>
+      <div class="row">
+        <Button icon="play" onClick={() => setRuns(runs + 1)}>
+          Run and measure
+        </Button>
+        <small role="status">
+          {runs === 0
+            ? "From the index alone: no line has been read."
+            : result.isFresh
+              ? "Done."
+              : "Running …"}
+        </small>
+      </div>
+    </Dialog>
+  );
+}
+
+export function CostDialog() {
+  return (
+    <Dialog title="This query may read a lot">
+      <p>
+        By the index: <b>{formatCost(highCost.value!)}</b>. More labels between the braces, or less
+        time, make it cheaper.
+      </p>
+      <div class="row">
+        <Button kind="main" onClick={() => runSearch({ ignoreCost: true, fromUrl: true })}>
+          Run anyway
+        </Button>
+        {view.value.range.from !== LAST_HOUR.from && (
+          <Button onClick={() => setRange(LAST_HOUR)}>Last hour only</Button>
+        )}
+        <Button onClick={() => openDialog("ExplainDialog")}>Explain</Button>
+      </div>
+    </Dialog>
+  );
+}

@@ -1,0 +1,155 @@
+/** An expanded line: its labels and fields, with their actions. */
+
+import { useMemo, useState } from "preact/hooks";
+import { toggleColumn } from "../state/actions.ts";
+import { copyToClipboard } from "../state/clipboard.ts";
+import { showContext } from "../state/dialog.ts";
+import { findEverywhere } from "../state/find-everywhere.ts";
+import type { Line } from "../state/line.ts";
+import { extractFields, type Field, parseJsonLossless } from "../state/line-fields.ts";
+import { copyLineLink } from "../state/share.ts";
+import { abbreviate } from "../text/escape.ts";
+import { pluralize } from "../text/format-number.ts";
+import { formatRfc3339 } from "../text/format-time.ts";
+import { Button, FilterButton } from "../view/controls.tsx";
+import { LineText } from "../view/line-text.tsx";
+import { TextFilters } from "./text-filters.tsx";
+
+/** The number of members of an object or array that are rendered at a time. */
+const MEMBERS_PER_PAGE = 100;
+
+export function LineDetail({ line }: { line: Line }) {
+  const fields = extractFields(line);
+  const [asTree, setAsTree] = useState(false);
+  return (
+    <div class="detail" role="gridcell">
+      <div class="row">
+        <Button icon="listTree" onClick={() => showContext(line)}>
+          Lines around
+        </Button>
+        <Button icon="link" onClick={() => copyLineLink(line)}>
+          Copy link
+        </Button>
+        <Button icon="copy" onClick={() => copyToClipboard(line.text, "line")}>
+          Copy line
+        </Button>
+        {/^\s*(\{|\[\s*[{["])/.test(line.text) && (
+          <Button pressed={asTree} onClick={() => setAsTree(!asTree)}>
+            JSON tree
+          </Button>
+        )}
+        <code class="soft end">{formatRfc3339(BigInt(line.time))}</code>
+      </div>
+      {asTree && <JsonTree text={line.text} />}
+      {findIdentifiers(line.text, fields).map((text) => (
+        <TextFilters key={text} text={text} />
+      ))}
+      <FieldList title="Fields" fields={fields.filter(({ origin }) => origin !== "stream")} />
+      <FieldList title="Labels" fields={fields.filter(({ origin }) => origin === "stream")} />
+    </div>
+  );
+}
+
+/** Request ids, hashes and IP addresses in the text that no field offers already. */
+function findIdentifiers(text: string, fields: readonly Field[]): string[] {
+  const words = text.slice(0, 2000).match(/\d+(\.\d+){3}|\w[\w-]{5,}\w/g) ?? [];
+  const isDate = (word: string) => /^\d{4}-\d\d-\d\d/.test(word);
+  return [...new Set(words)]
+    .filter(
+      (word) =>
+        /\d\D*\d\D*\d/.test(word) && !isDate(word) && !fields.some(({ value }) => value === word),
+    )
+    .slice(0, 5);
+}
+
+function FieldList({ title, fields }: { title: string; fields: readonly Field[] }) {
+  if (fields.length === 0) return null;
+  return (
+    <section>
+      <h2>{title}</h2>
+      <dl>
+        {fields.map((field) => (
+          <div class="field" key={field.name}>
+            <dt>{abbreviate(field.name)}</dt>
+            <dd>
+              <LineText text={field.value} isOpen />
+            </dd>
+            <dd>
+              <FilterButton field={field} />
+              <FilterButton field={field} without />
+              <Button
+                icon="search"
+                name={`Find ${abbreviate(field.value, 40)} in all streams`}
+                onClick={() => findEverywhere(field.value, field.name)}
+              />
+              <Button
+                icon="columns3"
+                name={`Show ${field.name} as a column`}
+                onClick={() => toggleColumn(field.name)}
+              />
+              <Button
+                icon="copy"
+                name={`Copy the value of ${field.name}`}
+                onClick={() => copyToClipboard(field.value, field.name)}
+              />
+            </dd>
+          </div>
+        ))}
+      </dl>
+    </section>
+  );
+}
+
+function JsonTree({ text }: { text: string }) {
+  const value = useMemo(() => {
+    try {
+      return parseJsonLossless(text);
+    } catch {
+      return "is no JSON";
+    }
+  }, [text]);
+  return (
+    <div class="tree">
+      <JsonNode name="line" value={value} depth={0} />
+    </div>
+  );
+}
+
+function JsonNode({ name, value, depth }: { name: string; value: unknown; depth: number }) {
+  const keys = useMemo(
+    () => (typeof value === "object" && value !== null ? Object.keys(value) : undefined),
+    [value],
+  );
+  const [isOpen, setOpen] = useState(depth === 0 || (depth === 1 && (keys?.length ?? 0) <= 10));
+  const [shown, setShown] = useState(MEMBERS_PER_PAGE);
+  const label = <span class="q-word">{abbreviate(name)}</span>;
+  if (keys === undefined)
+    return (
+      <div>
+        {label} <LineText text={String(value)} isOpen />
+      </div>
+    );
+  return (
+    <details open={isOpen} onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
+      <summary>
+        {label} <small>{pluralize(keys.length, Array.isArray(value) ? "item" : "field")}</small>
+      </summary>
+      {isOpen &&
+        keys
+          .slice(0, shown)
+          .map((key) => (
+            <JsonNode
+              key={key}
+              name={key}
+              value={(value as Record<string, unknown>)[key]}
+              depth={depth + 1}
+            />
+          ))}
+      {keys.length > shown && (
+        <Button kind="link" onClick={() => setShown(shown + MEMBERS_PER_PAGE)}>
+          More
+        </Button>
+      )}
+    </details>
+  );
+}

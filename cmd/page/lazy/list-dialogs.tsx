@@ -1,0 +1,138 @@
+/**
+ * Dialogs of the line list: columns, keyboard shortcuts, plain text, and fields on a small screen.
+ */
+
+import { toggleColumn } from "../state/actions.ts";
+import { letterShortcuts } from "../state/preferences.ts";
+import { lines } from "../state/search.ts";
+import type { Column } from "../state/url-fragment.ts";
+import { updateView, view } from "../state/view.ts";
+import { abbreviate } from "../text/escape.ts";
+import { pluralize } from "../text/format-number.ts";
+import { formatClock } from "../text/format-time.ts";
+import { zone } from "../text/time-zone.ts";
+import { Button, Switch } from "../view/controls.tsx";
+import { Fields, fields } from "../view/field-sidebar.tsx";
+import { Form } from "./components.tsx";
+import { Dialog } from "./dialog.tsx";
+import { Patterns } from "./patterns.tsx";
+
+const PLAIN_LINES = 5000;
+const [WIDTH_MIN, WIDTH_MAX] = [3, 120];
+
+const SHORTCUTS: readonly (readonly [keys: string, text: string])[] = [
+  ["/", "Write the query"],
+  ["Ctrl+Space", "In the query: what could come next"],
+  ["t", "Set the time"],
+  ["Esc", "Leave a text field"],
+  ["r", "Run"],
+  ["l Space", "Live; pause it"],
+  ["j k", "Next line, line before; also ↓ ↑"],
+  ["Enter", "Open or close the line"],
+  ["c", "Lines around it"],
+  ["e E", "Next error, error before"],
+  ["w W", "Next warning, warning before"],
+  ["f n N", "Find in loaded lines; next, before"],
+  ["y", "Copy a link"],
+  ["Shift+← Shift+→", "In the chart: select; Enter zooms"],
+  ["Backspace", "Zoom out"],
+];
+
+export function KeysDialog() {
+  return (
+    <Dialog title="Keys">
+      <dl class="keys">
+        {SHORTCUTS.map(([keys, text]) => (
+          <div key={keys}>
+            <dt class="row">
+              {keys.split(" ").map((key) => (
+                <kbd key={key}>{key}</kbd>
+              ))}
+            </dt>
+            <dd>{text}</dd>
+          </div>
+        ))}
+      </dl>
+      <Switch state={letterShortcuts}>Single letters are keys</Switch>
+    </Dialog>
+  );
+}
+
+export function ColumnsDialog() {
+  const { columns } = view.value;
+  const moveColumn = (from: number, to: number, column: Column) =>
+    updateView(
+      { columns: columns.toSpliced(from, 1).toSpliced(Math.max(0, to), 0, column) },
+      { replace: true },
+    );
+  const others = fields.value.filter(({ name }) => !columns.some((column) => column.name === name));
+  return (
+    <Dialog title="Columns">
+      <Form kind="row" onSubmit={(field) => toggleColumn(field("name"))}>
+        <select class="grow" name="name" aria-label="Label or field" required>
+          {others.map(({ name }) => (
+            <option key={name}>{name}</option>
+          ))}
+        </select>
+        <button type="submit">Add</button>
+      </Form>
+      {columns.map((column, index) => (
+        <div class="item row" role="group" aria-label={column.name} key={column.name}>
+          <code class="grow">{abbreviate(column.name)}</code>
+          <label class="row">
+            Width
+            <input
+              type="number"
+              min={WIDTH_MIN}
+              max={WIDTH_MAX}
+              value={column.width}
+              required
+              onChange={({ currentTarget: field }) =>
+                field.reportValidity() &&
+                moveColumn(index, index, { ...column, width: field.valueAsNumber })
+              }
+            />
+          </label>
+          <Button
+            icon="chevronLeft"
+            name="Move left"
+            onClick={() => moveColumn(index, index - 1, column)}
+          />
+          <Button
+            icon="chevronRight"
+            name="Move right"
+            onClick={() => moveColumn(index, index + 1, column)}
+          />
+          <Button icon="trash2" name="Remove" onClick={() => toggleColumn(column.name)} />
+        </div>
+      ))}
+    </Dialog>
+  );
+}
+
+/**
+ * Renders lines without virtualization: browser search and screen readers see only rendered rows.
+ */
+export function PlainDialog() {
+  const shown = lines.peek().slice(0, PLAIN_LINES);
+  return (
+    <Dialog title={`${pluralize(shown.length, "line")} as plain text`} kind="broad">
+      <pre tabIndex={0}>
+        {shown
+          .map(
+            ({ time, text }) =>
+              `${formatClock(BigInt(time), zone.value)} ${abbreviate(text, 2000)}`,
+          )
+          .join("\n")}
+      </pre>
+    </Dialog>
+  );
+}
+
+export function FieldsDialog() {
+  return (
+    <Dialog title="In these lines" kind="sheet">
+      <Fields patterns={<Patterns />} />
+    </Dialog>
+  );
+}

@@ -1,0 +1,68 @@
+/** The status bar of live tail. It owns the tail, which runs while the bar is mounted. */
+import { useLayoutEffect, useState } from "preact/hooks";
+import { Tail } from "../state/live-tail.ts";
+import { activeSearch, isPaused } from "../state/search.ts";
+import { escapeText } from "../text/escape.ts";
+import { formatCount, pluralize } from "../text/format-number.ts";
+import { displayRange } from "../text/time-zone.ts";
+import { Button } from "../view/controls.tsx";
+
+export function LiveBar() {
+  const [tail, setTail] = useState<Tail>();
+  useLayoutEffect(() => {
+    const started = activeSearch.value && new Tail(activeSearch.value.query);
+    setTail(started);
+    return () => started?.end();
+  }, [activeSearch.value]);
+  if (tail === undefined) return null;
+  const [connectionError, dropped, paused] = [
+    tail.connectionError.value,
+    tail.dropped.value,
+    isPaused.value,
+  ];
+  return (
+    <>
+      <section
+        class={`card row live${paused || connectionError ? " halted" : ""}`}
+        aria-label="Live"
+      >
+        <b role="status">
+          {connectionError
+            ? `Not live: ${escapeText(connectionError)}`
+            : paused
+              ? "Paused"
+              : "Following"}
+        </b>
+        <span>
+          {paused
+            ? pluralize(tail.unseen.value, "new line")
+            : `${formatCount(tail.perSecond.value)} lines/s`}
+        </span>
+        <span class="unseen" role="status">
+          {tail.announcement.value}
+        </span>
+        <div class="row end">
+          <Button
+            kind={paused ? "main" : ""}
+            icon={paused ? "play" : "pause"}
+            onClick={() => (isPaused.value = !paused)}
+          >
+            {paused ? "Go on" : "Pause"}
+          </Button>
+          <Button icon="flag" onClick={() => tail.mark()}>
+            Mark
+          </Button>
+          <Button icon="eraser" onClick={() => tail.clear()}>
+            Clear
+          </Button>
+        </div>
+      </section>
+      {dropped && (
+        <p class="warning row">
+          The server dropped {pluralize(dropped.count, "line")}, {displayRange(dropped)}.
+          <Button onClick={() => tail.fetchDropped()}>Fetch them</Button>
+        </p>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,172 @@
+/** Shows the result of a metric query as a chart and a table. */
+
+import { signal, useSignal } from "@preact/signals";
+import { useEffect, useMemo, useRef } from "preact/hooks";
+import { runSearch, setQuery, zoom } from "../state/actions.ts";
+import { saveFile } from "../state/download.ts";
+import { notify } from "../state/notice.ts";
+import { theme } from "../state/preferences.ts";
+import { activeSearch, metricResult, tookMs } from "../state/search.ts";
+import {
+  buildSeriesTable,
+  buildSourceQuery,
+  isSummable,
+  type SeriesColumn,
+} from "../state/series.ts";
+import { secondsToNs, toTimeRange } from "../state/time-range.ts";
+import { updateView } from "../state/view.ts";
+import { abbreviate } from "../text/escape.ts";
+import { csvRow } from "../text/file-formats.ts";
+import { pluralize } from "../text/format-number.ts";
+import { formatDuration, formatRfc3339 } from "../text/format-time.ts";
+import { displayTime, zone } from "../text/time-zone.ts";
+import { COLOURS } from "../view/bar-geometry.ts";
+import { Button, ErrorMessage, SegmentedControl } from "../view/controls.tsx";
+import { StepSelect } from "../view/step-select.tsx";
+import { useAsync } from "../view/use-async.ts";
+import type { Shape } from "./chart.ts";
+import { Card, Table } from "./components.tsx";
+
+const CHART_SERIES_MAX = 24;
+const TABLE_SERIES_MAX = 500;
+const TOOLTIP_SERIES = 8;
+const AGGREGATES = ["min", "max", "last", "sum"] as const;
+const shape = signal<Shape>("Line");
+
+export function Numbers() {
+  const { series, step } = metricResult.peek()!;
+  const request = activeSearch.peek()!;
+  const { times, columns } = useMemo(() => buildSeriesTable(series, request, step), [series]);
+  // Select the peak initially, since it is usually the point of interest.
+  const point = useSignal(Math.max(0, columns[0]?.values.indexOf(columns[0].max) ?? 0));
+  const order = useSignal<(typeof AGGREGATES)[number]>("max");
+  const aggregates = AGGREGATES.filter((name) => name !== "sum" || isSummable(request.query, step));
+  const container = useRef<HTMLDivElement>(null);
+  const chart = useAsync(() => import("./chart.ts"), []);
+  useEffect(() => {
+    if (container.current === null) return;
+    return chart.value?.drawChart(container.current, {
+      ...{ times, shape: shape.value, zone: zone.value.name, colours: COLOURS, point },
+      series: columns.slice(0, CHART_SERIES_MAX).map(({ values }) => values),
+      tooltip: (at) =>
+        [
+          displayTime(secondsToNs(times[at]!)),
+          ...columns
+            .filter(({ values }) => values[at] !== null)
+            .sort((a, b) => b.values[at]! - a.values[at]!)
+            .slice(0, TOOLTIP_SERIES)
+            .map(
+              ({ labels, values }) =>
+                `${formatNumber(values[at])}  ${abbreviate(Object.values(labels).join(" "), 60)}`,
+            ),
+        ].join("\n"),
+      zoom: (start, end) => zoom({ start: secondsToNs(start), end: secondsToNs(end) }),
+    });
+  }, [chart.value, columns, shape.value, theme.value, zone.value]);
+  if (columns.length === 0)
+    return (
+      <section class="card empty">
+        <h2>No series in this time</h2>
+      </section>
+    );
+
+  const selectedTime = displayTime(secondsToNs(times[point.value]!));
+  const showLines = ({ labels }: SeriesColumn) => {
+    const source = buildSourceQuery(request.query, labels, times[point.value]!);
+    if (source === undefined) return notify("no lines lie behind this query");
+    updateView({ range: toTimeRange(source), query: source.query });
+    setQuery(source.query);
+  };
+  const saveCsv = () => {
+    const rows = times.map((time, at) => [
+      formatRfc3339(secondsToNs(time)),
+      ...columns.map(({ values }) => String(values[at] ?? "")),
+    ]);
+    saveFile([["time", ...columns.map(({ name }) => name)], ...rows].map(csvRow).join(""), "csv");
+  };
+  const listed = [...columns.entries()]
+    .sort(([, a], [, b]) => b[order.value] - a[order.value])
+    .slice(0, TABLE_SERIES_MAX);
+  return (
+    <Card
+      title={pluralize(columns.length, "series", "series")}
+      actions={
+        <>
+          <small>
+            {columns.length > CHART_SERIES_MAX && `the ${CHART_SERIES_MAX} highest are drawn · `}
+            {formatDuration(tookMs.value)}
+          </small>
+          <StepSelect step={step} reload={() => runSearch({ fromUrl: true, ignoreCost: true })} />
+          <SegmentedControl name="Shape" state={shape} options={["Line", "Bars", "Stacked"]} />
+          <Button icon="download" onClick={saveCsv}>
+            CSV
+          </Button>
+        </>
+      }
+    >
+      <ErrorMessage text={chart.problem} />
+      <div
+        class="chart"
+        ref={container}
+        role="img"
+        aria-label="The series of the table below, over time"
+      />
+      <div class="row">
+        <label class="row grow">
+          Moment
+          <input
+            class="grow"
+            type="range"
+            max={times.length - 1}
+            value={point.value}
+            aria-valuetext={selectedTime}
+            onInput={({ currentTarget }) => (point.value = currentTarget.valueAsNumber)}
+          />
+        </label>
+        <small>Order by</small>
+        <SegmentedControl name="Order by" state={order} options={aggregates} />
+      </div>
+      <Table
+        name="Series"
+        kind="series"
+        headers={[
+          "Series",
+          ...aggregates.map((name) => `#${name}`),
+          `#at ${selectedTime}`,
+          "_Lines",
+        ]}
+      >
+        {listed.map(([rank, column]) => (
+          <tr key={rank}>
+            <td>
+              {rank < CHART_SERIES_MAX && <i class={`dot a-${COLOURS[rank % COLOURS.length]}`} />}
+              <code>{abbreviate(column.name)}</code>
+            </td>
+            {aggregates.map((name) => (
+              <td class="number" key={name} data-label={name}>
+                {formatNumber(column[name])}
+              </td>
+            ))}
+            <td class="number" data-label={`at ${selectedTime}`}>
+              <b>{formatNumber(column.values[point.value])}</b>
+            </td>
+            <td class="number">
+              <Button kind="link" onClick={() => showLines(column)}>
+                Lines behind
+              </Button>
+            </td>
+          </tr>
+        ))}
+      </Table>
+    </Card>
+  );
+}
+
+function formatNumber(value: number | null | undefined): string {
+  return (
+    value?.toLocaleString(
+      "en-US",
+      Math.abs(value) < 1000 ? { maximumSignificantDigits: 4 } : { maximumFractionDigits: 0 },
+    ) ?? "–"
+  );
+}

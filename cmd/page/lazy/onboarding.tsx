@@ -1,0 +1,106 @@
+/** Onboarding for an empty server: a button that sends a test line, and shipper configurations. */
+
+import { useSignal } from "@preact/signals";
+import { useEffect } from "preact/hooks";
+import { setQuery, setRange } from "../state/actions.ts";
+import { findOlderLines } from "../state/empty-result.ts";
+import { fetchLabelNames } from "../state/label-names.ts";
+import { buildShipperSnippets, sendTestLine } from "../state/onboarding.ts";
+import { hasAccess, hasMultipleTenants, session } from "../state/session.ts";
+import { nowNs, resolveRange, toTimeRange } from "../state/time-range.ts";
+import { formatRfc3339 } from "../text/format-time.ts";
+import { Button, SegmentedControl } from "../view/controls.tsx";
+import { useAsync } from "../view/use-async.ts";
+import { Snippet } from "./components.tsx";
+
+const POLL_INTERVAL_MS = 2000;
+
+export function FirstUse() {
+  const searchesOlder = useSignal(false);
+  useEffect(() => {
+    const controller = new AbortController();
+    const timer = setInterval(
+      () => pollForLines(controller.signal).catch(() => {}),
+      POLL_INTERVAL_MS,
+    );
+    return () => {
+      clearInterval(timer);
+      controller.abort();
+    };
+  }, []);
+  return (
+    <>
+      <h2>No lines yet</h2>
+      <p class="soft">
+        This server is ready and has no lines of the last 30 days. Send it one, and it shows up
+        here.
+      </p>
+      <TestLineButton />
+      {searchesOlder.value ? (
+        <OlderLines />
+      ) : (
+        <Button kind="link" onClick={() => (searchesOlder.value = true)}>
+          Find older lines
+        </Button>
+      )}
+      <h3>Send your own</h3>
+      <ShipperSnippets />
+    </>
+  );
+}
+
+export function TestLineButton() {
+  if (hasMultipleTenants() || !hasAccess("write"))
+    return <p class="soft">A test line needs one tenant, and the right to write to it.</p>;
+  return (
+    <Button kind="main" icon="play" onClick={sendTestLine}>
+      Send a test line
+    </Button>
+  );
+}
+
+export function ShipperSnippets() {
+  const snippets = buildShipperSnippets();
+  const selected = useSignal(snippets[0]!.name);
+  return (
+    <>
+      <SegmentedControl
+        name="Ways to send lines"
+        state={selected}
+        options={snippets.map(({ name }) => name)}
+      />
+      <Snippet {...snippets.find(({ name }) => name === selected.value)!} />
+      {session.value?.name && (
+        <small>This server wants a sign-in: give the sender its credentials too.</small>
+      )}
+    </>
+  );
+}
+
+async function pollForLines(signal: AbortSignal): Promise<void> {
+  if (document.hidden) return;
+  const names = await fetchLabelNames(
+    resolveRange({ from: "now-30d", to: "now" }, nowNs()),
+    signal,
+  );
+  if (names.length > 0) setQuery("");
+}
+
+/** Mounted on request, since it may take hundreds of index queries. */
+function OlderLines() {
+  const month = useSignal("");
+  const { isFresh, value, problem } = useAsync(async (signal) => {
+    const found = await findOlderLines(
+      (time) => (month.value = formatRfc3339(time).slice(0, 7)),
+      signal,
+    );
+    if (found) setRange(toTimeRange(found));
+    return found;
+  }, []);
+  return (
+    <p class="soft">
+      {problem ??
+        (isFresh && !value ? "No lines since the year 2000." : `Searching ${month.value} …`)}
+    </p>
+  );
+}

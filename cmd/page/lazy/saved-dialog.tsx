@@ -1,0 +1,93 @@
+/** Lists saved searches: the user's own, and shared ones from the configuration. */
+
+import { draft, setQuery } from "../state/actions.ts";
+import { openDialog } from "../state/dialog.ts";
+import { toggleStage } from "../state/query-edit.ts";
+import { extractFilters, savedSearches, saveSearch } from "../state/saved-searches.ts";
+import { session } from "../state/session.ts";
+import type { View } from "../state/url-fragment.ts";
+import { updateView, view } from "../state/view.ts";
+import { abbreviate } from "../text/escape.ts";
+import { Button, Checkbox } from "../view/controls.tsx";
+import { Form } from "./components.tsx";
+import { Dialog } from "./dialog.tsx";
+
+export function SavedDialog() {
+  const sharedQueries = session.value?.queries ?? [];
+  return (
+    <Dialog title="Saved searches">
+      <Form
+        kind="row"
+        onSubmit={(field) =>
+          saveSearch(field("name").trim(), { ...view.value, query: draft.value, line: "" })
+        }
+      >
+        <input
+          class="grow"
+          name="name"
+          aria-label="Name of this search"
+          placeholder="Name of this search"
+          required
+          autofocus
+          autocomplete="off"
+        />
+        <button type="submit" class="main">
+          Save
+        </button>
+      </Form>
+      <small>Query, time and columns stay in this browser.</small>
+      {savedSearches.value.map(({ name, view }) => (
+        <SavedSearchRow key={name} name={name} query={view.query} savedView={view} />
+      ))}
+      {sharedQueries.length > 0 && <h3>For all users</h3>}
+      {sharedQueries.map(({ name, query }) => (
+        <SavedSearchRow key={name} name={name} query={query} />
+      ))}
+    </Dialog>
+  );
+}
+
+function SavedSearchRow({
+  name,
+  query,
+  savedView,
+}: {
+  name: string;
+  query: string;
+  savedView?: View;
+}) {
+  const filters = extractFilters(query);
+  const open = () => {
+    if (savedView) updateView({ ...savedView, tenant: view.value.tenant });
+    setQuery(query);
+  };
+  const toggleFilter = () => {
+    setQuery(toggleStage(view.value.query, filters));
+    // Running a search closes dialogs. Reopen this one so that more filters can be toggled.
+    openDialog("SavedDialog");
+  };
+  return (
+    <div class="item" role="group" aria-label={name}>
+      <div class="row">
+        <Button kind="link" onClick={open}>
+          {abbreviate(name, 40)}
+        </Button>
+        <div class="row end">
+          {filters && (
+            <Checkbox checked={draft.value.includes(` ${filters}`)} onChange={toggleFilter}>
+              Use its filters
+            </Checkbox>
+          )}
+          {savedView && (
+            <Button
+              icon="trash2"
+              name={`Forget ${name}`}
+              onClick={() => saveSearch(name, undefined)}
+            />
+          )}
+        </div>
+      </div>
+      <code class="soft">{abbreviate(query)}</code>
+    </div>
+  );
+}

@@ -1,0 +1,143 @@
+/** The forms for signing in and for choosing a tenant. */
+
+import { useSignal } from "@preact/signals";
+import { useLayoutEffect } from "preact/hooks";
+import { ApiError, apiFetch, errorMessage } from "../state/api.ts";
+import {
+  basicAuthHeader,
+  credentials,
+  needsSignIn,
+  retryAfterSeconds,
+  storeCredentials,
+} from "../state/credentials.ts";
+import { clearHistory } from "../state/history.ts";
+import { loadView } from "../state/load-view.ts";
+import { session } from "../state/session.ts";
+import { isTenant } from "../state/url-fragment.ts";
+import { updateView, view } from "../state/view.ts";
+import { Button, ErrorMessage, SegmentedControl, Switch } from "../view/controls.tsx";
+import { Card, Form } from "./components.tsx";
+import { Dialog } from "./dialog.tsx";
+
+export function SignIn() {
+  useLayoutEffect(() => document.querySelector("input")?.focus(), [needsSignIn.value]);
+  return (
+    <main class="screen door">
+      {needsSignIn.value === "tenant" ? (
+        <Card title="This server has tenants">
+          <TenantForm />
+        </Card>
+      ) : (
+        <Card title={`Sign in to ${location.host}`}>
+          <CredentialsForm />
+        </Card>
+      )}
+    </main>
+  );
+}
+
+function CredentialsForm() {
+  const method = useSignal<"Password" | "Token">("Password");
+  const inTab = useSignal(false);
+  const problem = useSignal("");
+  const submit = async (field: (name: string) => string) => {
+    const isToken = method.value === "Token";
+    const header = isToken
+      ? `Bearer ${field("token").trim()}`
+      : basicAuthHeader(field("username"), field("password"));
+    problem.value = "";
+    try {
+      await apiFetch("loki/api/v1/session", { headers: { Authorization: header } });
+      storeCredentials(header, { inTab: inTab.value });
+      await loadView();
+    } catch (error) {
+      const messages = {
+        401: `${isToken ? "The token" : "Name or password"} is wrong.`,
+        429: `Too many tries. Wait ${retryAfterSeconds.value} s.`,
+      };
+      problem.value =
+        (error instanceof ApiError && messages[error.status as 401 | 429]) || errorMessage(error);
+    }
+  };
+  return (
+    <Form onSubmit={submit}>
+      <SegmentedControl name="Sign in by" state={method} options={["Password", "Token"]} />
+      {method.value === "Token" ? (
+        <label>
+          Token <input name="token" type="password" pattern="[ -~]+" required />
+        </label>
+      ) : (
+        <>
+          <label>
+            Name <input name="username" autocomplete="username" autocapitalize="off" required />
+          </label>
+          <label>
+            Password{" "}
+            <input name="password" type="password" autocomplete="current-password" required />
+          </label>
+        </>
+      )}
+      <Switch state={inTab}>Stay signed in while this tab is open</Switch>
+      <ErrorMessage text={problem.value} />
+      <button type="submit" class="main">
+        Sign in
+      </button>
+    </Form>
+  );
+}
+
+export function TenantDialog() {
+  const { name, tenants } = session.value ?? {};
+  const signOut = () => {
+    storeCredentials("", { inTab: false });
+    clearHistory();
+    // Reload, so that no results stay in memory and no search stays in the URL.
+    location.replace(location.pathname);
+  };
+  return (
+    <Dialog title={name ? `Signed in as ${name}` : "Tenant"}>
+      {tenants?.wanted !== false && <TenantForm />}
+      {credentials.value !== "" && (
+        <div class="item">
+          <Button onClick={signOut}>Sign out</Button>
+        </div>
+      )}
+    </Dialog>
+  );
+}
+
+function TenantForm() {
+  const problem = useSignal("");
+  const { read = ["*"], several = false } = session.value?.tenants ?? {};
+  const readable = read.filter((name) => name !== "*");
+  const choose = (tenant: string) => {
+    problem.value = isTenant(tenant)
+      ? ""
+      : "A tenant's name has letters, digits and ! - _ . * ' ( )";
+    if (problem.value !== "") return;
+    updateView({ tenant, line: "" });
+    void loadView();
+  };
+  const choices = several && readable.length > 1 ? [...readable, readable.join("|")] : readable;
+  return (
+    <Form onSubmit={(field) => choose(field("tenant").trim())}>
+      {readable.length > 0 && (
+        <div class="row" role="group" aria-label="Your tenants">
+          {choices.map((name) => (
+            <Button key={name} pressed={name === view.value.tenant} onClick={() => choose(name)}>
+              {name.includes("|") ? "All together" : name}
+            </Button>
+          ))}
+        </div>
+      )}
+      <label>
+        Tenant{several && ", or several as a|b"}{" "}
+        <input name="tenant" defaultValue={view.value.tenant} autocapitalize="off" required />
+      </label>
+      <ErrorMessage text={problem.value} />
+      <button type="submit" class="main">
+        Open
+      </button>
+    </Form>
+  );
+}

@@ -1,0 +1,178 @@
+/** The storage screen: bytes by label value, and retention. */
+import { useSignal } from "@preact/signals";
+import { postJson } from "../state/api.ts";
+import { fetchLabelNames } from "../state/label-names.ts";
+import type { LabelMap } from "../state/line.ts";
+import { formatSelector } from "../state/query-edit.ts";
+import { hasMultipleTenants, settingToEnable } from "../state/session.ts";
+import { fetchUsageByLabel, type Usage, VALUES_SHOWN } from "../state/storage.ts";
+import { nowNs, resolveRange } from "../state/time-range.ts";
+import { viewUrl } from "../state/view.ts";
+import { abbreviate } from "../text/escape.ts";
+import { formatBytes, formatCount } from "../text/format-number.ts";
+import { Button, SegmentedControl } from "../view/controls.tsx";
+import { useAsync } from "../view/use-async.ts";
+import { AsyncContent, Card, Meter, Sparkline, Table } from "./components.tsx";
+import { RetentionCard } from "./retention-card.tsx";
+
+const SPANS = { "24h": "24 hours", "7d": "7 days", "30d": "30 days" };
+const HIGH_CARDINALITY = 1000;
+
+export function StorageScreen() {
+  const setting = settingToEnable("volume");
+  const unavailableReason = hasMultipleTenants()
+    ? "Choose one tenant to see its retention."
+    : settingToEnable("retention") && "The compactor knows it, and this process is none.";
+  return (
+    <>
+      {setting ? (
+        <Card title="Bytes by label">
+          <p>
+            Set <code>{setting}: true</code> to see them.
+          </p>
+        </Card>
+      ) : (
+        <UsageCard />
+      )}
+      {unavailableReason ? (
+        <Card title="Retention">
+          <p>{unavailableReason}</p>
+        </Card>
+      ) : (
+        <RetentionCard />
+      )}
+    </>
+  );
+}
+
+function UsageCard() {
+  const span = useSignal<keyof typeof SPANS>("7d");
+  const selectedLabel = useSignal("");
+  const within = useSignal<LabelMap>({});
+  const range = { from: `now-${span.value}`, to: "now" };
+  const result = useAsync(
+    async (signal) => {
+      const bounds = resolveRange(range, nowNs());
+      const query = Object.keys(within.value).length > 0 ? formatSelector(within.value) : "";
+      const labels = (await fetchLabelNames({ ...bounds, query }, signal)).filter(
+        (name) => !Object.hasOwn(within.value, name),
+      );
+      const label = labels.includes(selectedLabel.value) ? selectedLabel.value : (labels[0] ?? "");
+      return {
+        labels,
+        label,
+        usages: label ? await fetchUsageByLabel(label, within.value, bounds, signal) : [],
+      };
+    },
+    [span.value, selectedLabel.value, within.value],
+  );
+  const detected = useAsync(
+    (signal) =>
+      postJson<{ detectedLabels?: { label: string; cardinality: number }[] }>(
+        "loki/api/v1/detected_labels",
+        { since: span.value },
+        { signal },
+      ),
+    [span.value],
+  );
+  const highCardinality =
+    detected.value?.detectedLabels?.filter(({ cardinality }) => cardinality > HIGH_CARDINALITY) ??
+    [];
+  return (
+    <Card
+      title="Bytes by label"
+      actions={
+        <>
+          {Object.keys(within.value).length > 0 && (
+            <Button icon="x" onClick={() => (within.value = {})}>
+              Within {abbreviate(formatSelector(within.value), 30)}
+            </Button>
+          )}
+          <select
+            aria-label="Label"
+            value={result.value?.label}
+            onChange={({ currentTarget }) => (selectedLabel.value = currentTarget.value)}
+          >
+            {result.value?.labels.map((name) => (
+              <option key={name}>{name}</option>
+            ))}
+          </select>
+          <SegmentedControl
+            name="Time"
+            state={span}
+            options={["24h", "7d", "30d"]}
+            format={(item) => SPANS[item]}
+          />
+        </>
+      }
+    >
+      <AsyncContent result={result}>
+        {({ labels, label, usages }) =>
+          usages.length === 0 ? (
+            <p>No stream has this label in this time.</p>
+          ) : (
+            <Table
+              name="Bytes by value"
+              headers={[` ${label}`, "_Share", "#Size", "Over time", "#Growth", "_Split"]}
+            >
+              {usages.map((usage) => {
+                const rowLabels = { ...within.value, [label]: usage.value };
+                return (
+                  <tr key={usage.value}>
+                    <td>
+                      <a
+                        href={viewUrl({
+                          screen: "search",
+                          query: formatSelector(rowLabels),
+                          range,
+                        })}
+                      >
+                        {abbreviate(usage.value, 80)}
+                      </a>
+                    </td>
+                    <td class="share">
+                      <Meter share={usage.bytes / usages[0]!.bytes} />
+                    </td>
+                    <td class="number">
+                      <b>{formatBytes(usage.bytes)}</b>
+                    </td>
+                    <td>
+                      <Sparkline counts={usage.steps} />
+                    </td>
+                    <td class="number">{formatGrowth(usage)}</td>
+                    <td class="number">
+                      {labels.length > 1 && (
+                        <Button
+                          icon="listTree"
+                          name={`Split ${abbreviate(usage.value, 40)} by the next label`}
+                          onClick={() => (within.value = rowLabels)}
+                        />
+                      )}
+                    </td>
+                  </tr>
+                );
+              })}
+            </Table>
+          )
+        }
+      </AsyncContent>
+      {highCardinality.map(({ label, cardinality }) => (
+        <p class="warning" key={label}>
+          <code>{label}</code> has {formatCount(cardinality)} values, and each makes a stream. As
+          structured metadata it would cost less.
+        </p>
+      ))}
+      <small>
+        The largest {VALUES_SHOWN} at most. Sizes are the index's estimates, before compression.
+        Growth compares with the {SPANS[span.value]} before.
+      </small>
+    </Card>
+  );
+}
+
+function formatGrowth({ bytes, before }: Usage): string {
+  if (before === undefined || bytes === 0) return "–";
+  return before === 0
+    ? "new"
+    : (bytes / before - 1).toLocaleString("en-US", { style: "percent", signDisplay: "exceptZero" });
+}

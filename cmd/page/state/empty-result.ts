@@ -1,0 +1,107 @@
+/** Diagnoses why a search found nothing, so that the UI can offer the next step. */
+import { ALL_STREAMS } from "../../../core/model/matcher.ts";
+import { postJson } from "./api.ts";
+import { fetchLabelNames } from "./label-names.ts";
+import { extractSelector } from "./query-edit.ts";
+import { type Bounds, nowNs } from "./time-range.ts";
+
+type LogQuery = Bounds & { readonly query: string };
+
+export type EmptyReason =
+  /** The server has no lines at all. */
+  | { readonly kind: "first" }
+  /** No stream of the last month has these labels. */
+  | { readonly kind: "unknown"; readonly selector: string }
+  /** There are lines, at another time. */
+  | { readonly kind: "elsewhen"; readonly newest: string }
+  /** There are lines, and the stages of the query leave none. */
+  | { readonly kind: "filtered"; readonly stages: readonly StageLines[] };
+
+export interface StageLines {
+  readonly stage: string;
+  /** The number of lines left after the stage. */
+  readonly lines: number;
+}
+
+/** The range of one query; it is within Loki's default limit on query length. */
+const LOOK_BACK = 30n * 86_400_000_000_000n;
+
+export const MINUTE = 60_000_000_000n;
+/** The start of the year 2000. */
+const OLDEST = 946_684_800_000_000_000n;
+
+export async function diagnoseEmptyResult(
+  request: LogQuery,
+  signal: AbortSignal,
+): Promise<EmptyReason | undefined> {
+  const selector = extractSelector(request.query);
+  if (selector === undefined) return undefined;
+  const stages = await fetchStageCounts(request, signal);
+  if ((stages[0]?.lines ?? 0) > 0) return { kind: "filtered", stages };
+  // Index segments may have let the query skip every line.
+  if (await fetchNewestTimestamp(selector, request, signal))
+    return { kind: "filtered", stages: [] };
+  const end = nowNs();
+  const newest = await fetchNewestTimestamp(selector, { start: end - LOOK_BACK, end }, signal);
+  if (newest !== undefined) return { kind: "elsewhen", newest };
+  return (await hasStreams(signal)) ? { kind: "unknown", selector } : { kind: "first" };
+}
+
+interface ExplainResponse {
+  readonly data: {
+    readonly analysis?: {
+      readonly scans: readonly {
+        readonly lines: number;
+        readonly pipelines: readonly { readonly stages: readonly StageLines[] }[];
+      }[];
+    };
+  };
+}
+
+/** Returns the number of lines in the range, and the number left after each stage. */
+async function fetchStageCounts(
+  { query, start, end }: LogQuery,
+  signal: AbortSignal,
+): Promise<readonly StageLines[]> {
+  const parameters = { query, start: String(start), end: String(end), analyze: true };
+  const { data } = await postJson<ExplainResponse>(
+    "loki/api/v1/explain",
+    { ...parameters, format: "json", limit: 1 },
+    { signal },
+  );
+  const scan = data.analysis?.scans[0];
+  if (scan === undefined) return [];
+  const first = { stage: extractSelector(query) ?? "", lines: scan.lines };
+  return [first, ...(scan.pipelines[0]?.stages ?? [])];
+}
+
+async function fetchNewestTimestamp(
+  selector: string,
+  { start, end }: Bounds,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const { data } = await postJson<{
+    data: { result: readonly { values: readonly [string, string][] }[] };
+  }>("loki/api/v1/query_range", { query: selector, start, end, limit: 1 }, { signal });
+  return data.result[0]?.values[0]?.[0];
+}
+
+async function hasStreams(signal: AbortSignal): Promise<boolean> {
+  const end = nowNs();
+  return (await fetchLabelNames({ start: end - LOOK_BACK, end }, signal)).length > 0;
+}
+
+/** The day up to the newest line, looking back month by month through the index; undefined if there is none. */
+export async function findOlderLines(
+  progress: (time: bigint) => void,
+  signal: AbortSignal,
+): Promise<Bounds | undefined> {
+  for (let end = nowNs(); end > OLDEST; end -= LOOK_BACK) {
+    progress(end);
+    const newest = await fetchNewestTimestamp(ALL_STREAMS, { start: end - LOOK_BACK, end }, signal);
+    if (newest === undefined) continue;
+    const after = (BigInt(newest) / MINUTE + 1n) * MINUTE;
+    return { start: after - 1440n * MINUTE, end: after };
+  }
+  return undefined;
+}

@@ -1,0 +1,56 @@
+/**
+ * Derives the list's annotations: long gaps, whether to show dates, and the label that
+ * distinguishes streams.
+ */
+import { computed } from "@preact/signals";
+import { formatDate } from "../text/format-time.ts";
+import { zone } from "../text/time-zone.ts";
+import { lineTimeMs } from "./line.ts";
+import { folded, rows } from "./rows.ts";
+import { activeSearch, lines, SAMPLE_LINES } from "./search.ts";
+
+const GAP_MS_MIN = 60_000;
+/** A gap is shown if it spans at least this fraction of the range. */
+const GAP_SHARE = 1 / 20;
+const SOURCE_WIDTH_MAX = 24;
+
+/** Returns the milliseconds without lines before a row, or 0 if the gap is too short to show. */
+export function gapBefore(row: number): number {
+  const [request, before] = [activeSearch.value, rows.value[row - 1]];
+  if (request === undefined || before === undefined || folded.value.repeats.has(before)) return 0;
+  const ms = Math.abs(lineTimeMs(rows.value[row]!) - lineTimeMs(before));
+  const thresholdMs = Math.max(
+    GAP_MS_MIN,
+    GAP_SHARE * Number((request.end - request.start) / 1_000_000n),
+  );
+  return ms >= thresholdMs ? ms : 0;
+}
+
+/** Whether the time of day alone would be ambiguous. */
+export const showsDay = computed(() => {
+  const { start = 0n, end = 0n } = activeSearch.value ?? {};
+  return (
+    end - start > 12n * 3_600_000_000_000n &&
+    formatDate(start, zone.value) !== formatDate(end - 1n, zone.value)
+  );
+});
+
+/** The label with the most values among the first lines, and the length of the longest; "" when all are of one stream. */
+export const source = computed(() => {
+  const values = new Map<string, Set<string>>();
+  for (const stream of new Set(
+    lines.value.slice(0, SAMPLE_LINES).map(({ labels }) => labels.stream),
+  )) {
+    for (const [name, value] of Object.entries(stream)) {
+      values.set(name, (values.get(name) ?? new Set<string>()).add(value));
+    }
+  }
+  // The level has a column of its own.
+  values.delete("level");
+  const differing = [...values].filter(([, set]) => set.size > 1);
+  const [name, seen] = differing.sort(([, a], [, b]) => b.size - a.size)[0] ?? ["", []];
+  return {
+    name,
+    width: Math.min(SOURCE_WIDTH_MAX, Math.max(0, ...[...seen].map(({ length }) => length))),
+  };
+});

@@ -1,0 +1,209 @@
+/**
+ * Live tail over a WebSocket. It reconnects and backfills the gap; dropped lines can be fetched on
+ * request.
+ */
+import { batch, signal } from "@preact/signals";
+import { pluralize } from "../text/format-number.ts";
+import { encodeForm, errorMessage } from "./api.ts";
+import { credentials } from "./credentials.ts";
+import { fetchLines } from "./fetch-lines.ts";
+import type { Line } from "./line.ts";
+import { notify } from "./notice.ts";
+import { isPaused, lines, RENDER_INTERVAL_MS, SAMPLE_LINES, sample } from "./search.ts";
+import { loadSession } from "./session.ts";
+import { flattenStreams, type Stream } from "./streams.ts";
+import { LIVE_LINES_MAX, TailBuffer } from "./tail-buffer.ts";
+import { type Bounds, nowNs } from "./time-range.ts";
+import { serverUrl, view } from "./view.ts";
+
+interface Frame {
+  readonly streams?: readonly Stream[];
+  readonly dropped_entries?: readonly { timestamp: string }[];
+  readonly dropped_more?: number;
+}
+
+const RETRY_MS = 500;
+const RETRY_MS_MAX = 15_000;
+/** Render ticks between updates of the fields and rate, and between screen reader announcements. */
+const SAMPLE_TICKS = 20;
+const ANNOUNCE_TICKS = 100;
+/** A backfill extends this far past its gap, because agents batch lines and clocks differ. */
+const BACKFILL_MARGIN_NS = 30_000_000_000n;
+
+export class Tail {
+  /** Why there is no connection; "" when there is one. */
+  readonly connectionError = signal("connecting");
+  /** Lines that the list does not show yet. */
+  readonly unseen = signal(0);
+  readonly perSecond = signal(0);
+  readonly announcement = signal("");
+  readonly dropped = signal<(Bounds & { count: number }) | undefined>(undefined);
+  readonly #query: string;
+  readonly #controller = new AbortController();
+  readonly #timer = setInterval(() => this.#draw(), RENDER_INTERVAL_MS);
+  #socket: WebSocket | undefined;
+  #buffer = new TailBuffer();
+  /** A backfill starts no earlier than this: the start of the tail, or the last Clear. */
+  #since = nowNs();
+  /** The time of the socket's last activity; undefined until it has opened. */
+  #lastActivity: bigint | undefined;
+  /** The start of a gap that has not been backfilled. */
+  #gapStart: bigint | undefined;
+  #retryMs = RETRY_MS;
+  #ticks = 0;
+  #undrawn = 0;
+  #recent = { lines: 0, sinceMs: Date.now() };
+  #unannounced = { lines: 0, errors: 0 };
+
+  constructor(query: string) {
+    this.#query = query;
+    this.#connect();
+  }
+
+  end(): void {
+    this.#controller.abort();
+    clearInterval(this.#timer);
+    this.#socket?.close();
+  }
+
+  clear(): void {
+    this.#buffer = new TailBuffer();
+    this.#since = nowNs();
+    this.#undrawn = 0;
+    this.dropped.value = undefined;
+    lines.value = [];
+    isPaused.value = false;
+  }
+
+  mark(): void {
+    const labels = { stream: {}, metadata: {}, parsed: {} };
+    this.#buffer.add([
+      { time: String(nowNs()), text: "your mark", labels, level: "none", isMark: true },
+    ]);
+    this.#undrawn++;
+  }
+
+  async fetchDropped(): Promise<void> {
+    const { value: bounds } = this.dropped;
+    // More may have been dropped meanwhile.
+    if (bounds && (await this.#backfill(bounds)) && this.dropped.value === bounds)
+      this.dropped.value = undefined;
+  }
+
+  async #backfill({ start, end }: Bounds): Promise<boolean> {
+    const { signal } = this.#controller;
+    try {
+      const found = await fetchLines(
+        { query: this.#query, start, end, limit: LIVE_LINES_MAX },
+        signal,
+      );
+      this.#count(this.#buffer.add(found.reverse(), { areLate: true }));
+      return true;
+    } catch (error) {
+      if (!signal.aborted) notify(`lines are missing: ${errorMessage(error)}`);
+      return false;
+    }
+  }
+
+  #connect(): void {
+    if (this.#controller.signal.aborted) return;
+    const form = encodeForm({ query: this.#query, start: this.#gapStart });
+    const socket = new WebSocket(
+      `${serverUrl().replace(/^http/, "ws")}/loki/api/v1/tail?${form}`,
+      buildSubprotocols(),
+    );
+    this.#socket = socket;
+    socket.onopen = async () => {
+      this.connectionError.value = "";
+      this.#lastActivity = nowNs();
+      const isFilled =
+        this.#gapStart &&
+        (await this.#backfill({ start: this.#gapStart, end: nowNs() + BACKFILL_MARGIN_NS }));
+      if (isFilled && this.connectionError.value === "") this.#gapStart = undefined;
+    };
+    socket.onmessage = ({ data }) => this.#handleFrame(JSON.parse(data));
+    socket.onclose = ({ reason }) => {
+      if (this.#controller.signal.aborted) return;
+      const hint = this.#lastActivity
+        ? "the connection broke"
+        : "no connection (a proxy must pass on WebSockets and the Host header)";
+      this.connectionError.value = `${reason || hint}; trying again`;
+      if (this.#lastActivity)
+        this.#gapStart ??= maxTime(this.#since, this.#lastActivity - BACKFILL_MARGIN_NS);
+      // A WebSocket does not expose a 401, so detect it with an HTTP request.
+      loadSession().catch(() => {});
+      setTimeout(() => this.#connect(), this.#retryMs);
+      this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MS_MAX);
+    };
+  }
+
+  #handleFrame({
+    streams = [],
+    dropped_entries: listed = [],
+    dropped_more: unlisted = 0,
+  }: Frame): void {
+    this.#lastActivity = nowNs();
+    this.#retryMs = RETRY_MS;
+    this.#count(this.#buffer.add(flattenStreams(streams)));
+    if (listed.length + unlisted === 0) return;
+    const { value: before } = this.dropped;
+    const times = listed.map(({ timestamp }) => BigInt(timestamp));
+    if (unlisted > 0) times.push(this.#since, this.#lastActivity);
+    if (before) times.push(before.start, before.end - 1n);
+    const count = (before?.count ?? 0) + listed.length + unlisted;
+    this.dropped.value = {
+      start: times.reduce((a, b) => (a < b ? a : b)),
+      end: times.reduce(maxTime) + 1n,
+      count,
+    };
+  }
+
+  #count(added: readonly Line[]): void {
+    this.#undrawn += added.length;
+    this.#recent.lines += added.filter(({ time }) => BigInt(time) >= this.#since).length;
+    this.#unannounced.lines += added.length;
+    this.#unannounced.errors += added.filter(({ level }) => level === "error").length;
+  }
+
+  #draw(): void {
+    if (document.hidden) return;
+    batch(() => {
+      if (this.#undrawn > 0 && !isPaused.value) {
+        lines.value = this.#buffer.all();
+        this.#undrawn = 0;
+      }
+      this.unseen.value = this.#undrawn;
+      if (++this.#ticks % SAMPLE_TICKS === 0 || sample.value.length === 0) this.#sample();
+      if (this.#ticks % ANNOUNCE_TICKS !== 0) return;
+      const { lines: count, errors } = this.#unannounced;
+      this.announcement.value =
+        count === 0 ? "" : `${pluralize(count, "new line")}, ${pluralize(errors, "error")}`;
+      this.#unannounced = { lines: 0, errors: 0 };
+    });
+  }
+
+  #sample(): void {
+    if (sample.value.at(-1) !== lines.value.at(-1)) sample.value = lines.value.slice(-SAMPLE_LINES);
+    this.perSecond.value = Math.round(
+      this.#recent.lines / Math.max(1, (Date.now() - this.#recent.sinceMs) / 1000),
+    );
+    this.#recent = { lines: 0, sinceMs: Date.now() };
+  }
+}
+
+/** Browsers cannot set WebSocket headers, so they are sent as subprotocols. */
+function buildSubprotocols(): string[] {
+  const headers = {
+    tenant: view.value.tenant,
+    authorization: credentials.value,
+    flags: "categorize-labels",
+  };
+  const base64Url = (text: string) =>
+    btoa(text).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
+  const present = Object.entries(headers).filter(([, value]) => value !== "");
+  return ["lokits.v1", ...present.map(([name, value]) => `lokits.${name}.${base64Url(value)}`)];
+}
+
+function maxTime(a: bigint, b: bigint): bigint {
+  return a > b ? a : b;
+}

@@ -1,0 +1,59 @@
+/**
+ * Buffers the newest lines of a tail. It deduplicates, because a backfill overlaps with the
+ * socket's lines.
+ */
+import { compareByTime, type Line } from "./line.ts";
+
+export const LIVE_LINES_MAX = 50_000;
+const LENGTH_MAX = 40e6;
+/**
+ * Eviction trims to this fraction of a limit, because each eviction lays out the whole list again.
+ */
+const TRIM_RATIO = 0.9;
+
+export class TailBuffer {
+  #lines: Line[] = [];
+  #length = 0;
+  readonly #byTime = new Map<string, Line[]>();
+
+  /** Returns a copy. */
+  all(): Line[] {
+    return this.#lines.slice();
+  }
+
+  /** Returns the lines that were new. With `areLate` the buffer is sorted again. */
+  add(lines: readonly Line[], { areLate = false } = {}): Line[] {
+    const added = lines.filter((line) => this.#addIfNew(line));
+    if (areLate) this.#lines.sort(compareByTime);
+    if (this.#lines.length > LIVE_LINES_MAX || this.#length > LENGTH_MAX) this.#trim();
+    return added;
+  }
+
+  #addIfNew(line: Line): boolean {
+    const others = this.#byTime.get(line.time);
+    if (others?.some((other) => isSame(other, line))) return false;
+    if (others === undefined) this.#byTime.set(line.time, [line]);
+    else others.push(line);
+    this.#lines.push(line);
+    this.#length += line.text.length;
+    return true;
+  }
+
+  #trim(): void {
+    const { length: count } = this.#lines;
+    let evicted = 0;
+    while (
+      evicted < count - 1 &&
+      (count - evicted > TRIM_RATIO * LIVE_LINES_MAX || this.#length > TRIM_RATIO * LENGTH_MAX)
+    ) {
+      const { time, text } = this.#lines[evicted++]!;
+      this.#byTime.delete(time);
+      this.#length -= text.length;
+    }
+    this.#lines = this.#lines.slice(evicted);
+  }
+}
+
+function isSame(a: Line, b: Line): boolean {
+  return a.text === b.text && JSON.stringify(a.labels) === JSON.stringify(b.labels);
+}

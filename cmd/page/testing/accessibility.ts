@@ -1,0 +1,50 @@
+/**
+ * Checks the page against WCAG 2.2 AA: light and dark, wide and at 320 px. LOKITS_SCREENS=FOLDER
+ * saves a screenshot of each variant.
+ */
+import assert from "node:assert/strict";
+// Automated accessibility rules: https://github.com/dequelabs/axe-core.
+import axe from "axe-core";
+import type { Page } from "playwright-core";
+
+const WCAG = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa"];
+
+export async function checkAccessibility(page: Page, name: string): Promise<void> {
+  await page.waitForFunction(() => document.querySelector(".pending") === null);
+  if (!(await page.evaluate(() => "axe" in window))) await page.evaluate(axe.source);
+  const found: string[] = [];
+  const check = async (variant: string, rules: string[]) => {
+    found.push(
+      ...(await page.evaluate(violations, rules)).map((text) => `${name}, ${variant}: ${text}`),
+    );
+    const folder = process.env["LOKITS_SCREENS"];
+    if (folder) await page.screenshot({ path: `${folder}/${name}-${variant}.png` });
+  };
+  const size = page.viewportSize()!;
+  await check("light", WCAG);
+  // The theme affects only the colour rules, and the width only the size rules.
+  await page.emulateMedia({ colorScheme: "dark" });
+  await check("dark", ["color-contrast", "link-in-text-block"]);
+  await page.emulateMedia({ colorScheme: "light" });
+  await page.setViewportSize({ width: 320, height: 640 });
+  await check("narrow", ["target-size", "scrollable-region-focusable"]);
+  await page.setViewportSize(size);
+  assert.deepEqual(found, []);
+}
+
+/** Runs in the browser. */
+async function violations(runOnly: string[]): Promise<string[]> {
+  for (const _ of [1, 2]) await new Promise(requestAnimationFrame);
+  const { violations } = await (window as unknown as { axe: typeof axe }).axe.run({
+    runOnly,
+    preload: false,
+    resultTypes: ["violations"],
+  });
+  const tooWide = [...document.querySelectorAll("html, dialog > .stack")].filter(
+    (container) => container.scrollWidth > container.clientWidth,
+  );
+  return [
+    ...violations.map(({ id, nodes: [node] }) => `${id} at ${node?.html}: ${node?.failureSummary}`),
+    ...tooWide.map(({ tagName }) => `${tagName} scrolls sideways`),
+  ];
+}

@@ -1,0 +1,137 @@
+/**
+ * The fixture shared by all UI tests: one browser tab, and one server with an hour of demo shop
+ * logs and a three-day-old archive.
+ */
+import assert from "node:assert/strict";
+import { after, test } from "node:test";
+import type { Page } from "playwright-core";
+import { without } from "../../testing/program.ts";
+import { openBrowser, openPage } from "./browser.ts";
+import { createStream, push, shopStreams, startPageServer } from "./server.ts";
+import { User } from "./user.ts";
+
+export const MINUTE = 60_000;
+export const SHOP = '{namespace="shop"}';
+
+const CONFIG = `
+auth_enabled: false
+limits_config:
+  allow_structured_metadata: true
+  volume_enabled: true
+  retention_period: 30d
+  retention_stream: [{selector: '{pod="archive-1"}', period: 2d}]
+page:
+  ask_above: 2MB
+  grafana_url: http://grafana.test/?datasource=logs
+  queries: [{name: No health checks, query: '{app="web"} != "GET"'}]
+`;
+
+export interface Fixture {
+  readonly page: Page;
+  readonly user: User;
+  readonly url: string;
+  /** The end of the demo hour, in Unix milliseconds. */
+  readonly endMs: number;
+  /**
+   * Opens a query over the demo hour and waits for the result. `params` overrides URL parameters.
+   */
+  open(query: string, params?: Readonly<Record<string, string>>): Promise<void>;
+}
+
+interface TestOptions {
+  readonly byKeyboard?: boolean;
+  /** Console errors that the test causes on purpose. */
+  readonly expected?: RegExp;
+  readonly needs?: readonly string[];
+  /** Gives a separate tab to a test that changes it permanently. */
+  readonly ownTab?: boolean;
+}
+
+const TAB_OPTIONS = { timezoneId: "UTC", permissions: ["clipboard-read", "clipboard-write"] };
+let shared: ReturnType<typeof setUp> | undefined;
+
+async function setUp() {
+  const endMs = Math.floor(Date.now() / MINUTE) * MINUTE;
+  const [server, browser] = await Promise.all([startPageServer(CONFIG), openBrowser()]);
+  const archive = (pod: string, length: number) =>
+    createStream(
+      { app: "archive", pod },
+      Array.from({ length }, (_, at) => `copied ${at} ${"block ".repeat(160)}`),
+      endMs - 3 * 1440 * MINUTE,
+    );
+  await push(server.url, [archive("archive-0", 2000), archive("archive-1", 500)]);
+  await fetch(`${server.url}/flush`, { method: "POST" });
+  await push(server.url, shopStreams(endMs));
+  return { server, browser, endMs, tab: await openPage(browser, TAB_OPTIONS) };
+}
+
+after(
+  async () => {
+    const { browser, server } = (await shared) ?? {};
+    await Promise.all([browser?.close(), server?.stop()]);
+  },
+  { timeout: 2 * MINUTE },
+);
+
+/** Defines a UI test, which also fails on unexpected console errors and policy violations. */
+export function pageTest(
+  name: string,
+  run: (fixture: Fixture) => Promise<void>,
+  options: TestOptions = {},
+): void {
+  const { byKeyboard = false, expected, needs = [], ownTab = false } = options;
+  test(name, { skip: without("chromium", ...needs), timeout: 10 * MINUTE }, async () => {
+    shared ??= setUp();
+    const {
+      server: { url },
+      browser,
+      endMs,
+      tab,
+    } = await shared;
+    const { page, violations } = ownTab ? await openPage(browser, TAB_OPTIONS) : tab;
+    const user = new User(page, byKeyboard);
+    const open: Fixture["open"] = async (q, params) => {
+      const fragment = new URLSearchParams({
+        q,
+        from: `${endMs - 60 * MINUTE}000000`,
+        to: `${endMs}000000`,
+        ...params,
+      });
+      await user.visit(`${url}/#${String(fragment).replaceAll("+", "%20")}`);
+      await page.locator("main[data-phase=ready], main.screen .card").first().waitFor();
+    };
+    const before = violations.length;
+    try {
+      await run({ page, user, url, endMs, open });
+      assert.deepEqual(
+        violations.slice(before).filter((text) => !expected?.test(text)),
+        [],
+      );
+    } catch (error) {
+      console.error(
+        violations.slice(before),
+        JSON.stringify(
+          (await page.locator("body").innerText()).replace(/(?<=^.{700}).*(?=.{500}$)/s, " … "),
+        ),
+      );
+      throw error;
+    } finally {
+      await (ownTab ? page.context().close() : page.evaluate(() => localStorage.clear()));
+    }
+  });
+}
+
+/** Tests a user task twice: with the mouse, and with the keyboard alone. */
+export function taskTest(
+  name: string,
+  run: (fixture: Fixture) => Promise<void>,
+  options: TestOptions = {},
+): void {
+  pageTest(`${name}, by mouse`, run, options);
+  pageTest(`${name}, by keyboard`, run, { ...options, byKeyboard: true });
+}
+
+/** `14:05` */
+export function formatHourMinute(ms: number): string {
+  return new Date(ms).toISOString().slice(11, 16);
+}

@@ -1,0 +1,93 @@
+/** Computes the geometry of the volume chart's bars and axis ticks. */
+
+import { sum } from "../state/health.ts";
+import { secondsToNs, stepSeconds } from "../state/time-range.ts";
+import { windowWidth } from "../state/view.ts";
+import type { Bar, Volume } from "../state/volume.ts";
+import { formatClock, formatDate } from "../text/format-time.ts";
+import { type Level, SHOWN_LEVELS } from "../text/level.ts";
+import { zone } from "../text/time-zone.ts";
+
+const TICK_PIXELS = 100;
+/** A fraction of the chart's height, so that one error among a million lines stays visible. */
+const HEIGHT_MIN = 0.025;
+
+export const COLOURS = ["blue", "yellow", "green", "magenta", "red", "cyan"];
+
+export const levelName = (level: Level) => (level === "none" ? "no level" : level);
+
+export interface Layer {
+  readonly name: string;
+  /** A CSS class that gives the colour. */
+  readonly kind: string;
+  readonly counts: readonly number[];
+}
+
+/** One layer for each level, or for each of the largest groups and one for all other lines. */
+export function chartLayers({ bars, by }: Volume): Layer[] {
+  if (by === "")
+    return SHOWN_LEVELS.map((kind) => ({
+      name: levelName(kind),
+      kind,
+      counts: bars.map(({ levels }) => levels[kind]),
+    }));
+  const totals = new Map<string, number>();
+  for (const [value, lines] of bars.flatMap(({ groups }) => [...groups]))
+    if (value !== "") totals.set(value, (totals.get(value) ?? 0) + lines);
+  const top = [...totals]
+    .sort(([, a], [, b]) => b - a)
+    .slice(0, COLOURS.length)
+    .map(([name], rank) => ({
+      name,
+      kind: `a-${COLOURS[rank]}`,
+      counts: bars.map(({ groups }) => groups.get(name) ?? 0),
+    }));
+  const rest = bars.map(({ lines }, at) => lines - sum(top.map(({ counts }) => counts[at]!)));
+  return [...top, { name: "other", kind: "none", counts: rest }];
+}
+
+/** The top of the y axis: a round number whose half is whole. */
+export function axisMax(highest: number): number {
+  const unit = 2 * 10 ** Math.floor(Math.log10(Math.max(1, highest / 4)));
+  return Math.ceil(highest / unit) * unit || unit;
+}
+
+/** A path for each layer of the bars, the first at the bottom. */
+export function buildStackedPaths(
+  bars: readonly (readonly number[])[],
+  max = Math.max(...bars.map(sum)),
+): string[] {
+  const paths = bars[0]!.map(() => "");
+  for (const [index, layers] of bars.entries()) {
+    let top = 1;
+    for (const [layer, count] of layers.entries()) {
+      if (count === 0) continue;
+      const height = Math.max(HEIGHT_MIN, count / max);
+      top -= height;
+      paths[layer] += `M${index + 0.1} ${top}h.8v${height}h-.8z`;
+    }
+  }
+  return paths;
+}
+
+/** Returns round times in the user's zone, each with its position measured in bars. */
+export function computeTicks(bars: readonly Bar[], step: number): [number, string][] {
+  const [start, end] = [bars[0]!.start, bars.at(-1)!.end];
+  const interval = stepSeconds({ start, end }, windowWidth.value / TICK_PIXELS);
+  const first = Math.floor(Number(start) / 1e9 / step) * step;
+  const ticks: [number, string][] = [];
+  for (
+    let at = first - ((first + zone.value.at(first).seconds) % interval);
+    at < Number(end) / 1e9;
+    at += interval
+  ) {
+    const position = (at - first) / step;
+    if (Math.min(position, bars.length - position) / bars.length < 16 / windowWidth.value) continue;
+    const clock = formatClock(secondsToNs(at), zone.value).slice(0, interval < 60 ? 8 : 5);
+    ticks.push([
+      position,
+      clock === "00:00" ? formatDate(secondsToNs(at), zone.value).slice(5) : clock,
+    ]);
+  }
+  return ticks;
+}

@@ -1,0 +1,233 @@
+/** The sidebar: labels and fields of all matching lines, each with its top values as filters. */
+import { computed, signal, useSignal } from "@preact/signals";
+import type { ComponentChildren } from "preact";
+import { addFieldFilter, setQuery, toggleColumn } from "../state/actions.ts";
+import { fetchCounts, type TopValues } from "../state/counts.ts";
+import type { Field } from "../state/line-fields.ts";
+import { summarizeFields } from "../state/loaded-fields.ts";
+import { notify } from "../state/notice.ts";
+import { buildCountQuery, withAnyValue, withParser } from "../state/query-edit.ts";
+import { activeSearch, cursor, isLive, lines, sample } from "../state/search.ts";
+import { isWithinBudget } from "../state/session.ts";
+import { AUTO_COUNT_BYTES_MAX, streamLabels } from "../state/volume.ts";
+import { abbreviate } from "../text/escape.ts";
+import { formatBytes, formatCount, pluralize } from "../text/format-number.ts";
+import { Button, ErrorMessage, FilterButton, SegmentedControl } from "./controls.tsx";
+import { useAsync } from "./use-async.ts";
+
+const FIELDS_SHOWN = 25;
+const VALUES_SHOWN = 8;
+const VALUES_MAX = 1000;
+const CHARTED_MAX = 100;
+/** Listing field names parses every line, so above this size it runs only on request. */
+const AUTO_LIST_BYTES_MAX = 5e6;
+
+interface ListedField extends Omit<Field, "value"> {
+  /** Lines that have it; undefined until all lines are counted. */
+  readonly count?: number;
+}
+
+export const fields = computed(() => summarizeFields(sample.value));
+/** The sample has every line, or it is a tail, which has no time range to count. */
+const isLocal = computed(
+  () => isLive.value || (cursor.value === undefined && lines.value.length === sample.value.length),
+);
+const activeTab = signal<"Fields" | "Patterns">("Fields");
+/** The fields that the user has expanded or collapsed. This persists across searches. */
+const expanded = signal<ReadonlyMap<string, boolean>>(new Map());
+
+export function Fields({ patterns }: { patterns: ComponentChildren }) {
+  return (
+    <section class={`side ${activeTab.value}`} aria-label="Fields and patterns">
+      <SegmentedControl
+        name="Beside the lines"
+        state={activeTab}
+        options={["Fields", "Patterns"]}
+      />
+      {activeTab.value === "Fields" ? sample.value.length > 0 && <FieldList /> : patterns}
+    </section>
+  );
+}
+
+/** Mounted anew for each search. */
+function FieldList() {
+  const request = activeSearch.peek()!;
+  const nameFilter = useSignal("");
+  const limit = useSignal(FIELDS_SHOWN);
+  const listsAll = useSignal(!isLocal.value && isWithinBudget(request.cost, AUTO_LIST_BYTES_MAX));
+  const { value: counted, problem } = useAsync(
+    async (signal) => {
+      const { query } = withParser(request.query, { name: "", origin: "both" });
+      return listsAll.value
+        ? await fetchCounts("field_counts", request, { query }, signal)
+        : undefined;
+    },
+    [listsAll.value],
+  );
+  // Later sources know more; the order of first appearance stays, so that the list does not jump.
+  const all = new Map<string, ListedField>();
+  for (const name of isLocal.value ? [] : streamLabels.value)
+    all.set(name, { name, origin: "stream" });
+  for (const { name, origin, count } of fields.value)
+    all.set(name, { name, origin, ...(isLocal.value && { count }) });
+  for (const { name, sources, lines } of counted?.fields ?? [])
+    all.set(name, { name, count: lines, origin: String(sources) === "stream" ? "stream" : "both" });
+  const shown = [...all.values()].filter(({ name }) =>
+    name.toLowerCase().includes(nameFilter.value),
+  );
+  const defaultOpen = isLocal.value || isWithinBudget(request.cost, AUTO_COUNT_BYTES_MAX);
+  return (
+    <>
+      <input
+        type="search"
+        placeholder="Filter fields"
+        aria-label="Filter fields"
+        onInput={({ currentTarget }) =>
+          (nameFilter.value = currentTarget.value.trim().toLowerCase())
+        }
+      />
+      {shown.slice(0, limit.value).map((field, index) => (
+        <FieldItem
+          key={field.name}
+          field={field}
+          defaultOpen={
+            index === 0 ? defaultOpen : field.name === "level" && (isLocal.value || listsAll.value)
+          }
+        />
+      ))}
+      {shown.length > limit.value && (
+        <Button kind="link" onClick={() => (limit.value += 100)}>
+          {pluralize(shown.length - limit.value, "more field")}
+        </Button>
+      )}
+      <ErrorMessage text={problem} />
+      <small>
+        {isLocal.value || counted
+          ? `Counted in ${isLive.value ? "the newest" : "all"} ${pluralize(counted?.lines ?? sample.value.length, "line")}.`
+          : "Values are counted in all lines. Lines that are not loaded may have more fields."}
+        {counted?.truncated && ` Only ${formatCount(counted.fields.length)} fields are listed.`}
+      </small>
+      {!isLocal.value && !listsAll.value && (
+        <Button kind="link" onClick={() => (listsAll.value = true)}>
+          List all fields ({formatBytes(request.cost.bytes)})
+        </Button>
+      )}
+    </>
+  );
+}
+
+function FieldItem({ field, defaultOpen }: { field: ListedField; defaultOpen: boolean }) {
+  const { name, count } = field;
+  const isOpen = expanded.value.get(name) ?? defaultOpen;
+  return (
+    <>
+      <button
+        type="button"
+        class="fold"
+        aria-expanded={isOpen}
+        data-about={count && formatCount(count)}
+        onClick={() => (expanded.value = new Map(expanded.value).set(name, !isOpen))}
+      >
+        <span>{abbreviate(name)}</span>
+      </button>
+      {isOpen && <Values field={field} />}
+    </>
+  );
+}
+
+async function fetchTopValues(
+  field: ListedField,
+  limit: number,
+  signal: AbortSignal,
+): Promise<TopValues> {
+  if (isLocal.value) {
+    const { count = 0, values = [] } = fields.value.find(({ name }) => name === field.name) ?? {};
+    return {
+      lines: count,
+      distinct: values.length,
+      values: values.slice(0, limit).map(([value, lines]) => ({ value, lines })),
+    };
+  }
+  const { query, label } = withParser(activeSearch.value!.query, field);
+  return await fetchCounts(
+    "top_values",
+    activeSearch.value!,
+    { query, field: label, limit },
+    signal,
+  );
+}
+
+function Values({ field }: { field: ListedField }) {
+  const { name, origin } = field;
+  const limit = useSignal(VALUES_SHOWN);
+  const checked = useSignal<readonly string[]>([]);
+  const { value: top, problem } = useAsync(
+    (signal) => fetchTopValues(field, limit.value, signal),
+    [limit.value, origin === "stream", sample.value],
+  );
+  if (top === undefined)
+    return problem ? <ErrorMessage text={problem} /> : <small class="pending">Counting …</small>;
+  const hidden = top.distinct - top.values.length;
+  const chart = () => {
+    const { query } = activeSearch.value!;
+    const values = top.values.slice(0, CHARTED_MAX).map(({ value }) => value);
+    const isPartial = values.length < top.distinct;
+    setQuery(
+      buildCountQuery(isPartial ? withAnyValue(query, field, values) : query, field, "$__auto"),
+    );
+    if (isPartial) notify(`the top ${values.length} of ${formatCount(top.distinct)} values`);
+  };
+  return (
+    <ul>
+      {top.values.map(({ value, lines }) => (
+        <li key={value}>
+          <input
+            type="checkbox"
+            aria-label={`Select ${name} ${abbreviate(value, 40)}`}
+            checked={checked.value.includes(value)}
+            onChange={({ currentTarget }) =>
+              (checked.value = currentTarget.checked
+                ? [...checked.value, value]
+                : checked.value.filter((item) => item !== value))
+            }
+          />
+          <button
+            type="button"
+            class="value"
+            title={`Only lines with ${name} ${abbreviate(value)}`}
+            data-about={formatCount(lines)}
+            style={{ "--share": `${(100 * lines) / top.lines}%` }}
+            onClick={() => addFieldFilter({ name, value, origin })}
+          >
+            <span>{abbreviate(value) || "(empty)"}</span>
+          </button>
+          <FilterButton field={{ name, value, origin }} without />
+        </li>
+      ))}
+      <li class="row">
+        {checked.value.length > 0 && (
+          <Button
+            kind="main"
+            onClick={() => setQuery(withAnyValue(activeSearch.value!.query, field, checked.value))}
+          >
+            Only the {checked.value.length} selected
+          </Button>
+        )}
+        {hidden > 0 &&
+          (limit.value < VALUES_MAX ? (
+            <Button kind="link" onClick={() => (limit.value *= 5)}>
+              {formatCount(hidden)} more
+            </Button>
+          ) : (
+            <small>{formatCount(hidden)} more</small>
+          ))}
+        <Button kind="link" name={`Chart by ${name}`} onClick={chart}>
+          Chart
+        </Button>
+        <Button kind="link" name={`Column ${name}`} onClick={() => toggleColumn(name)}>
+          Column
+        </Button>
+      </li>
+    </ul>
+  );
+}
