@@ -31,6 +31,7 @@ const LAYERS: readonly (readonly string[])[] = [
 const SIDEWAYS: ReadonlySet<string> = new Set([
   "model -> golang", // Errors and times quote as Go does; golang imports errors only.
   "golang -> model",
+  "compactor -> repair", // Orphans are read as a rebuild reads them; repair imports nothing back.
 ]);
 
 const ADAPTERS_SEE = [

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { cp, mkdir, readdir, readFile, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
+import { DAY_0, World } from "../../core/compactor/testing/world.ts";
 import { ALL, BUCKETS, corpusEntries, corpusOf, printedEntries } from "../testing/corpus.ts";
 import { inFolder, lokits } from "../testing/process.ts";
 
@@ -314,5 +315,37 @@ ${period("2020-01-01", "filesystem")}${period("2023-10-30", "later")}`,
       "loki_index_19660",
       "loki_index_19661",
     ]);
+  });
+});
+
+test("compact rebuild restores deleted lines only with --ignore-deletes", async () => {
+  const world = new World({ nowMs: DAY_0 });
+  const lines = ["secret", "other"].map((line, at) => ({ timeMs: DAY_0 + at, line }));
+  await world.store([{ tenant: "fake", labels: { app: "a" }, lines }]);
+  const query = '{app="a"} |= "secret"';
+  await world.delete({ tenant: "fake", id: "00000001", query, startMs: 0, endMs: DAY_0 + 1 });
+  const { tenant, id } = (await world.requests.list())[0]!;
+  await world.requests.process(tenant, id, 0, {
+    processedMs: DAY_0,
+    linesMatched: 0,
+    linesRemoved: 0,
+    chunksRemoved: 0,
+    chunksRewritten: 0,
+  });
+  await inFolder(async (folder) => {
+    for await (const { key } of world.objects.list("")) {
+      if (key.startsWith("index/")) continue;
+      await mkdir(join(folder, key, ".."), { recursive: true });
+      await writeFile(join(folder, key), (await world.objects.get(key))!);
+    }
+    const rebuilt = async (...flags: string[]) => {
+      assert.equal((await lokits(["compact", "rebuild", "--store", folder, ...flags])).code, 0);
+      const range = ["--from", "2023-10-27T00:00:00Z", "--to", "2023-10-29T00:00:00Z"];
+      return (await lokits(["query", '{app="a"}', ...range, "-o", "raw", "--store", folder]))
+        .stdout;
+    };
+    assert.equal(await rebuilt(), "other\n");
+    assert.equal(await rebuilt("--replace"), "other\n");
+    assert.equal(await rebuilt("--ignore-deletes"), "other\nsecret\n");
   });
 });

@@ -18,7 +18,7 @@ import {
   packingAfter,
   sitesOf,
 } from "../wire/compactor/compactor.ts";
-import { bucketRequests, importFromLoki } from "../wire/compactor/deletes.ts";
+import { appliedDeletes, bucketRequests, importFromLoki } from "../wire/compactor/deletes.ts";
 import { commandBarrier } from "../wire/compactor/flush-barrier.ts";
 import { checkedSettings } from "../wire/config.ts";
 import { COMMAND_LIMITS } from "../wire/query/command-limits.ts";
@@ -166,6 +166,7 @@ export async function passOptions(flags: Flags, journal: Journal): Promise<Lease
     journal,
     meter: UNMETERED,
     tenantLimits: COMMAND_LIMITS,
+    ignoresOrphans: true,
     choice: { skipLatestTables: 0, tablesMax: 0, parallelism: 1 },
     retention: { enabled: false, sizeBytes: 0, confirmed: false, tableTimeoutMs: 0 },
     sweeping: { delayMs: 2 * 3_600_000, workers: 16 },
@@ -207,6 +208,7 @@ async function configured(
     journal,
     meter: UNMETERED,
     tenantLimits: limits,
+    appliedDeletes: () => appliedDeletes(app, journal),
     unreadMs: 2 * loaded.config.ms("compactor.compaction_interval"),
     retention: { ...retention, confirmed: retention.confirmed || flags.on("confirm") },
     ...(requests && {

@@ -1,13 +1,23 @@
 /** `lokits compact rebuild`: the index of a bucket again, from its chunks alone. */
 import { type ArgsDef, defineCommand } from "citty";
+import { rewriteSelected } from "../../core/compactor/rewrite.ts";
+import { loadConfig } from "../../core/config/load.ts";
+import { filtersByTenant } from "../../core/deletes/filter.ts";
+import type { DeleteRequest } from "../../core/model/delete-request.ts";
+import { Corrupt } from "../../core/model/errors.ts";
 import { DAY_MS, isBolt, type Schema, type SchemaVersion } from "../../core/model/schema.ts";
+import type { Tenant } from "../../core/model/tenant.ts";
+import { SILENT } from "../../core/ports/journal.ts";
 import { type RebuildReport, rebuildIndex } from "../../core/repair/rebuild.ts";
 import type { Bucket } from "../../core/store/bucket.ts";
 import { discoverSchema } from "../../core/store/index/discover.ts";
 import type { Flags } from "../common/flags.ts";
 import { Progress } from "../common/progress.ts";
 import { INTERRUPTED } from "../common/stop-signals.ts";
+import { appliedDeletes } from "../wire/compactor/deletes.ts";
 import { runtime } from "../wire/runtime.ts";
+import { storesAt } from "../wire/storage/bucket.ts";
+import { readTextFile } from "../wire/text-file.ts";
 import {
   BUCKET_ARGS,
   eachBucket,
@@ -45,6 +55,10 @@ const args: ArgsDef = {
     type: "boolean",
     description: "Leave out chunks that the compactor has marked for deletion",
   },
+  "ignore-deletes": {
+    type: "boolean",
+    description: "Also index lines that match a processed delete request",
+  },
   "dry-run": { type: "boolean", description: "Say what would be written and change nothing" },
   ...RESUME_ARGS,
   ...QUIET_ARGS,
@@ -56,8 +70,8 @@ export const command = defineCommand({
     description: `Rebuild a bucket's index from its chunks, one file for each tenant and table
 
 Existing tables gain the chunks that are neither indexed nor marked for deletion. In tables without an index,
-chunks that retention or a delete has marked but not yet removed are indexed again, unless --without-marked
-is given. Unreadable chunks are reported and skipped.
+chunks that the compactor has marked but not yet removed are indexed again, unless --without-marked
+is given. Lines of processed delete requests are left out. Unreadable chunks are reported and skipped.
 
 Examples:
   lokits compact rebuild --store file:///srv/loki
@@ -101,7 +115,11 @@ async function rebuildOne(
   const progress = new Progress("rebuild", { quiet: flags.on("quiet"), things: "chunks" });
   const say = reportWriter(flags, progress);
   const schema = schemaOf(flags);
+  const filters = filtersByTenant(
+    flags.on("ignore-deletes") || dryRun ? [] : await readDeletes(flags),
+  );
   let damaged = 0;
+  let deletedLines = 0;
   const report = await rebuildIndex({
     store: bucket.objects,
     codecs: runtime.codecs,
@@ -116,6 +134,17 @@ async function rebuildOne(
     marked: marksOf(bucket.objects),
     keepsIndexed: !(await areMarksWhole(bucket.objects)),
     withoutMarked: flags.on("without-marked"),
+    withoutDeleted: async (tenant, entry) => {
+      const chunk = { ...entry, tenant: tenant as Tenant };
+      const parts = { chunks: bucket.chunks, codecs: runtime.codecs };
+      const rest = await rewriteSelected(chunk, filters.get(chunk.tenant), parts);
+      if (rest.kind === "same") return entry.ref;
+      if (rest.kind === "absent") return undefined;
+      for (const count of rest.counts.values()) deletedLines += count;
+      if (rest.kind === "gone") return undefined;
+      await bucket.chunks.put({ ...chunk, ref: rest.ref, object: rest.object });
+      return rest.ref;
+    },
     dryRun,
     signal,
     done: await resume.load(),
@@ -139,6 +168,11 @@ async function rebuildOne(
       `warning: nothing says what tables are called, so they are ${TABLE_PREFIX}…; a server that is configured otherwise (loki_index_ in Loki's charts) does not find them: --config.file or --index-prefix says it`,
     );
   }
+  if (deletedLines > 0) {
+    console.error(
+      `warning: ${deletedLines} lines match processed delete requests and were left out: --ignore-deletes indexes them`,
+    );
+  }
   if (report.damagedFiles > 0) {
     console.error(
       `warning: ${report.damagedFiles} damaged index files are left beside the new ones: --replace removes them`,
@@ -148,6 +182,26 @@ async function rebuildOne(
   if (!report.complete) return { code: INTERRUPTED, chunks };
   await resume.remove();
   return { code: damaged > 0 ? 1 : 0, chunks };
+}
+
+async function readDeletes(flags: Flags): Promise<DeleteRequest[]> {
+  const store = flags.text("store");
+  const config = flags.text("config.file");
+  // With --store, the request store of the configuration belongs to another bucket.
+  const usesConfig = config !== undefined && store === undefined;
+  const loaded = await loadConfig({
+    args: ["-config.file", config ?? "empty"],
+    readFile: usesConfig ? readTextFile : async () => "{}",
+    env: process.env,
+  });
+  try {
+    return await appliedDeletes({ loaded, storage: await storesAt({ store, config }) }, SILENT);
+  } catch (error) {
+    if (!(error instanceof Corrupt)) throw error;
+    throw new Corrupt(`${error.message}; --ignore-deletes rebuilds without the requests`, {
+      cause: error,
+    });
+  }
 }
 
 /** One period for all times, when the flags say which. */

@@ -24,6 +24,7 @@ export function isUneventful(report: PassReport): boolean {
   const { compaction, retention, sweep, segments, joined, packed } = report;
   return ![
     compaction.filesIn,
+    report.orphans,
     retention?.losses.total.chunks,
     retention?.losses.total.lines,
     retention?.finished.length,
@@ -69,6 +70,7 @@ export function jsonReport(report: PassReport, { dryRun, streams }: ReportOption
       },
     }),
     ...(sweep && { sweep }),
+    ...(report.orphans ? { orphans: report.orphans } : {}),
     ...(missing > 0 && { skipFiles: { made, missing, missingKb } }),
     ...(written + removed > 0 && { segments: { written, removed } }),
     ...(report.joined && { joined: { ...report.joined, failures: undefined } }),
@@ -83,6 +85,7 @@ export function textReport(report: PassReport, options: ReportOptions): string {
   const lines = [
     `${tables} tables: ${filesIn} index files ${verb} ${filesOut}, one for each tenant of a table`,
   ];
+  if (report.orphans) lines.push(`orphans: ${report.orphans} unindexed chunks recovered`);
   if (retention !== undefined) lines.push(...retentionLines(retention, options));
   if (sweep !== undefined && sweep.markFiles > 0)
     lines.push(`sweep: ${sweep.chunksDeleted} marked chunks deleted`);

@@ -131,6 +131,10 @@ export class DeleteRun {
     return new Set(this.#filters.keys());
   }
 
+  get ranges(): { fromMs: number; throughMs: number }[] {
+    return this.#requests.map(({ startMs, endMs }) => ({ fromMs: startMs, throughMs: endMs }));
+  }
+
   /** What takes lines of a tenant between two moments, both included; undefined when nothing does. */
   filterOf(tenant: Tenant, fromMs: number, throughMs: number): DeleteFilter | undefined {
     const touches = this.#requests.some(

@@ -26,6 +26,7 @@ import type { IndexParts } from "./index-set.ts";
 import { type JoinOptions, type JoinReport, type JoinSettings, joinCold } from "./join.ts";
 import { Losses } from "./losses.ts";
 import { deleteOrphanSkipFiles } from "./orphan-skip-files.ts";
+import { type OrphanOptions, recoverForDeletes, recoverOrphans } from "./orphans.ts";
 import { type PackReport, type PackSettings, packCold } from "./pack.ts";
 import { proveUnknown } from "./prove.ts";
 import {
@@ -65,6 +66,9 @@ export interface PassOptions extends MaintenanceOptions {
     readonly settings: DeleteSettings;
     readonly barrier?: FlushBarrier;
   };
+  readonly appliedDeletes?: NonNullable<OrphanOptions["appliedDeletes"]>;
+  /** For a guessed schema, with which unindexed chunks may belong to an unknown index. */
+  readonly ignoresOrphans?: boolean;
   readonly search?: ByteSearch;
   readonly preview?: RetentionOptions["preview"];
   /** Reads index files too that need no merging, to know that they are sound. */
@@ -78,6 +82,8 @@ export interface PassReport {
   /** Undefined when there is nothing to keep to: no retention, no size, no deletes. */
   readonly retention: PassRetention | undefined;
   readonly sweep: SweepReport | undefined;
+  /** Orphaned chunks that the periodic scan recovered. */
+  readonly orphans?: number;
   readonly segments: SegmentReport;
   /** Undefined when small chunks are not joined. */
   readonly joined: JoinReport | undefined;
@@ -106,6 +112,7 @@ export async function runPass(given: PassOptions): Promise<PassReport> {
     const segments = await updateSegments();
     return { compaction, retention, joined, packed, sweep: undefined, segments };
   }
+  const orphans = await runOrphanScan(options);
   const [compaction, retention] = await sweptWhenFull(options, async () => {
     return [await runCompaction(options), await runRetention(options)] as const;
   });
@@ -113,7 +120,15 @@ export async function runPass(given: PassOptions): Promise<PassReport> {
   const packed = await runPacking(options);
   const sweep = await runSweep(options);
   await runSkipFileCleanup(options);
-  return { compaction, retention, joined, packed, sweep, segments: await updateSegments() };
+  return {
+    compaction,
+    retention,
+    joined,
+    packed,
+    sweep,
+    orphans,
+    segments: await updateSegments(),
+  };
 }
 
 /** Work; when the store is too full for it what is marked goes all the same, so that the next try has room. */
@@ -156,13 +171,19 @@ export async function runRetention(options: PassOptions): Promise<PassRetention 
   const startMs = options.clock.ticksMs();
   const deletes = await beginDeletes(options);
   const tally = { losses: new Losses(), withheld: new Losses() };
+  const scanFailures: { table: string; error: unknown }[] = [];
+  if (deletes !== undefined && !options.dryRun) {
+    const { errors } = await scanStores(options, (store) => recoverForDeletes(deletes, store));
+    for (const error of errors) scanFailures.push({ table: "orphaned chunks", error });
+  }
   const reports: RetentionReport[] = [];
   for (const site of sites.toReversed()) {
     const own = { ...rest, ...site, ...tally, retention, ...(deletes && { deletes }) };
     reports.push(await applyRetention(own));
   }
   const sum = reports.reduce(sumRetentions);
-  const failures = [...sum.failures];
+  // A damaged table fails the scan too, and is reported once.
+  const failures = sum.failures.length > 0 ? [...sum.failures] : scanFailures;
   // Segments hold words and values of lines, so a request is not processed before they are rewritten.
   if (deletes !== undefined && failures.length === 0 && !options.dryRun) {
     failures.push(...(await purgeSegments(options, deletes.tenants)).failures);
@@ -179,6 +200,29 @@ export async function runRetention(options: PassOptions): Promise<PassRetention 
     );
   }
   return report;
+}
+
+/** Returns how many orphaned chunks were recovered. A failure is logged and does not end the pass. */
+export async function runOrphanScan(options: PassOptions): Promise<number> {
+  return options.ignoresOrphans ? 0 : (await scanStores(options, recoverOrphans)).count;
+}
+
+async function scanStores(
+  options: PassOptions,
+  scan: (store: OrphanOptions) => Promise<number>,
+): Promise<{ count: number; errors: unknown[] }> {
+  let count = 0;
+  const errors: unknown[] = [];
+  for (const indexes of grouped(options.sites, ({ objects }) => objects).values()) {
+    try {
+      count += await scan({ ...options, ...sweepOf(indexes[0]!, options), indexes });
+    } catch (err) {
+      if (options.signal?.aborted) throw err;
+      options.journal.log("warn", "failed to scan for orphaned chunks", { err });
+      errors.push(err);
+    }
+  }
+  return { count, errors };
 }
 
 /** Joins the small chunks of every site. No index is begun after `untilMs`, in the clock's ticks. */

@@ -27,6 +27,9 @@ export const PACKED = `${OWN}packed/`;
 /** Which index files name chunks that are joined already, by table. */
 export const JOINED = `${OWN}joined/`;
 
+/** When a large store was last scanned for orphaned chunks. */
+export const ORPHAN_SCANS = `${OWN}orphan-scans/`;
+
 const STAMP = /^(\d{13})-[0-9a-f]{16}$/;
 
 /** `<folder>1795418191500-5f3a9c0e77d1b2c4`: in the order of time, and never the same twice. */

@@ -3,14 +3,14 @@ import { crc32c } from "../bytes/crc32c.ts";
 import { ChunkBuilder } from "../chunk/builder.ts";
 import { readBlock, readSymbols, readTable } from "../chunk/decode.ts";
 import { encodeObject } from "../chunk/object.ts";
-import type { DeleteCounts, StreamDeletes } from "../deletes/filter.ts";
+import type { DeleteCounts, DeleteFilter, StreamDeletes } from "../deletes/filter.ts";
 import type { Block } from "../model/block.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
-import { msCeilOf, msOf } from "../model/time.ts";
+import { msCeilOf, msOf, nsOf } from "../model/time.ts";
 import type { Codecs } from "../ports/codecs.ts";
 import type { ChunkStore } from "../store/chunks/chunks.ts";
 import { kbOf } from "../store/index/weigh.ts";
-import type { ChunkPlace } from "../store/sink.ts";
+import type { ChunkPlace, IndexEntry } from "../store/sink.ts";
 
 export type Rewritten =
   | { readonly kind: "same" }
@@ -75,4 +75,14 @@ export async function rewriteChunk(
     entries: builder.rows,
   };
   return { kind: "rewritten", counts, ref, object: bytes };
+}
+
+/** The same, without reading a chunk that no request selects. */
+export async function rewriteSelected(
+  chunk: IndexEntry,
+  filter: DeleteFilter | undefined,
+  parts: Parameters<typeof rewriteChunk>[2],
+): Promise<Rewritten> {
+  const deletes = filter?.of(chunk.labels, nsOf(chunk.ref.fromMs), nsOf(chunk.ref.throughMs));
+  return deletes === undefined ? { kind: "same" } : await rewriteChunk(chunk, deletes, parts);
 }

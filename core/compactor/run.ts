@@ -24,6 +24,8 @@ export interface Site {
   readonly prefix: string;
   readonly objects: ObjectStore;
   readonly chunks: ChunkStore;
+  /** Whether a table of the schema belongs here; all do when left out. */
+  readonly ownsTable?: (name: string) => boolean;
   readonly segments?: SegmentCatalog;
   /** Without it index segments are removed when they must be, and none are built. */
   readonly segmentWriter?: SegmentWriter | undefined;

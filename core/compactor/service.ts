@@ -8,10 +8,12 @@ import { takeOnFull } from "./full-store.ts";
 import { type HeldBy, Lease } from "./lease.ts";
 import type { LeaseParts } from "./lease-terms.ts";
 import { ListedWrites } from "./listed-writes.ts";
+import { ORPHAN_AGE_MS } from "./orphans.ts";
 import type { PassOptions } from "./pass.ts";
 import {
   runCompaction,
   runJoining,
+  runOrphanScan,
   runPacking,
   runRetention,
   runSkipFileCleanup,
@@ -50,6 +52,7 @@ export class Compactor {
   readonly #stopping = new AbortController();
   #loop: Promise<void> | undefined;
   #retainedMs = -Infinity;
+  #scannedMs = -Infinity;
   /** Files that need no merging are read once in the life of a process. */
   #hasProved = false;
   #hasWorked = false;
@@ -133,6 +136,10 @@ export class Compactor {
 
   async #pass(options: PassOptions): Promise<void> {
     const { clock, retentionIntervalMs, journal, compactionIntervalMs } = this.#options;
+    if (clock.ticksMs() - this.#scannedMs >= ORPHAN_AGE_MS) {
+      this.#scannedMs = clock.ticksMs();
+      await runOrphanScan(options);
+    }
     const untilMs = clock.ticksMs() + compactionIntervalMs / 2;
     await sweptWhenFull(options, async () => {
       const { onMerged } = this.#segments;

@@ -45,7 +45,7 @@ export interface SweepReport {
 const MARKS_AT_ONCE = 200_000;
 const MARK_READS_AT_ONCE = 4;
 /** A chunk longer than that is looked for in every table. */
-const DAYS_MAX = 400;
+export const DAYS_MAX = 400;
 /** A listing may omit a file, so a chunk is unindexed only if this many agree. */
 const LISTINGS = 2;
 
@@ -236,7 +236,9 @@ export async function* indexFiles(
 }
 
 /** Days whose tables can name one of the chunks; undefined for all. */
-function wantedDays(chunks: Iterable<ChunkName>): Set<number> | undefined {
+export function wantedDays(
+  chunks: Iterable<Pick<ChunkName, "fromMs" | "throughMs">>,
+): Set<number> | undefined {
   const days = new Set<number>();
   for (const { fromMs, throughMs } of chunks) {
     const [first, final] = [Math.floor(fromMs / DAY_MS), Math.floor(throughMs / DAY_MS)];

@@ -217,6 +217,16 @@ export class BucketDeleteRequests implements DeleteRequests {
   }
 }
 
+/** The requests whose lines the index no longer has. Throws Corrupt if a request cannot be read. */
+export async function appliedRequests(requests: DeleteRequests): Promise<DeleteRequest[]> {
+  // In this order, so that a request which is processed meanwhile is not missed.
+  const rewritten = await requests.rewritten();
+  const all = await requests.list();
+  const [damaged] = requests.unread();
+  if (damaged !== undefined) throw new Corrupt(`delete request cannot be read: ${damaged.why}`);
+  return [...rewritten, ...all.filter(({ status }) => status === "processed")];
+}
+
 /** Oldest first, parts of a wish in order. */
 export function byAge(a: DeleteRequest, b: DeleteRequest): number {
   if (a.createdMs !== b.createdMs) return a.createdMs - b.createdMs;

@@ -13,6 +13,8 @@ const WIDTH = 8;
 const BYTES_MAX = 64 << 20;
 
 export interface EntriesOptions extends PlanOptions {
+  /** For a chunk that no index names: itself, a stored copy without its deleted lines, or nothing. */
+  readonly withoutDeleted?: (tenant: string, entry: IndexEntry) => Promise<ChunkRef | undefined>;
   readonly onObject?: (bytes: number, total: number) => void;
 }
 
@@ -69,7 +71,7 @@ export class EntryReader {
 
   /** Undefined when the object is gone, or too damaged to be named in an index. */
   async #read(row: number): Promise<IndexEntry | undefined> {
-    const { codecs, onFinding, onObject } = this.#options;
+    const { codecs, onFinding, onObject, withoutDeleted } = this.#options;
     const { chunks } = this.#plan;
     const [id, object] = [chunks.idAt(row), chunks.objectAt(row)];
     const bytes = await this.#options.store.get(object);
@@ -94,7 +96,10 @@ export class EntryReader {
           "some of its bytes are damaged; the index names it for the blocks that are not";
         await onFinding({ kind: "damaged", key, what });
       }
-      return { labels, fingerprint, ref, format: chunk.table.format };
+      const entry = { labels, fingerprint, ref, format: chunk.table.format };
+      if (withoutDeleted === undefined || this.#plan.named.find(id) !== undefined) return entry;
+      const rest = await withoutDeleted(tenant, entry);
+      return rest && { ...entry, ref: rest };
     } catch (error) {
       if (!(error instanceof Corrupt)) throw error;
       this.#unreadable.add(row);

@@ -88,6 +88,8 @@ export interface PlanOptions extends IndexFolder {
 
 export interface RebuildPlan {
   readonly chunks: ChunkList;
+  /** What readable index files name. */
+  readonly named: RefTable;
   /** Those of one tenant together, oldest table first, so that what crosses midnight is read once. */
   readonly jobs: readonly RebuildJob[];
   /** Index files as they were listed. */
@@ -151,6 +153,7 @@ export async function planRebuild(options: PlanOptions): Promise<RebuildPlan> {
   wanted.sort((a, b) => (a.tenant === b.tenant ? a.day - b.day : a.tenant < b.tenant ? -1 : 1));
   return {
     chunks,
+    named,
     jobs: wanted,
     places,
     kept: jobs.size - wanted.length,

@@ -19,6 +19,7 @@ import type { Buckets } from "../../../core/store/objects/buckets.ts";
 import type { Rings } from "../cluster/rings.ts";
 import type { AppSettings } from "../config.ts";
 import { runtime } from "../runtime.ts";
+import { appliedDeletes } from "./deletes.ts";
 import { packingElsewhere } from "./packing.ts";
 
 export const DEFAULT_JOINING: JoinSettings = {
@@ -46,11 +47,18 @@ export function packingAfter(afterMs: number): PackSettings {
 }
 
 export function sitesOf({ all }: Buckets): Site[] {
-  return all.map(
-    ({ indexObjects: store, indexPrefix: prefix, objects, chunks, segments, segmentWriter }) => {
-      return { store, prefix, objects, chunks, segments, segmentWriter };
-    },
-  );
+  return all.map((bucket) => {
+    const {
+      indexObjects: store,
+      indexPrefix: prefix,
+      objects,
+      chunks,
+      segments,
+      segmentWriter,
+    } = bucket;
+    const ownsTable = (name: string) => bucket.ownsTable(name);
+    return { store, prefix, objects, chunks, segments, segmentWriter, ownsTable };
+  });
 }
 
 /** Tells one process from another in the lease. */
@@ -82,6 +90,7 @@ export function startCompactor(settings: AppSettings, parts: CompactorParts): Co
     schema: settings.schema,
     tenantLimits: settings.limits,
     ...(requests && { deletes: { requests, settings: deletes, barrier } }),
+    appliedDeletes: () => appliedDeletes(settings, journal),
     holder: leaseHolder(settings.instanceId),
     isChosen: () => leads(parts.rings),
     compactionIntervalMs: config.ms("compactor.compaction_interval"),

@@ -9,13 +9,14 @@ import type { SqliteDeleteRequests } from "../../../adapters/sqlite/delete-reque
 import { UnknownVersion } from "../../../core/bytes/own-json.ts";
 import type { Config } from "../../../core/config/config.ts";
 import { ActiveDeletes } from "../../../core/deletes/active.ts";
-import { BucketDeleteRequests } from "../../../core/deletes/bucket-home.ts";
+import { appliedRequests, BucketDeleteRequests } from "../../../core/deletes/bucket-home.ts";
 import { type DeleteFilters, FilteredSource } from "../../../core/deletes/filtered-source.ts";
 import { grouped } from "../../../core/deletes/grouped.ts";
 import { MirroredDeleteRequests } from "../../../core/deletes/mirrored-home.ts";
 import type { GenerationOf } from "../../../core/frontend/generation.ts";
 import { deleteRoutes } from "../../../core/http/delete-routes.ts";
 import type { Route } from "../../../core/http/route.ts";
+import type { DeleteRequest } from "../../../core/model/delete-request.ts";
 import { BadRequest, Corrupt } from "../../../core/model/errors.ts";
 import type { DeleteRequests } from "../../../core/ports/delete-requests.ts";
 import type { Journal } from "../../../core/ports/journal.ts";
@@ -27,7 +28,7 @@ import type { AppSettings } from "../config.ts";
 import { runtime } from "../runtime.ts";
 import { openNamed } from "../storage/named-store.ts";
 import type { OpenedStore } from "../storage/opened-store.ts";
-import { importLokiDeletes } from "./loki-deletes.ts";
+import { importLokiDeletes, type RequestSources, readLokiDeleteRequests } from "./loki-deletes.ts";
 import { importLokiMarkers } from "./loki-markers.ts";
 
 export interface Deletes {
@@ -188,6 +189,24 @@ export async function deleteRequestStore({
   const newest = schema.at(-1);
   const own = newest && storage.stores.find(({ periods }) => periods?.has(newest));
   return own ?? storage.stores[0]!;
+}
+
+/** The requests that lokits or Loki has applied to a bucket, also if deletes are disabled by now. */
+export async function appliedDeletes(
+  settings: RequestSources,
+  journal: Journal,
+): Promise<DeleteRequest[]> {
+  const { config } = settings.loaded;
+  const stores = new Set(settings.storage.stores.map(({ objects }) => objects));
+  const name = config.text("compactor.delete_request_store");
+  if (name !== "") stores.add((await openNamed(config, name)).objects);
+  const own: DeleteRequest[][] = [];
+  for (const objects of stores)
+    own.push(
+      await appliedRequests(new BucketDeleteRequests({ objects, clock: runtime.clock, journal })),
+    );
+  const ofLoki = (await readLokiDeleteRequests(settings, [...stores].at(-1)!)) ?? [];
+  return [...own.flat(), ...ofLoki.filter(({ status }) => status === "processed")];
 }
 
 /** Takes over what Loki's compactor had pending. True if delete requests changed. */

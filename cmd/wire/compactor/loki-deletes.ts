@@ -21,9 +21,13 @@ import { withKeysInError } from "../telemetry/error-keys.ts";
 const IMPORTED = `${OWN}deletes-from-loki/`;
 const FILE_BYTES_MAX = 256 << 20;
 
+export interface RequestSources extends Pick<AppSettings, "loaded"> {
+  readonly storage: Pick<AppSettings["storage"], "stores">;
+}
+
 /** Pending and processed requests; undefined where Loki left no store. `objects` is the delete request store. */
 export async function readLokiDeleteRequests(
-  { loaded: { config }, storage }: Pick<AppSettings, "loaded" | "storage">,
+  { loaded: { config }, storage }: RequestSources,
   objects: ObjectStore,
 ): Promise<DeleteRequest[] | undefined> {
   const prefixes = new Set([
