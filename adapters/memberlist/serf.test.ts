@@ -6,11 +6,11 @@ import { promisify } from "node:util";
 import { without } from "../../cmd/testing/program.ts";
 import { toBase64, utf8 } from "../../core/bytes/text.ts";
 import { ByteWriter } from "../../core/bytes/writer.ts";
+import { Envelope } from "../../core/gossip/envelope.ts";
 import { Keyring } from "../../core/gossip/keyring.ts";
 import { GossipMember } from "../../core/gossip/member.ts";
 import { TYPE } from "../../core/gossip/messages.ts";
 import { pack } from "../../core/gossip/msgpack.ts";
-import { Seal } from "../../core/gossip/seal.ts";
 import { LAN_GOSSIP } from "../../core/gossip/settings.ts";
 import { SILENT } from "../../core/ports/journal.ts";
 import { UNMETERED } from "../../core/ports/meter.ts";
@@ -93,8 +93,13 @@ async function startMember(
   const versions = [1, 5, 2, 2, 5, 4] as const;
   return new GossipMember({
     self: { name, address: transport.address, meta: encodeTags("role=one"), versions },
-    ...{ settings: SETTINGS, seal: new Seal({ label: "", keyring }), compress: true, transport },
-    application: { localState: () => new Uint8Array(), merge: () => {}, hear: () => {} },
+    ...{
+      settings: SETTINGS,
+      seal: new Envelope({ label: "", keyring }),
+      compress: true,
+      transport,
+    },
+    application: { localState: () => new Uint8Array(), merge: () => {}, handleMessage: () => {} },
     ...{ streamTimeoutMs: 10_000, clock: systemClock, random: systemRandom },
     ...{ journal: SILENT, meter: UNMETERED },
   });
@@ -145,7 +150,7 @@ async function runScenario(key: Uint8Array<ArrayBuffer> | undefined): Promise<vo
   await waitFor("ours sees serf", sees(ours, "serf", "alive"));
   await waitFor("ours sees the other come", sees(ours, "other", "alive"));
 
-  ours.describe(encodeTags("role=two"));
+  ours.setMeta(encodeTags("role=two"));
   await waitFor("serf sees ours change", serfLists("ours alive role=two"));
   await serf.runCommand("tags", "-set", "color=red");
   const seesTags = () =>
@@ -163,7 +168,7 @@ async function runScenario(key: Uint8Array<ArrayBuffer> | undefined): Promise<vo
   await waitFor("the other sees ours die", sees(other, "ours", "dead"));
 
   await waitFor("serf hears that the other wants to leave", () => {
-    other.broadcast({ about: "leave", bytes: leaveIntent("other") });
+    other.broadcast({ subject: "leave", bytes: leaveIntent("other") });
     return serfLists("other leaving role=one")();
   });
   await other.leave(5000);

@@ -1,5 +1,5 @@
 /** One read-only check, and what it finds. */
-import { within } from "../../core/ruler/within.ts";
+import { withTimeout } from "../../core/ruler/timeout.ts";
 import { runtime } from "../wire/runtime.ts";
 
 export type Result =
@@ -66,7 +66,7 @@ export async function runProbe(
   { check, subject, fix, run }: Probe,
   timeoutMs: number,
 ): Promise<Finding[]> {
-  const results = await within({ clock: runtime.clock, ms: timeoutMs }, run).catch(
+  const results = await withTimeout({ clock: runtime.clock, ms: timeoutMs }, run).catch(
     (error: unknown) => [diagnose(error, fix)],
   );
   return results.map((result) => ({ check, subject, ...result }));

@@ -4,16 +4,16 @@ import type { Config } from "../../core/config/config.ts";
 import { SINGLE_TENANT } from "../../core/model/tenant.ts";
 import { findMembers } from "../../core/remote/members.ts";
 import type { AlertTarget } from "../../core/ruler/send/alert-targets.ts";
-import { addressesOf, type Endpoint } from "../../core/ruler/send/endpoint.ts";
-import { checkResolved } from "../../core/ruler/send/guard.ts";
-import type { WriteTarget } from "../../core/ruler/send/write-targets.ts";
-import { tenantRuling } from "../../core/ruler/settings.ts";
+import { type Endpoint, listContactedUrls } from "../../core/ruler/send/endpoint.ts";
+import type { WriteTarget } from "../../core/ruler/send/remote-write-targets.ts";
+import { checkResolved } from "../../core/ruler/send/ssrf-check.ts";
+import { readTenantSettings } from "../../core/ruler/settings.ts";
 import { ReceiverClient } from "../wire/ruler/receiver-client.ts";
 import { failure, ok, type Probe, warning } from "./probe.ts";
 
 export function receiverProbes(config: Config): Probe[] {
   try {
-    const { alertTargets, writeTargets } = tenantRuling(config);
+    const { alertTargets, writeTargets } = readTenantSettings(config);
     return [
       ...alertTargets.filter(({ isWebhook }) => !isWebhook).map(alertmanagerProbe),
       ...writeTargets.map(remoteWriteProbe),
@@ -83,7 +83,7 @@ async function getStatus(
   own: Readonly<Record<string, string>>,
   signal: AbortSignal,
 ): Promise<number> {
-  for (const address of addressesOf(endpoint)) await checkResolved(address, systemResolver);
+  for (const address of listContactedUrls(endpoint)) await checkResolved(address, systemResolver);
   const headers = { "x-scope-orgid": SINGLE_TENANT, ...Object.fromEntries(new Headers(own)) };
   const response = await new ReceiverClient(endpoint.http).send("GET", endpoint.url, {
     headers,

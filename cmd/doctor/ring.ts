@@ -1,9 +1,9 @@
 /** Reads the rings from memberlist, Consul or etcd without joining them. */
 import { openTcpTransport } from "../../adapters/memberlist/tcp.ts";
 import type { Config } from "../../core/config/config.ts";
-import { askMember } from "../../core/gossip/ask.ts";
+import { Envelope } from "../../core/gossip/envelope.ts";
+import { fetchMemberState } from "../../core/gossip/fetch-state.ts";
 import { KeyValueStore } from "../../core/gossip/key-value-store.ts";
-import { Seal } from "../../core/gossip/seal.ts";
 import { SILENT } from "../../core/ports/journal.ts";
 import { RING_KEYS, type RingMembers, type RingName } from "../../core/ports/ring.ts";
 import { GossipRingStore, ringCodec } from "../../core/ring/gossip-store.ts";
@@ -58,7 +58,7 @@ async function checkGossip(config: Config): Promise<Result[]> {
     writeTimeoutMs: DIAL_MS,
     ...(tls && { tls }),
   });
-  const seal = new Seal({
+  const seal = new Envelope({
     ...(await clusterAuth(config)).gossip,
     label: config.text("memberlist.cluster_label"),
     anyLabel: config.bool("memberlist.cluster_label_verification_disabled"),
@@ -66,7 +66,7 @@ async function checkGossip(config: Config): Promise<Result[]> {
   let refusal: unknown;
   for (const address of addresses) {
     try {
-      const { userState } = await askMember(transport, address, { seal, compress: true });
+      const { userState } = await fetchMemberState(transport, address, { seal, compress: true });
       return [...unresolved, ...checkState(config, userState)];
     } catch (error) {
       refusal = error;

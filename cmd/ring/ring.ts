@@ -6,12 +6,12 @@ import { type ArgsDef, defineCommand } from "citty";
 import { systemResolver } from "../../adapters/dns/resolver.ts";
 import { openTcpTransport } from "../../adapters/memberlist/tcp.ts";
 import { ClusterSecret } from "../../core/auth/cluster-secret.ts";
-import { askMember } from "../../core/gossip/ask.ts";
+import { Envelope } from "../../core/gossip/envelope.ts";
+import { fetchMemberState } from "../../core/gossip/fetch-state.ts";
 import { KeyValueStore } from "../../core/gossip/key-value-store.ts";
 import { Keyring } from "../../core/gossip/keyring.ts";
-import { dialled } from "../../core/gossip/peer-address.ts";
+import { toDialAddress } from "../../core/gossip/peer-address.ts";
 import type { PushPull } from "../../core/gossip/push-pull.ts";
-import { Seal } from "../../core/gossip/seal.ts";
 import { SILENT } from "../../core/ports/journal.ts";
 import type { RingInstance } from "../../core/ports/ring.ts";
 import { findMembers } from "../../core/remote/members.ts";
@@ -61,7 +61,7 @@ async function ring(rawArgs: readonly string[]): Promise<number> {
   if (seed === undefined) throw new UsageError("--join HOST is wanted: a member of the cluster");
   const keyring = await readKeyring(flags.text("secret-file"));
   // A member that is still in `accept` mode responds unencrypted.
-  const seal = new Seal({ label: flags.text("label") ?? "", keyring, mode: () => "send" });
+  const seal = new Envelope({ label: flags.text("label") ?? "", keyring, mode: () => "send" });
   const remoteState = await fetchState(await findMembers(seed, systemResolver, DEFAULT_PORT), seal);
   const { clock } = runtime;
   const codec = ringCodec(clock, Number.POSITIVE_INFINITY);
@@ -86,13 +86,13 @@ async function readKeyring(
 }
 
 /** Returns the state of the first member that responds, or throws the last error. */
-async function fetchState(addresses: readonly string[], seal: Seal): Promise<PushPull> {
+async function fetchState(addresses: readonly string[], seal: Envelope): Promise<PushPull> {
   const timeouts = { dialTimeoutMs: TIMEOUT_MS, writeTimeoutMs: TIMEOUT_MS };
   const transport = await openTcpTransport({ hosts: [], port: 0, ...timeouts });
   let failure: unknown;
   for (const address of addresses) {
     try {
-      return await askMember(transport, address, { seal, compress: true });
+      return await fetchMemberState(transport, address, { seal, compress: true });
     } catch (error) {
       failure = error;
     }
@@ -116,7 +116,9 @@ function formatText({ nodes }: PushPull, ringList: RingList): string[] {
     const titles = ["INSTANCE", "STATE", "ADDRESS", "ZONE", " TOKENS", " OWNS", " HEARTBEAT"];
     lines.push(key, ...textTable(titles, rows), "");
   }
-  const members = nodes.map(({ name, state, address }) => [name, state, dialled(address)]).sort();
+  const members = nodes
+    .map(({ name, state, address }) => [name, state, toDialAddress(address)])
+    .sort();
   return [...lines, "memberlist", ...textTable(["MEMBER", "STATE", "ADDRESS"], members)];
 }
 
@@ -124,7 +126,7 @@ function formatJson({ nodes }: PushPull, ringList: RingList): string {
   const members = nodes.map(({ name, state, address }) => ({
     name,
     state,
-    address: dialled(address),
+    address: toDialAddress(address),
   }));
   return JSON.stringify({ rings: Object.fromEntries(ringList), members });
 }

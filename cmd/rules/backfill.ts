@@ -4,13 +4,13 @@ import { type JsonAnswer, readAnswer } from "../../core/frontend/read-answer.ts"
 import type { MatrixSeries } from "../../core/model/result.ts";
 import { msCeilOf, msOf } from "../../core/model/time.ts";
 import type { QueryAnswer, RangeRequest } from "../../core/ports/query-service.ts";
-import { rulesOf } from "../../core/ruler/rules/group.ts";
+import { resolveRules } from "../../core/ruler/rules/group.ts";
 import {
-  openMetrics,
+  type BackfillRange,
+  evaluateRange,
+  formatOpenMetrics,
   type Recording,
-  recordOver,
-  type Stretch,
-  stretchesOf,
+  splitRange,
 } from "../../core/ruler/tools/backfill.ts";
 import { Client } from "../client/client.ts";
 import { CLIENT_ARGS, GLOBAL_ARGS } from "../client/client-flags.ts";
@@ -74,7 +74,7 @@ async function run(flags: Flags): Promise<number> {
     (ms, { intervalMs }) => Math.min(ms, intervalMs * STEPS_MAX),
     write ? REMOTE_WRITE_WINDOW_MS : DAY_MS,
   );
-  const ranges = [...stretchesOf(fullRange, lengthMs)];
+  const ranges = [...splitRange(fullRange, lengthMs)];
   const runQuery = await createQuerier(flags);
   const progress = new Progress("backfill", {
     quiet: flags.on("quiet"),
@@ -85,12 +85,12 @@ async function run(flags: Flags): Promise<number> {
 
   async function* evaluate(
     selected: readonly Recording[],
-    times: readonly Stretch[],
+    times: readonly BackfillRange[],
   ): AsyncGenerator<MatrixSeries> {
     for (const [range, recording] of times.flatMap((time) =>
       selected.map((rule) => [time, rule] as const),
     )) {
-      const series = await recordOver(recording, range, async (request) => {
+      const series = await evaluateRange(recording, range, async (request) => {
         const response = await runQuery(request);
         printWarnings(response);
         return response.result;
@@ -124,7 +124,9 @@ async function printMetrics(
 ): Promise<void> {
   const output = new Output();
   for (const name of new Set(all.map(({ rule }) => rule.record))) {
-    for await (const text of openMetrics(evaluate(all.filter(({ rule }) => rule.record === name))))
+    for await (const text of formatOpenMetrics(
+      evaluate(all.filter(({ rule }) => rule.record === name)),
+    ))
       await output.text(text);
   }
   await output.line("# EOF");
@@ -136,7 +138,10 @@ async function loadRecordingRules(flags: Flags): Promise<Recording[]> {
   const recordings = (await readValidRuleFiles(flags.positionals))
     .flatMap(({ groups }) => groups)
     .flatMap((group) =>
-      rulesOf(group).map((rule) => ({ rule, intervalMs: group.intervalMs || defaultIntervalMs })),
+      resolveRules(group).map((rule) => ({
+        rule,
+        intervalMs: group.intervalMs || defaultIntervalMs,
+      })),
     )
     .filter(({ rule }) => rule.record !== "");
   if (recordings.length === 0) throw new Error("the files have no recording rules");

@@ -1,9 +1,9 @@
 /** Sends backfilled samples to the `--remote-write` endpoint. */
 import type { ArgsDef } from "citty";
 import type { MatrixSeries } from "../../core/model/result.ts";
-import type { Point } from "../../core/ruler/evaluation/moment.ts";
-import { deliver, type Endpoint, endpointOf } from "../../core/ruler/send/endpoint.ts";
-import { WRITE_HEADERS, writeRequest } from "../../core/ruler/send/write-request.ts";
+import type { Point } from "../../core/ruler/evaluation/context.ts";
+import { deliver, type Endpoint, parseEndpoint } from "../../core/ruler/send/endpoint.ts";
+import { encodeWriteRequest, WRITE_HEADERS } from "../../core/ruler/send/remote-write-request.ts";
 import { type Flags, UsageError } from "../common/flags.ts";
 import { rulerNetwork } from "../wire/ruler/ruler-network.ts";
 
@@ -35,14 +35,18 @@ export function createRemoteWriter(
   ];
   const headers = { ...WRITE_HEADERS, ...(tenant && { "x-scope-orgid": tenant }) };
   const send = async (points: readonly Point[]) => {
-    const request = { headers, body: writeRequest(points), signal: new AbortController().signal };
+    const request = {
+      headers,
+      body: encodeWriteRequest(points),
+      signal: new AbortController().signal,
+    };
     for (let attempt = 1; ; attempt++) {
       const failure = await deliver(endpoint, request, network);
       if (failure === undefined) return;
       const hint = /out of (bounds|order)|too old/.test(failure.text)
         ? "; Prometheus takes old samples only within its out_of_order_time_window"
         : "";
-      if (!failure.mayPass || attempt === ATTEMPTS_MAX)
+      if (!failure.isRetryable || attempt === ATTEMPTS_MAX)
         throw new Error(
           `remote write at ${new Date(points[0]!.timeMs).toISOString()}: ${failure.text}${hint}`,
         );
@@ -62,7 +66,7 @@ export function createRemoteWriter(
 function parseEndpointFlags(flags: Flags): Endpoint {
   const http = { bearer_token_file: flags.text("remote-write-token-file") ?? "" };
   try {
-    return endpointOf(flags.text("remote-write")!, { http, timeoutMs: 30_000 });
+    return parseEndpoint(flags.text("remote-write")!, { http, timeoutMs: 30_000 });
   } catch (error) {
     throw new UsageError(`--remote-write: ${(error as Error).message}`);
   }

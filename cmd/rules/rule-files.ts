@@ -3,7 +3,7 @@ import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { ArgsDef } from "citty";
 import type { RuleProblem } from "../../core/ruler/rules/group.ts";
-import { type RuleFile, readRuleFile } from "../../core/ruler/rules/read.ts";
+import { type RuleFile, readRuleFile } from "../../core/ruler/rules/parse.ts";
 import { CLIENT_ENVIRONMENT, CLIENT_REPEATABLE } from "../client/client-flags.ts";
 import { type Flags, parseFlags, UsageError } from "../common/flags.ts";
 import { annotation } from "../common/github-annotation.ts";

@@ -4,8 +4,8 @@
  */
 import { parse } from "node:path";
 import { type ArgsDef, type CommandDef, defineCommand } from "citty";
+import { GroupReader } from "../../core/ruler/rules/parse.ts";
 import { printGroup } from "../../core/ruler/rules/print.ts";
-import { GroupReader } from "../../core/ruler/rules/read.ts";
 import { YamlFields } from "../../core/ruler/rules/yaml-fields.ts";
 import { Client } from "../client/client.ts";
 import { CLIENT_ARGS } from "../client/client-flags.ts";

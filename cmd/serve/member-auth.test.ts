@@ -9,8 +9,8 @@ import { until } from "../../adapters/bun/testing/until.ts";
 import { GrpcDialer } from "../../adapters/grpc/dialer.ts";
 import { openTcpTransport } from "../../adapters/memberlist/tcp.ts";
 import { ClusterSecret, MEMBER_HEADER } from "../../core/auth/cluster-secret.ts";
-import { askMember } from "../../core/gossip/ask.ts";
-import { Seal } from "../../core/gossip/seal.ts";
+import { Envelope } from "../../core/gossip/envelope.ts";
+import { fetchMemberState } from "../../core/gossip/fetch-state.ts";
 import { ask as call } from "../../core/rpc/call.ts";
 import { HTTP } from "../../core/rpc/methods.ts";
 import { freePorts } from "../../scripts/services/free-port.ts";
@@ -95,8 +95,11 @@ async function assertClosed(): Promise<void> {
     dialTimeoutMs: 60_000,
     writeTimeoutMs: 60_000,
   });
-  const plain = { seal: new Seal({ label: "" }), compress: true };
-  await assert.rejects(askMember(transport, `127.0.0.1:${port + 2}`, plain), /does not answer/);
+  const plain = { seal: new Envelope({ label: "" }), compress: true };
+  await assert.rejects(
+    fetchMemberState(transport, `127.0.0.1:${port + 2}`, plain),
+    /does not answer/,
+  );
 }
 
 test("a single process serves nobody on its member ports, in either IP family", async () => {

@@ -231,7 +231,7 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     ruler:
       "alertmanager_url webhook_url enable_alertmanager_discovery alertmanager_refresh_interval enable_alertmanager_v2 alert_relabel_configs notification_queue_capacity notification_timeout",
   },
-  "core/ruler/send/write-targets.ts": {
+  "core/ruler/send/remote-write-targets.ts": {
     "ruler.remote_write": "enabled client clients add_org_id_header",
     "ruler.wal": "max_age",
   },

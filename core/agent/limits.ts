@@ -6,13 +6,13 @@ import type { Batcher } from "./batcher.ts";
 import type { AgentConfig } from "./config/config.ts";
 import type { Entry } from "./entry.ts";
 import { countDropped } from "./stage.ts";
+import { TokenBucket } from "./stages/limit-and-sampling.ts";
 import { TENANT_LABEL } from "./stages/tenant.ts";
-import { Tokens } from "./stages/thin.ts";
 
 export class Limits {
   readonly #deps: { readonly clock: Clock; readonly meter: Meter };
   readonly #clients: AgentConfig["clients"];
-  readonly #bucket: Tokens | undefined;
+  readonly #bucket: TokenBucket | undefined;
   readonly #waits: boolean;
   /** The limits on streams per batch and bytes per line; 0 is unlimited. */
   readonly #streamsMax: number;
@@ -27,7 +27,7 @@ export class Limits {
     this.#deps = deps;
     this.#clients = clients;
     this.#bucket = isOn("readline_rate_enabled")
-      ? new Tokens(number("readline_rate"), number("readline_burst"), deps.clock.ticksMs())
+      ? new TokenBucket(number("readline_rate"), number("readline_burst"), deps.clock.ticksMs())
       : undefined;
     this.#waits = !isOn("readline_rate_drop");
     this.#streamsMax = number("max_streams");

@@ -23,6 +23,12 @@ import {
   metadataStage,
   staticLabelsStage,
 } from "./stages/labels.ts";
+import {
+  LIMIT_SHAPE,
+  limitStage,
+  SAMPLING_SHAPE,
+  samplingStage,
+} from "./stages/limit-and-sampling.ts";
 import { LOGFMT_SHAPE, logfmtStage } from "./stages/logfmt.ts";
 import { MATCH_SHAPE, matchStage } from "./stages/match.ts";
 import { metricsStage } from "./stages/metrics.ts";
@@ -38,7 +44,6 @@ import { REGEX_SHAPE, regexStage } from "./stages/regex.ts";
 import { REPLACE_SHAPE, replaceStage } from "./stages/replace.ts";
 import { TEMPLATE_SHAPE, templateStage } from "./stages/template.ts";
 import { TENANT_SHAPE, tenantStage } from "./stages/tenant.ts";
-import { LIMIT_SHAPE, limitStage, SAMPLING_SHAPE, samplingStage } from "./stages/thin.ts";
 import { TIMESTAMP_SHAPE, timestampStage } from "./stages/timestamp.ts";
 
 interface StageType {

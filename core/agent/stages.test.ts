@@ -16,7 +16,7 @@ import { Entry } from "./entry.ts";
 import { compilePipeline } from "./pipeline.ts";
 import { PipelineMetrics } from "./pipeline-metrics.ts";
 import { TENANT_LABEL } from "./stages/tenant.ts";
-import { targetOf } from "./target.ts";
+import { resolveTarget } from "./target.ts";
 
 type Text = string | { readonly base64: string };
 type Line = readonly [time: string, line: Text, metadata?: readonly (readonly [string, string])[]];
@@ -128,7 +128,7 @@ ${indented.join("\n")}
     pause: () => {},
   });
   const discovered = new Map(scrape.statics[0]!.labels);
-  const target = targetOf(discovered, { rules: scrape.relabel, host: "node-a" });
+  const target = resolveTarget(discovered, { rules: scrape.relabel, host: "node-a" });
   if (target.kind === "dropped") return { streams: [], metrics: "" };
   assert.equal(target.path, `${DIR}/app.log`);
   const base = target.labels.with("filename", target.path);

@@ -1,17 +1,17 @@
-/** The targets of all scrape configs, as they were found last: those that are read, and why others are not. */
+/** Holds the current active and dropped targets of all scrape configs. */
 import type { Meter } from "../ports/meter.ts";
 import type { ScrapeConfig } from "./config/config.ts";
 import type { Job } from "./processor.ts";
 import type { TargetLabels } from "./relabel.ts";
-import { type Target, targetOf } from "./target.ts";
+import { resolveTarget, type Target } from "./target.ts";
 
-/** Tells of targets as they come and go. */
+/** A service discovery mechanism. */
 export interface Discovery {
-  /** What is there now, by the labels that it was found with. */
+  /** Returns the discovered labels of the current targets. */
   targets(): Iterable<TargetLabels>;
-  /** Goes up with each change. */
+  /** Incremented on every change. */
   readonly version: number;
-  /** Keeps looking until the signal ends it. */
+  /** Keeps discovering until the signal aborts. */
   run?(signal: AbortSignal): Promise<void>;
 }
 
@@ -32,8 +32,8 @@ export class TargetTable {
   readonly #host: string;
   readonly #meter: Meter;
   #versions = "";
-  /** What became of each, so that one new pod does not have all others relabelled. */
-  readonly #known = new WeakMap<TargetLabels, Target>();
+  /** Caches relabelling results, so that a new pod does not relabel all others. */
+  readonly #cache = new WeakMap<TargetLabels, Target>();
   all: readonly JobTargets[] = [];
 
   constructor(jobs: readonly ScrapeJob[], { host, meter }: { host: string; meter: Meter }) {
@@ -42,37 +42,38 @@ export class TargetTable {
     this.#meter = meter;
   }
 
-  /** True when something came or went since the last look. */
+  /** Returns true if any discovery has changed since the last refresh. */
   refresh(): boolean {
     const versions = this.#jobs
       .flatMap(({ discoveries }) => discoveries.map(({ version }) => version))
       .join(" ");
     if (versions === this.#versions) return false;
     this.#versions = versions;
-    this.all = this.#jobs.map((each) => ({ ...each, targets: this.#targetsOf(each) }));
+    this.all = this.#jobs.map((job) => ({ ...job, targets: this.#resolveTargets(job) }));
     const active = this.all.flatMap(({ targets }) => targets).filter(isActive);
     this.#meter.gauge("promtail_targets_active_total", active.length);
     return true;
   }
 
-  #targetsOf({ scrape, discoveries }: ScrapeJob): readonly Target[] {
+  #resolveTargets({ scrape, discoveries }: ScrapeJob): readonly Target[] {
     const seen = new Set<string>();
     const targets: Target[] = [];
     for (const discovery of discoveries) {
       for (const discovered of discovery.targets()) {
-        const known = this.#known.get(discovered);
-        const own = known ?? targetOf(discovered, { rules: scrape.relabel, host: this.#host });
-        this.#known.set(discovered, own);
-        const target = own.kind === "active" ? this.#once(own, seen) : own;
-        if (known === undefined && target.kind === "dropped") this.#count(target.reason);
+        const cached = this.#cache.get(discovered);
+        const resolved =
+          cached ?? resolveTarget(discovered, { rules: scrape.relabel, host: this.#host });
+        this.#cache.set(discovered, resolved);
+        const target = resolved.kind === "active" ? this.#deduplicate(resolved, seen) : resolved;
+        if (cached === undefined && target.kind === "dropped") this.#countDropped(target.reason);
         targets.push(target);
       }
     }
     return targets;
   }
 
-  /** A container with two ports makes two equal targets. */
-  #once(target: ActiveTarget, seen: Set<string>): Target {
+  /** A container with two ports yields two equal targets. */
+  #deduplicate(target: ActiveTarget, seen: Set<string>): Target {
     const key = `${target.path}\n${target.labels.text}`;
     if (!seen.has(key)) {
       seen.add(key);
@@ -81,8 +82,9 @@ export class TargetTable {
     return { kind: "dropped", discovered: target.discovered, reason: "target already exists" };
   }
 
-  #count(why: string): void {
-    const reason = /exists|no path|wrong host/.exec(why)?.[0].replace(" ", "_") ?? "empty_labels";
+  #countDropped(message: string): void {
+    const reason =
+      /exists|no path|wrong host/.exec(message)?.[0].replace(" ", "_") ?? "empty_labels";
     this.#meter.count("promtail_targets_failed_total", 1, { reason });
   }
 }
@@ -91,7 +93,7 @@ export function isActive(target: Target): target is ActiveTarget {
   return target.kind === "active";
 }
 
-/** Targets that stand in the configuration. */
+/** The targets of `static_configs`. */
 export function staticDiscovery({ statics }: ScrapeConfig): Discovery {
   const targets = statics.map(({ labels }) => new Map(labels));
   return { version: 1, targets: () => targets };

@@ -1,4 +1,6 @@
-/** Templates of stages: promtail's functions, over everything that was found. */
+/**
+ * Compiles the Go templates of stages, with promtail's functions and the extracted values as data.
+ */
 import { TemplateEffort } from "../golang/template/limits.ts";
 import { parseTemplate } from "../golang/template/parse.ts";
 import { runTemplate } from "../golang/template/run.ts";
@@ -9,11 +11,14 @@ import type { StageDeps } from "./stage.ts";
 
 const NAME = "pipeline_template";
 
-/** undefined when the template fails on this data. */
-export type Fill = (data: Readonly<Record<string, Value>>) => string | undefined;
+/** Returns undefined if the template fails on this data. */
+export type RenderTemplate = (data: Readonly<Record<string, Value>>) => string | undefined;
 
-/** Throws TemplateError in Go's words when the text is no template. */
-export function compileFill(text: string, { clock, functions }: StageDeps): Fill {
+/** Throws TemplateError with Go's message if the template is invalid. */
+export function compileStageTemplate(
+  text: string,
+  { clock, functions }: StageDeps,
+): RenderTemplate {
   const trees = parseTemplate(NAME, text, functions.has);
   const source = { name: NAME, text, trees };
   const regex = regexCache();

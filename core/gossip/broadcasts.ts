@@ -1,82 +1,87 @@
 /**
- * Messages that everybody is to hear. Each is put into so many packets as a cluster of this size needs to spread it, those
- * first that were told least; what is newer about the same thing takes the place of the older.
+ * The queue of messages to gossip. Each is retransmitted a number of times that grows with the
+ * cluster size, least transmitted first. A newer message about the same subject replaces an older
+ * one.
  */
 import { PART_SIZE } from "./packet.ts";
 
 export interface Broadcast {
-  /** What it tells of. */
-  readonly about: string;
+  /** The member name or key that the message is about. */
+  readonly subject: string;
   /**
-   * Parts of it that this message has all of: it replaces an older one only if it has as many. Undefined when a message
-   * is always the whole.
+   * The parts of the subject that this message covers. It replaces an older message only if it
+   * covers all of that one's parts. Undefined means the whole subject.
    */
   readonly parts?: ReadonlySet<string>;
-  /** The message, type byte and all. */
+  /** The encoded message, including its type byte. */
   readonly bytes: Uint8Array;
 }
 
-interface Queued extends Broadcast {
-  readonly told: number;
+interface QueuedBroadcast extends Broadcast {
+  readonly transmits: number;
 }
 
 /** Newest last. */
-export type Broadcasts = readonly Queued[];
+export type Broadcasts = readonly QueuedBroadcast[];
 
-/** Beyond this those are let go that were told most; push/pulls make up for it. */
+/** Beyond this, the most transmitted message is evicted. Push/pull makes up for it. */
 const QUEUED_MAX = 4096;
 
-export function withBroadcast(queue: Broadcasts, broadcast: Broadcast): Broadcasts {
+export function enqueueBroadcast(queue: Broadcasts, broadcast: Broadcast): Broadcasts {
   const others = queue.filter((older) => !replaces(broadcast, older));
-  const next = [...others, { ...broadcast, told: 0 }];
+  const next = [...others, { ...broadcast, transmits: 0 }];
   if (next.length <= QUEUED_MAX) return next;
-  const most = next.reduce((most, { told }) => Math.max(most, told), 0);
+  const highest = next.reduce((highest, { transmits }) => Math.max(highest, transmits), 0);
   return next.toSpliced(
-    next.findIndex(({ told }) => told === most),
+    next.findIndex(({ transmits }) => transmits === highest),
     1,
   );
 }
 
-function replaces({ about, parts }: Broadcast, older: Broadcast): boolean {
-  if (about !== older.about) return false;
+function replaces({ subject, parts }: Broadcast, older: Broadcast): boolean {
+  if (subject !== older.subject) return false;
   return parts === undefined || [...(older.parts ?? [])].every((part) => parts.has(part));
 }
 
-export interface Taken {
+export interface BroadcastBatch {
   readonly messages: readonly Uint8Array[];
   readonly rest: Broadcasts;
 }
 
-/** As many as fit into `size` bytes. Those that were told `tellMax` times are done. */
+/**
+ * Takes as many messages as fit into `size` bytes. A message leaves the queue after `transmitsMax`
+ * transmissions.
+ */
 export function takeBroadcasts(
   queue: Broadcasts,
-  { size, tellMax }: { size: number; tellMax: number },
-): Taken {
+  { size, transmitsMax }: { size: number; transmitsMax: number },
+): BroadcastBatch {
   if (queue.length === 0) return { messages: [], rest: queue };
-  // The sort is stable: of equals the newest comes first.
+  // The sort is stable, so the newest comes first among equals.
   const order = queue
     .toReversed()
-    .sort((a, b) => a.told - b.told || b.bytes.length - a.bytes.length);
+    .sort((a, b) => a.transmits - b.transmits || b.bytes.length - a.bytes.length);
   const messages: Uint8Array[] = [];
-  let passed: Set<Queued> | undefined;
+  let skipped: Set<QueuedBroadcast> | undefined;
   let left = size;
   for (const queued of order) {
     const needed = queued.bytes.length + PART_SIZE;
-    if (needed > left) passed = (passed ?? new Set()).add(queued);
+    if (needed > left) skipped = (skipped ?? new Set()).add(queued);
     else {
       left -= needed;
       messages.push(queued.bytes);
     }
   }
-  const rest: Queued[] = [];
+  const rest: QueuedBroadcast[] = [];
   for (const queued of queue) {
-    if (passed?.has(queued)) rest.push(queued);
-    else if (queued.told + 1 < tellMax) rest.push({ ...queued, told: queued.told + 1 });
+    if (skipped?.has(queued)) rest.push(queued);
+    else if (queued.transmits + 1 < transmitsMax)
+      rest.push({ ...queued, transmits: queued.transmits + 1 });
   }
   return { messages, rest };
 }
 
-/** How often each message is told among so many members. */
-export function tellMaxOf(factor: number, members: number): number {
+/** Returns how often each message is transmitted in a cluster of this size. */
+export function retransmitLimit(factor: number, members: number): number {
   return factor * Math.ceil(Math.log10(members + 1));
 }

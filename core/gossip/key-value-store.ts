@@ -1,7 +1,7 @@
 /**
- * Values that all members share, on top of gossip: each change is told as the part that changed, and whoever learns
- * something from it tells it on. Nobody is asked first; what two members change at once is put together by the value's own
- * rules.
+ * A replicated key-value store on top of gossip. Each change is broadcast as a delta, and a member
+ * that learns something new rebroadcasts it. There is no coordination: each value's codec merges
+ * concurrent changes.
  */
 
 import { crc32 } from "../bytes/crc32.ts";
@@ -14,19 +14,19 @@ import type { Broadcast } from "./broadcasts.ts";
 import { TYPE } from "./messages.ts";
 import type { GossipApplication } from "./state.ts";
 
-/** How a value travels, and how two of it become one. */
+/** Encodes and merges one type of value. */
 export interface GossipCodec<T> {
-  /** As Loki calls it: `ringDesc`. */
+  /** Loki's name for the codec, such as `ringDesc`. */
   readonly id: string;
   decode(bytes: Uint8Array): T;
   encode(value: T): Uint8Array;
   /**
-   * What is known after `incoming` was heard, and what of that is new; undefined when nothing is. The order in which
-   * members hear of changes makes no difference.
+   * Returns the merged value and the delta, which is undefined if nothing changed. The result must
+   * not depend on the order of changes.
    */
-  merge(known: T | undefined, incoming: T): { readonly value: T; readonly change: T | undefined };
-  /** What the value has parts of, by names: a change of more parts replaces one of fewer that was not told yet. */
-  partsOf(value: T): ReadonlySet<string>;
+  merge(current: T | undefined, incoming: T): { readonly value: T; readonly change: T | undefined };
+  /** Names the parts of a value. A delta replaces a queued one whose parts it all covers. */
+  listParts(value: T): ReadonlySet<string>;
 }
 
 interface Entry<T = unknown> {
@@ -34,15 +34,18 @@ interface Entry<T = unknown> {
   readonly value: T;
 }
 
-/** So few that one message in millions is taken for another; it comes again with the next exchange of everything. */
-const HEARD_MAX = 128;
+/**
+ * Small enough that only one message in millions has a hash collision. The next push/pull repairs
+ * such a loss.
+ */
+const RECENT_HASHES_MAX = 128;
 
 export class KeyValueStore implements GossipApplication {
   readonly #codecs: ReadonlyMap<string, GossipCodec<unknown>>;
   readonly #entries = new Map<string, Entry>();
   readonly #watchers = new Set<(key: string) => void>();
   readonly #journal: Journal;
-  readonly #heard = new Set<number>();
+  readonly #recentHashes = new Set<number>();
   #broadcast: (broadcast: Broadcast) => void = () => {};
 
   // biome-ignore lint/suspicious/noExplicitAny: each codec has a type of its own, and only meets its own values.
@@ -51,8 +54,8 @@ export class KeyValueStore implements GossipApplication {
     this.#journal = journal;
   }
 
-  /** From now on changes are told to the others. */
-  tellBy(broadcast: (broadcast: Broadcast) => void): void {
+  /** Sets the function that broadcasts changes. */
+  setBroadcaster(broadcast: (broadcast: Broadcast) => void): void {
     this.#broadcast = broadcast;
   }
 
@@ -60,7 +63,7 @@ export class KeyValueStore implements GossipApplication {
     return [...this.#entries.keys()];
   }
 
-  /** The id of the value's codec, for pages; undefined when there is no such key. */
+  /** Returns the codec ID for the status page, or undefined for an unknown key. */
   codecOf(key: string): string | undefined {
     return this.#entries.get(key)?.codec.id;
   }
@@ -73,24 +76,24 @@ export class KeyValueStore implements GossipApplication {
     return entry.value as T;
   }
 
-  /** Puts a change of this member into the value, and tells it. Says whether it was one. */
+  /** Merges and broadcasts a local change. Returns whether the value changed. */
   put<T>(key: string, codec: GossipCodec<T>, change: T): boolean {
     return this.#merge(key, codec as GossipCodec<unknown>, change);
   }
 
-  /** Calls back with the key of each value that changes. Gives what ends it. */
+  /** Calls back with the key of each changed value. Returns an unsubscribe function. */
   watch(changed: (key: string) => void): () => void {
     this.#watchers.add(changed);
     return () => this.#watchers.delete(changed);
   }
 
-  /** Each change comes from several members: what was heard a moment ago is not read again. */
-  hear(payload: Uint8Array): void {
+  /** Each change arrives from several members, so recent duplicates are skipped. */
+  handleMessage(payload: Uint8Array): void {
     const hash = crc32(payload);
-    if (this.#heard.has(hash)) return;
-    if (this.#heard.size >= HEARD_MAX) this.#heard.clear();
-    this.#heard.add(hash);
-    this.#hearPair(payload);
+    if (this.#recentHashes.has(hash)) return;
+    if (this.#recentHashes.size >= RECENT_HASHES_MAX) this.#recentHashes.clear();
+    this.#recentHashes.add(hash);
+    this.#mergePair(payload);
   }
 
   localState(): Uint8Array {
@@ -105,11 +108,11 @@ export class KeyValueStore implements GossipApplication {
 
   merge(state: Uint8Array): void {
     const from = new ByteCursor(state);
-    while (from.left > 0) this.#hearPair(from.take(from.u32()));
+    while (from.left > 0) this.#mergePair(from.take(from.u32()));
   }
 
-  /** Values of kinds that we do not know are other members' business. */
-  #hearPair(bytes: Uint8Array): void {
+  /** Ignores values with an unknown codec. */
+  #mergePair(bytes: Uint8Array): void {
     try {
       const { key, value, codec: id } = decodePair(bytes);
       const codec = this.#codecs.get(id);
@@ -120,20 +123,25 @@ export class KeyValueStore implements GossipApplication {
     }
   }
 
-  #merge(key: string, codec: GossipCodec<unknown>, incoming: unknown, heard?: Uint8Array): boolean {
-    const known = this.#entries.get(key);
-    if (known !== undefined && known.codec !== codec) return false;
-    const { value, change } = codec.merge(known?.value, incoming);
+  #merge(
+    key: string,
+    codec: GossipCodec<unknown>,
+    incoming: unknown,
+    received?: Uint8Array,
+  ): boolean {
+    const current = this.#entries.get(key);
+    if (current !== undefined && current.codec !== codec) return false;
+    const { value, change } = codec.merge(current?.value, incoming);
     if (change === undefined) return false;
     this.#entries.set(key, { codec, value });
-    const parts = codec.partsOf(change);
-    // Fast path: a message that is all news is told on as it came.
-    const isAllNews = heard !== undefined && parts.size === codec.partsOf(incoming).size;
-    const pair = isAllNews ? heard : encodePair(key, codec.id, codec.encode(change));
+    const parts = codec.listParts(change);
+    // Fast path: a message that is entirely new is rebroadcast unchanged.
+    const isAllNew = received !== undefined && parts.size === codec.listParts(incoming).size;
+    const pair = isAllNew ? received : encodePair(key, codec.id, codec.encode(change));
     const bytes = new Uint8Array(1 + pair.length);
     bytes[0] = TYPE.user;
     bytes.set(pair, 1);
-    this.#broadcast({ about: key, parts, bytes });
+    this.#broadcast({ subject: key, parts, bytes });
     for (const changed of [...this.#watchers]) changed(key);
     return true;
   }
@@ -141,7 +149,7 @@ export class KeyValueStore implements GossipApplication {
 
 export interface KeyValuePair {
   readonly key: string;
-  /** As the codec writes it. */
+  /** The value as encoded by its codec. */
   readonly value: Uint8Array;
   readonly codec: string;
 }

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { decodeDesc, encodeDesc } from "../ring/desc.ts";
+import { Envelope } from "./envelope.ts";
 import { TYPE } from "./messages.ts";
-import { compoundOf, compressMessage, decodePacket } from "./packet.ts";
-import { Seal } from "./seal.ts";
+import { compressMessage, decodePacket, encodeCompound } from "./packet.ts";
 import { readMessage } from "./stream.ts";
 
 test("the parts of a packet share its limits", () => {
-  const many = (part: Uint8Array) => compoundOf(new Array(255).fill(part));
+  const many = (part: Uint8Array) => encodeCompound(new Array(255).fill(part));
   assert.throws(
     () => decodePacket(many(compressMessage(new Uint8Array(100_000).fill(99)))),
     /unpacks to more than/,
@@ -15,28 +15,28 @@ test("the parts of a packet share its limits", () => {
   assert.throws(() => decodePacket(many(many(Uint8Array.of(99)))), /more than 4096 messages/);
 });
 
-test("a stream is refused by what it announces, without waiting for the rest", async () => {
-  for (const [bytes, why] of [
+test("a stream is rejected by its declared size, before the rest arrives", async () => {
+  for (const [bytes, expected] of [
     [Uint8Array.of(TYPE.compress, 0x81, 0xa0, 0xdb, 2, 0, 0, 0), /more than 20971520 bytes/],
     [Uint8Array.of(TYPE.pushPull, 0xdf, 1, 0, 0, 0), /fields, at most 256/],
     [compressMessage(Uint8Array.of(TYPE.pushPull)), /ends early/],
     [compressMessage(compressMessage(Uint8Array.of(0))), /unknown message type 9/],
   ] as const) {
-    const pieces = [bytes];
+    const chunks = [bytes];
     const stream = {
       from: "peer",
-      read: async () => pieces.shift(),
+      read: async () => chunks.shift(),
       write: async () => {},
       close: () => {},
     };
     await assert.rejects(
-      readMessage(stream, { seal: new Seal({ label: "" }), compress: true }),
-      why,
+      readMessage(stream, { seal: new Envelope({ label: "" }), compress: true }),
+      expected,
     );
   }
 });
 
-test("the tokens of a ring are limited", () => {
+test("a ring with too many tokens is rejected", () => {
   const tokens = new Array((1 << 21) + 1).fill(1);
   const member = {
     id: "a",

@@ -1,2 +1,5 @@
-/** Bytes of one packet or stream message, also after decompression. A ring of 1,000 members with 512 tokens has 2.6 MB. */
+/**
+ * The size limit of a packet or stream message, before and after decompression. A ring of 1,000
+ * members with 512 tokens takes 2.6 MB.
+ */
 export const MESSAGE_BYTES_MAX = 20 * 1024 * 1024;

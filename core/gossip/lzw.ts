@@ -1,6 +1,6 @@
 /**
- * LZW as memberlist packs messages: codes from the lowest bit on, 9 to 12 bits wide, 256 starts the dictionary anew and
- * 257 ends the text. The algorithm is that of GIF; the same input gives the same bytes as Go's.
+ * The LZW variant that memberlist uses, which is GIF's: codes are 9 to 12 bits, least significant
+ * bit first; 256 resets the dictionary and 257 ends the data. The output is byte-identical to Go's.
  */
 import { ByteWriter } from "../bytes/writer.ts";
 import { Corrupt, TooLarge } from "../model/errors.ts";
@@ -13,33 +13,33 @@ const CODES = 1 << WIDTH_MAX;
 
 export function lzwCompress(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
   const out = new BitWriter();
-  /** By code and the byte after it: the code of both. */
-  const longer = new Map<number, number>();
+  /** Maps a prefix code and the next byte to the code of the longer sequence. */
+  const dictionary = new Map<number, number>();
   let [last, width] = [END, WIDTH_FIRST];
   out.put(CLEAR, width);
   let prefix: number | undefined;
-  /** One more code has been used; a full dictionary is begun anew. */
-  const count = (): boolean => {
+  /** Allocates the next code. Returns false if the dictionary was full and has been reset. */
+  const allocateCode = (): boolean => {
     last++;
     if (last === 1 << width) width++;
     if (last < CODES - 1) return true;
     out.put(CLEAR, width);
     [last, width] = [END, WIDTH_FIRST];
-    longer.clear();
+    dictionary.clear();
     return false;
   };
   for (const byte of bytes) {
     const key = prefix === undefined ? -1 : prefix * 256 + byte;
-    const known = longer.get(key);
-    if (prefix !== undefined && known === undefined) {
+    const code = dictionary.get(key);
+    if (prefix !== undefined && code === undefined) {
       out.put(prefix, width);
-      if (count()) longer.set(key, last);
+      if (allocateCode()) dictionary.set(key, last);
     }
-    prefix = known ?? byte;
+    prefix = code ?? byte;
   }
   if (prefix !== undefined) {
     out.put(prefix, width);
-    count();
+    allocateCode();
   }
   out.put(END, width);
   return out.take();
@@ -52,29 +52,33 @@ export function lzwDecompress(bytes: Uint8Array, sizeMax: number): Uint8Array<Ar
   return out;
 }
 
-/** By code: where its text stands in the output, and how long it is. */
+/** The offset and length of each code's sequence in the output. */
 const starts = new Uint32Array(CODES);
 const sizes = new Uint32Array(CODES);
 
-/** Returns the size of the text, which the codes alone determine; writes it where `out` is given. */
+/**
+ * Returns the decompressed size, which the codes alone determine. Writes the data only if `out` is
+ * given.
+ */
 function expand(bytes: Uint8Array, sizeMax: number, out?: Uint8Array): number {
   const input = new BitReader(bytes);
   let size = 0;
   let [last, width] = [END, WIDTH_FIRST];
-  let before: { start: number; size: number } | undefined;
+  let previous: { start: number; size: number } | undefined;
   for (;;) {
     const code = input.take(width);
     if (code === END) return size;
     if (code === CLEAR) {
-      [last, width, before] = [END, WIDTH_FIRST, undefined];
+      [last, width, previous] = [END, WIDTH_FIRST, undefined];
       continue;
     }
-    // The text before and the first byte of this one are a code from now on, which may be this very one.
-    const isNew = before !== undefined && last < CODES - 1;
+    // The previous sequence plus the first byte of this one form a new code, which may be the
+    // current code itself.
+    const isNew = previous !== undefined && last < CODES - 1;
     if (isNew) {
       last++;
-      starts[last] = before!.start;
-      sizes[last] = before!.size + 1;
+      starts[last] = previous!.start;
+      sizes[last] = previous!.size + 1;
     }
     if (code > last) throw new Corrupt(`LZW code ${code}, of ${last}`);
     const start = size;
@@ -82,10 +86,10 @@ function expand(bytes: Uint8Array, sizeMax: number, out?: Uint8Array): number {
     if (size > sizeMax) throw new TooLarge(`message unpacks to more than ${sizeMax} bytes`);
     if (out !== undefined) {
       if (code < CLEAR) out[start] = code;
-      // Byte by byte, since the text may reach into itself.
+      // Copy byte by byte, since the ranges may overlap.
       else for (let at = start, from = starts[code]!; at < size; at++) out[at] = out[from++]!;
     }
-    before = { start, size: size - start };
+    previous = { start, size: size - start };
     // The writer is one code ahead.
     if (last + 1 >= 1 << width && width < WIDTH_MAX) width++;
   }

@@ -1,6 +1,6 @@
 /**
- * A member of a cluster at work: it tells the protocol (step.ts) what comes and what time it is, and does what the protocol
- * wants done. What is built on it, such as the store of rings, is its application.
+ * Runs a cluster member: feeds packets and timer events to the state machine in swim.ts and
+ * executes its effects. An application, such as the ring store, runs on top.
  */
 import { BadRequest } from "../model/errors.ts";
 import type { Clock, Random } from "../ports/clock.ts";
@@ -8,10 +8,9 @@ import type { GossipTransport } from "../ports/gossip-transport.ts";
 import type { Journal } from "../ports/journal.ts";
 import type { Meter } from "../ports/meter.ts";
 import type { Broadcast } from "./broadcasts.ts";
-import { Conversations } from "./conversations.ts";
+import type { Envelope } from "./envelope.ts";
 import { decodePacket, encodePackets } from "./packet.ts";
-import { dialled, type PeerAddress } from "./peer-address.ts";
-import type { Seal } from "./seal.ts";
+import { type PeerAddress, toDialAddress } from "./peer-address.ts";
 import type { GossipSettings } from "./settings.ts";
 import type {
   GossipApplication,
@@ -20,14 +19,15 @@ import type {
   GossipNode,
   GossipState,
 } from "./state.ts";
-import { firstState, type GossipSelf, nextTimeMs, step } from "./step.ts";
+import { StreamExchange } from "./stream-exchange.ts";
+import { createInitialState, type GossipSelf, nextDeadlineMs, step } from "./swim.ts";
 
-export interface GossipParts {
+export interface GossipDeps {
   readonly self: GossipSelf;
   readonly settings: GossipSettings;
-  readonly seal: Seal;
+  readonly seal: Envelope;
   readonly compress: boolean;
-  /** For a whole conversation. */
+  /** The timeout for a whole stream exchange. */
   readonly streamTimeoutMs: number;
   readonly transport: GossipTransport;
   readonly application: GossipApplication;
@@ -37,61 +37,65 @@ export interface GossipParts {
   readonly meter: Meter;
 }
 
-/** Packets that are being opened. */
+/** The limit on packets being decoded at once. */
 const PACKETS_MAX = 4096;
-/** How often a member that leaves looks whether all have heard it. */
-const LOOK_MS = 50;
+/** How often a leaving member checks whether its broadcasts have been sent. */
+const FLUSH_POLL_MS = 50;
 
 export class GossipMember {
-  readonly #parts: GossipParts;
+  readonly #deps: GossipDeps;
   #state: GossipState;
-  readonly #ending = new AbortController();
-  /** When timers are due, the next one last. */
+  readonly #controller = new AbortController();
+  /** The deadlines of the pending timers, earliest last. */
   readonly #timers: number[] = [];
-  /** The same news goes to several members, and is packed once. */
-  #sent: { messages: readonly Uint8Array[]; crc: boolean; packets: Uint8Array[] } | undefined;
-  readonly #conversations: Conversations;
+  /** Caches the last encoding, because the same broadcasts go to several members. */
+  #lastEncoded:
+    | { messages: readonly Uint8Array[]; crc: boolean; packets: Uint8Array[] }
+    | undefined;
+  readonly #streams: StreamExchange;
   #packets = 0;
   #isStopped = false;
 
-  constructor(parts: GossipParts) {
-    const { self, settings, seal, transport, clock, random } = parts;
-    this.#parts = parts;
-    const at = { nowMs: clock.ticksMs(), random, sealSize: seal.packetSize };
-    this.#state = firstState(self, settings, at);
-    this.#conversations = new Conversations({
-      ...parts,
+  constructor(deps: GossipDeps) {
+    const { self, settings, seal: envelope, transport, clock, random } = deps;
+    this.#deps = deps;
+    const at = { nowMs: clock.ticksMs(), random, envelopeSize: envelope.overheadBytes };
+    this.#state = createInitialState(self, settings, at);
+    this.#streams = new StreamExchange({
+      ...deps,
       nodes: () => this.nodes(),
-      heard: (event) => this.#do(event),
+      onEvent: (event) => this.#dispatch(event),
     });
     transport.listen({
-      packet: (from, packet) => void this.#hearPacket(from, packet),
-      stream: (stream) => void this.#conversations.answer(stream),
+      packet: (from, packet) => void this.#handlePacket(from, packet),
+      stream: (stream) => void this.#streams.handleIncoming(stream),
     });
-    this.#arm();
+    this.#scheduleTimer();
   }
 
-  /** Everybody who is known, this member too; the dead for a while. */
+  /** Returns all known members, including this one and the recently dead. */
   nodes(): readonly GossipNode[] {
     return [...this.#state.nodes.values()];
   }
 
-  /** Whether a member that is not in doubt is reached at this address. */
-  knows(address: string): boolean {
-    return this.nodes().some((node) => node.state === "alive" && dialled(node.address) === address);
+  /** Whether a member that is alive, not merely suspect, has this address. */
+  hasAliveMember(address: string): boolean {
+    return this.nodes().some(
+      (node) => node.state === "alive" && toDialAddress(node.address) === address,
+    );
   }
 
-  /** 0 is well. */
+  /** Lifeguard's local health score; 0 is healthy. */
   get weakness(): number {
     return this.#state.weakness;
   }
 
-  /** Exchanges all with each; gives how many were reached. */
+  /** Does a push/pull with each address, and returns how many were reached. */
   async join(addresses: readonly PeerAddress[]): Promise<number> {
-    const { journal } = this.#parts;
+    const { journal } = this.#deps;
     const reached = await Promise.all(
       addresses.map((to) =>
-        this.#conversations.exchange(to, true).then(
+        this.#streams.pushPull(to, true).then(
           () => true,
           (err) => {
             journal.log("debug", "memberlist member not reached", { member: to, err });
@@ -104,86 +108,88 @@ export class GossipMember {
   }
 
   broadcast(broadcast: Broadcast): void {
-    this.#do({ kind: "broadcast", broadcast });
+    this.#dispatch({ kind: "broadcast", broadcast });
   }
 
-  describe(meta: Uint8Array): void {
+  setMeta(meta: Uint8Array): void {
     if (meta.length > META_SIZE_MAX)
       throw new BadRequest(
         `a member's description has ${meta.length} bytes, at most ${META_SIZE_MAX}`,
       );
-    this.#do({ kind: "meta", meta });
+    this.#dispatch({ kind: "meta", meta });
   }
 
-  /** Waits until what was to be told has been told often enough, or so long. */
-  async told(timeoutMs: number): Promise<void> {
-    const { clock } = this.#parts;
+  /** Waits until all queued broadcasts have been fully retransmitted, or the timeout passes. */
+  async flushBroadcasts(timeoutMs: number): Promise<void> {
+    const { clock } = this.#deps;
     const endMs = clock.ticksMs() + timeoutMs;
-    const hasNews = () => {
-      const { news, userNews, nodes } = this.#state;
+    const hasPending = () => {
+      const { broadcasts, userBroadcasts, nodes } = this.#state;
       const others = [...nodes.values()].some(
         ({ name, state }) => name !== this.#state.self && state === "alive",
       );
-      return others && news.length + userNews.length > 0;
+      return others && broadcasts.length + userBroadcasts.length > 0;
     };
-    while (hasNews() && clock.ticksMs() < endMs) await clock.sleep(LOOK_MS);
+    while (hasPending() && clock.ticksMs() < endMs) await clock.sleep(FLUSH_POLL_MS);
   }
 
-  /** Tells the others that it leaves. It goes on answering until it is stopped. */
+  /** Announces that this member is leaving. It keeps responding until it is stopped. */
   async leave(timeoutMs: number): Promise<void> {
-    this.#do({ kind: "leave" });
-    await this.told(timeoutMs);
+    this.#dispatch({ kind: "leave" });
+    await this.flushBroadcasts(timeoutMs);
   }
 
   async stop(): Promise<void> {
     this.#isStopped = true;
-    this.#ending.abort();
-    await this.#parts.transport.close();
+    this.#controller.abort();
+    await this.#deps.transport.close();
   }
 
-  #do(event: GossipEvent): void {
+  #dispatch(event: GossipEvent): void {
     if (this.#isStopped) return;
-    const { clock, random } = this.#parts;
+    const { clock, random } = this.#deps;
     const { state, effects } = step(this.#state, event, { nowMs: clock.ticksMs(), random });
     this.#state = state;
-    for (const effect of effects) this.#act(effect);
-    this.#arm();
+    for (const effect of effects) this.#runEffect(effect);
+    this.#scheduleTimer();
   }
 
-  /** A timer for whatever is due first. Later ones stay: mostly their time is still wanted. */
-  #arm(): void {
-    const nextMs = nextTimeMs(this.#state);
+  /**
+   * Sets a timer for the next deadline. Later timers are kept, since they are usually still needed.
+   */
+  #scheduleTimer(): void {
+    const nextMs = nextDeadlineMs(this.#state);
     if (nextMs >= (this.#timers.at(-1) ?? Number.POSITIVE_INFINITY) || this.#isStopped) return;
     this.#timers.push(nextMs);
-    const { clock } = this.#parts;
-    void clock.sleep(Math.max(1, nextMs - clock.ticksMs()), this.#ending.signal).then(() => {
+    const { clock } = this.#deps;
+    void clock.sleep(Math.max(1, nextMs - clock.ticksMs()), this.#controller.signal).then(() => {
       this.#timers.splice(this.#timers.indexOf(nextMs), 1);
-      this.#do({ kind: "time" });
+      this.#dispatch({ kind: "time" });
     });
   }
 
-  #act(effect: GossipEffect): void {
-    const { application, journal } = this.#parts;
+  #runEffect(effect: GossipEffect): void {
+    const { application, journal } = this.#deps;
     switch (effect.kind) {
       case "send":
         void this.#send(effect);
         break;
       case "sync":
-        this.#conversations
-          .exchange(effect.to, false)
+        this.#streams
+          .pushPull(effect.to, false)
           .catch((err) =>
             journal.log("debug", "no exchange with memberlist member", { member: effect.to, err }),
           );
         break;
       case "user":
-        application.hear(effect.payload);
+        application.handleMessage(effect.payload);
         break;
       case "member": {
         const { change, node } = effect;
         const { name: member, address } = node;
         journal.log(change === "died" ? "warn" : "info", `memberlist member ${change}`, {
           member,
-          address: dialled(address),
+          address: toDialAddress(address),
         });
         application.changed?.(change, node);
         break;
@@ -195,32 +201,32 @@ export class GossipMember {
   }
 
   async #send({ to, messages, crc }: GossipEffect & { kind: "send" }): Promise<void> {
-    const { seal, transport, compress, meter } = this.#parts;
-    const last = this.#sent;
+    const { seal: envelope, transport, compress, meter } = this.#deps;
+    const last = this.#lastEncoded;
     const isSame =
       last?.crc === crc &&
       last.messages.length === messages.length &&
       last.messages.every((message, at) => message === messages[at]);
     const packets = isSame ? last.packets : encodePackets(messages, { compress, crc });
-    this.#sent = { messages, crc, packets };
+    this.#lastEncoded = { messages, crc, packets };
     for (const packet of packets) {
-      const sealed = await seal.packet(packet);
+      const wrapped = await envelope.wrapPacket(packet);
       meter.count("loki_memberlist_tcp_transport_packets_sent_total", 1);
-      meter.count("loki_memberlist_tcp_transport_packets_sent_bytes_total", sealed.length);
-      transport.send(dialled(to), sealed);
+      meter.count("loki_memberlist_tcp_transport_packets_sent_bytes_total", wrapped.length);
+      transport.send(toDialAddress(to), wrapped);
     }
   }
 
-  async #hearPacket(from: PeerAddress, packet: Uint8Array): Promise<void> {
-    const { seal, journal, meter } = this.#parts;
+  async #handlePacket(from: PeerAddress, packet: Uint8Array): Promise<void> {
+    const { seal: envelope, journal, meter } = this.#deps;
     meter.count("loki_memberlist_tcp_transport_packets_received_total", 1);
     meter.count("loki_memberlist_tcp_transport_packets_received_bytes_total", packet.length);
-    // What is not read now is told again.
+    // Dropping is safe, because gossip retransmits.
     if (this.#packets >= PACKETS_MAX) return;
     this.#packets++;
     try {
-      const messages = decodePacket(await seal.openPacket(packet));
-      this.#do({ kind: "packet", from, messages });
+      const messages = decodePacket(await envelope.unwrapPacket(packet));
+      this.#dispatch({ kind: "packet", from, messages });
     } catch (err) {
       meter.count("loki_memberlist_tcp_transport_packets_received_errors_total", 1);
       journal.log("warn", "memberlist packet refused", { from, err });

@@ -1,25 +1,25 @@
-/** Messages of memberlist, byte for byte as Go's members write them. */
+/** Compares the encoding of messages byte for byte with Go's memberlist. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fromHex, toHex, utf8 } from "../bytes/text.ts";
+import { Envelope } from "./envelope.ts";
 import { Keyring } from "./keyring.ts";
 import { decodeMessage, encodeMessage, type GossipMessage } from "./messages.ts";
-import { compoundOf, compressMessage, decodePacket, encodePackets } from "./packet.ts";
+import { compressMessage, decodePacket, encodeCompound, encodePackets } from "./packet.ts";
 import { decodePushPull, encodePushPull, type PushPull } from "./push-pull.ts";
-import { Seal } from "./seal.ts";
 
-const asker = { address: "10.0.0.1:7946", node: "n1" };
+const source = { address: "10.0.0.1:7946", node: "n1" };
 const versions = [1, 5, 2, 0, 0, 0] as const;
-const own = { address: "10.0.0.1:7946", meta: new Uint8Array(), versions };
+const nodeFields = { address: "10.0.0.1:7946", meta: new Uint8Array(), versions };
 
 const VECTORS: readonly (readonly [GossipMessage, string])[] = [
   [
-    { kind: "ping", seq: 300, node: "n2", asker },
+    { kind: "ping", seq: 300, node: "n2", source },
     "0085a44e6f6465a26e32a55365714e6fcd012caa536f7572636541646472a40a000001aa536f757263654e6f6465a26e31aa536f75726365506f7274cd1f0a",
   ],
   [{ kind: "ping", seq: 1, node: "n2" }, "0082a44e6f6465a26e32a55365714e6f01"],
   [
-    { kind: "indirectPing", seq: 2, target: "10.0.0.2:7946", node: "n2", nack: true, asker },
+    { kind: "indirectPing", seq: 2, target: "10.0.0.2:7946", node: "n2", nack: true, source },
     "0188a44e61636bc3a44e6f6465a26e32a4506f7274cd1f0aa55365714e6f02aa536f7572636541646472a40a000001aa536f757263654e6f6465a26e31aa536f75726365506f7274cd1f0aa6546172676574a40a000002",
   ],
   [{ kind: "ack", seq: 70_000 }, "0282a75061796c6f6164c0a55365714e6fce00011170"],
@@ -30,7 +30,7 @@ const VECTORS: readonly (readonly [GossipMessage, string])[] = [
     "0383a446726f6da26e31ab496e6361726e6174696f6e01a44e6f6465a26e32",
   ],
   [
-    { kind: "alive", incarnation: 1, node: "n1", ...own },
+    { kind: "alive", incarnation: 1, node: "n1", ...nodeFields },
     "0486a441646472a40a000001ab496e6361726e6174696f6e01a44d657461c0a44e6f6465a26e31a4506f7274cd1f0aa356736ea6010502000000",
   ],
   [
@@ -49,7 +49,7 @@ test("encodeMessage() and decodeMessage() agree with memberlist", () => {
 test("encodePushPull() and decodePushPull() agree with memberlist", () => {
   const hex =
     "0683a44a6f696ec3a54e6f64657301ac5573657253746174654c656e0387a441646472a40a000001ab496e6361726e6174696f6e01a44d657461c0a44e616d65a26e31a4506f7274cd1f0aa5537461746500a356736ea6010502000000010203";
-  const nodes = [{ name: "n1", incarnation: 1, state: "alive" as const, ...own }];
+  const nodes = [{ name: "n1", incarnation: 1, state: "alive" as const, ...nodeFields }];
   const state: PushPull = { join: true, nodes, userState: Uint8Array.of(1, 2, 3) };
   assert.equal(toHex(encodePushPull(state)), hex);
   assert.deepEqual(decodePushPull(fromHex(hex)), state);
@@ -57,11 +57,11 @@ test("encodePushPull() and decodePushPull() agree with memberlist", () => {
     assert.throws(() => decodePushPull(fromHex(hex).subarray(0, size)), /ends early/);
 });
 
-test("compression and compounds have memberlist's bytes", () => {
-  const packed = compressMessage(utf8("a".repeat(20)));
-  assert.equal(toHex(packed), "0982a4416c676f00a3427566a900c3081c48b060c180");
+test("compressed and compound messages match memberlist's bytes", () => {
+  const compressed = compressMessage(utf8("a".repeat(20)));
+  assert.equal(toHex(compressed), "0982a4416c676f00a3427566a900c3081c48b060c180");
   const parts = [fromHex("0801"), fromHex("080203")];
-  assert.equal(toHex(compoundOf(parts)), "0702000200030801080203");
+  assert.equal(toHex(encodeCompound(parts)), "0702000200030801080203");
   for (const options of [
     { compress: true, crc: true },
     { compress: false, crc: false },
@@ -72,7 +72,7 @@ test("compression and compounds have memberlist's bytes", () => {
   }
 });
 
-test("Seal writes labels and encryption that memberlist reads", async () => {
+test("Envelope writes labels and encryption that memberlist reads", async () => {
   const key = utf8("0123456789abcdef");
   const random = { int: () => 0, bytes: () => utf8("nonce-12byte") };
   const keyring = await Keyring.of([key], random);
@@ -97,17 +97,17 @@ test("Seal writes labels and encryption that memberlist reads", async () => {
   }
   const stream = "0a00000020016e6f6e63652d313262797465aafb1a";
   assert.equal(
-    toHex(await new Seal({ label: "", keyring }).stream(text)),
+    toHex(await new Envelope({ label: "", keyring }).wrapStream(text)),
     `${stream}320302712fa12c40cb60be1085154ce8`,
   );
-  const labelled = await new Seal({ label: "lbl", keyring }).stream(text);
+  const labelled = await new Envelope({ label: "lbl", keyring }).wrapStream(text);
   assert.equal(toHex(labelled), `f4036c626c${stream}f122c5813a46a91f6114eb304c518279`);
-  assert.deepEqual(await new Seal({ label: "lbl", keyring }).openStream(labelled), text);
-  const open = new Seal({ label: "lbl" });
-  assert.equal(toHex(await open.packet(fromHex("0801"))), "f4036c626c0801");
-  await assert.rejects(open.openPacket(fromHex("0801")), /another label/);
+  assert.deepEqual(await new Envelope({ label: "lbl", keyring }).unwrapStream(labelled), text);
+  const open = new Envelope({ label: "lbl" });
+  assert.equal(toHex(await open.wrapPacket(fromHex("0801"))), "f4036c626c0801");
+  await assert.rejects(open.unwrapPacket(fromHex("0801")), /another label/);
   await assert.rejects(
-    new Seal({ label: "" }).openPacket(fromHex("f4036c626c0801")),
+    new Envelope({ label: "" }).unwrapPacket(fromHex("f4036c626c0801")),
     /another label/,
   );
 });

@@ -1,11 +1,11 @@
 /**
- * What members of memberlist say to each other, and the bytes of it: a type, then MessagePack.
- * How messages are wrapped for the way is in packet.ts, what they mean in step.ts.
+ * Defines memberlist's messages and their encoding: a type byte followed by MessagePack. See
+ * packet.ts for framing and swim.ts for their meaning.
  */
 import { ByteWriter } from "../bytes/writer.ts";
 import { Corrupt } from "../model/errors.ts";
 import { type Fields, type PackedMap, pack, Unpacker } from "./msgpack.ts";
-import { type PeerAddress, peerAddress, splitPeerAddress } from "./peer-address.ts";
+import { formatPeerAddress, type PeerAddress, splitPeerAddress } from "./peer-address.ts";
 
 /** First byte of a message. */
 export const TYPE = {
@@ -26,11 +26,14 @@ export const TYPE = {
   label: 244,
 } as const;
 
-/** Smallest, largest and spoken version: of memberlist, then of what is built on it. */
+/**
+ * The minimum, maximum and current version of the memberlist protocol, then of the application
+ * protocol.
+ */
 export type Versions = readonly [number, number, number, number, number, number];
 
-/** Who wants the answer. Members of old versions do not say; the sender of the packet is meant then. */
-export interface Asker {
+/** Where to send the ack. Old members omit it, which means the sender of the packet. */
+export interface PingSource {
   readonly address: PeerAddress;
   readonly node: string;
 }
@@ -44,8 +47,8 @@ export interface Alive {
   readonly versions: Versions;
 }
 
-/** `dead` from the node itself: it leaves. */
-export interface Accusation {
+/** A `dead` message from the node itself means that it is leaving. */
+export interface SuspectOrDead {
   readonly kind: "suspect" | "dead";
   readonly incarnation: number;
   readonly node: string;
@@ -53,21 +56,26 @@ export interface Accusation {
 }
 
 export type GossipMessage =
-  | { readonly kind: "ping"; readonly seq: number; readonly node: string; readonly asker?: Asker }
+  | {
+      readonly kind: "ping";
+      readonly seq: number;
+      readonly node: string;
+      readonly source?: PingSource;
+    }
   | {
       readonly kind: "indirectPing";
       readonly seq: number;
       readonly target: PeerAddress;
       readonly node: string;
-      /** Whether to say so when the target is silent. */
+      /** Whether to send a nack if the target does not respond. */
       readonly nack: boolean;
-      readonly asker?: Asker;
+      readonly source?: PingSource;
     }
   | { readonly kind: "ack"; readonly seq: number }
   | { readonly kind: "nack"; readonly seq: number }
   | Alive
-  | Accusation
-  /** For whatever is built on memberlist. */
+  | SuspectOrDead
+  /** A message for the application. */
   | { readonly kind: "user"; readonly payload: Uint8Array }
   | { readonly kind: "error"; readonly text: string };
 
@@ -75,19 +83,19 @@ export function encodeMessage(message: GossipMessage): Uint8Array<ArrayBuffer> {
   const out = new ByteWriter(128);
   out.u8(TYPE[message.kind]);
   if (message.kind === "user") out.raw(message.payload);
-  else pack(out, fieldsOf(message));
+  else pack(out, toFields(message));
   return out.take();
 }
 
-function fieldsOf(message: Exclude<GossipMessage, { kind: "user" }>): PackedMap {
+function toFields(message: Exclude<GossipMessage, { kind: "user" }>): PackedMap {
   switch (message.kind) {
     case "ping":
-      return { SeqNo: message.seq, Node: message.node, ...askerFields(message.asker) };
+      return { SeqNo: message.seq, Node: message.node, ...sourceFields(message.source) };
     case "indirectPing": {
       const { ip, port } = splitPeerAddress(message.target);
-      const { seq, node, nack, asker } = message;
-      const asked = { SeqNo: seq, Target: ip, Port: port, Node: node, Nack: nack };
-      return { ...asked, ...askerFields(asker) };
+      const { seq, node, nack, source } = message;
+      const fields = { SeqNo: seq, Target: ip, Port: port, Node: node, Nack: nack };
+      return { ...fields, ...sourceFields(source) };
     }
     case "ack":
       return { SeqNo: message.seq, Payload: undefined };
@@ -108,21 +116,21 @@ function fieldsOf(message: Exclude<GossipMessage, { kind: "user" }>): PackedMap 
   }
 }
 
-function askerFields(asker: Asker | undefined): PackedMap {
-  if (asker === undefined) return {};
-  const { ip, port } = splitPeerAddress(asker.address);
-  return { SourceAddr: ip, SourcePort: port, SourceNode: asker.node };
+function sourceFields(source: PingSource | undefined): PackedMap {
+  if (source === undefined) return {};
+  const { ip, port } = splitPeerAddress(source.address);
+  return { SourceAddr: ip, SourcePort: port, SourceNode: source.node };
 }
 
 export function bytesOrNil(bytes: Uint8Array): Uint8Array | undefined {
   return bytes.length === 0 ? undefined : bytes;
 }
 
-/** The message that begins with this type; undefined for a type that is none or a wrapping. */
+/** Returns undefined for an unknown type or a wrapper type. */
 export function decodeMessage(bytes: Uint8Array): GossipMessage | undefined {
   const type = bytes[0];
   if (type === TYPE.user) return { kind: "user", payload: bytes.subarray(1) };
-  const kind = KINDS.find((each) => TYPE[each] === type);
+  const kind = KINDS.find((candidate) => TYPE[candidate] === type);
   return kind && fromFields(kind, new Unpacker(bytes, 1).map());
 }
 
@@ -135,10 +143,10 @@ function fromFields(kind: (typeof KINDS)[number], fields: Fields): GossipMessage
   const incarnation = fields.number("Incarnation");
   switch (kind) {
     case "ping":
-      return { kind, seq, node, ...askerOf(fields) };
+      return { kind, seq, node, ...decodeSource(fields) };
     case "indirectPing": {
-      const target = peerAddress(fields.bytes("Target"), fields.number("Port"));
-      return { kind, seq, target, node, nack: fields.bool("Nack"), ...askerOf(fields) };
+      const target = formatPeerAddress(fields.bytes("Target"), fields.number("Port"));
+      return { kind, seq, target, node, nack: fields.bool("Nack"), ...decodeSource(fields) };
     }
     case "ack":
     case "nack":
@@ -146,9 +154,9 @@ function fromFields(kind: (typeof KINDS)[number], fields: Fields): GossipMessage
     case "alive":
       return {
         ...{ kind, incarnation, node },
-        address: peerAddress(fields.bytes("Addr"), fields.number("Port")),
+        address: formatPeerAddress(fields.bytes("Addr"), fields.number("Port")),
         meta: fields.bytes("Meta").slice(),
-        versions: versionsOf(fields),
+        versions: decodeVersions(fields),
       };
     case "suspect":
     case "dead":
@@ -158,14 +166,14 @@ function fromFields(kind: (typeof KINDS)[number], fields: Fields): GossipMessage
   }
 }
 
-function askerOf(fields: Fields): { readonly asker?: Asker } {
+function decodeSource(fields: Fields): { readonly source?: PingSource } {
   const [ip, port] = [fields.bytes("SourceAddr"), fields.number("SourcePort")];
   if (ip.length === 0 || port === 0) return {};
-  return { asker: { address: peerAddress(ip, port), node: fields.text("SourceNode") } };
+  return { source: { address: formatPeerAddress(ip, port), node: fields.text("SourceNode") } };
 }
 
-/** Members of the first versions sent none. */
-export function versionsOf(fields: Fields): Versions {
+/** The earliest memberlist releases send no versions. */
+export function decodeVersions(fields: Fields): Versions {
   const bytes = fields.bytes("Vsn");
   if (bytes.length === 0) return [0, 0, 0, 0, 0, 0];
   if (bytes.length < 6) throw new Corrupt(`versions have ${bytes.length} bytes, not 6`);

@@ -1,6 +1,6 @@
 /**
- * MessagePack as memberlist writes it: maps whose keys stand in order, texts and bytes alike in the old `raw`
- * form, numbers as short as they go. What newer writers use is read too.
+ * The MessagePack subset that memberlist writes: sorted map keys, the old `raw` type for both
+ * strings and bytes, and the shortest integers. The reader also accepts the newer types.
  */
 import { compareText, fromUtf8, utf8 } from "../bytes/text.ts";
 import type { ByteWriter } from "../bytes/writer.ts";
@@ -11,8 +11,8 @@ export type Packed = undefined | boolean | number | Uint8Array | string | Packed
 /** Keys whose value is undefined are written as nil. */
 export type PackedMap = { readonly [key: string]: Packed };
 
-/** The bytes end before the value does; there must be `size` of them at least. */
-export class Unfinished extends Corrupt {
+/** The input is incomplete and must be at least `size` bytes long. */
+export class IncompleteInput extends Corrupt {
   readonly size: number;
 
   constructor(size: number) {
@@ -65,7 +65,7 @@ function packRaw(out: ByteWriter, bytes: Uint8Array): void {
   out.raw(bytes);
 }
 
-/** Reads values one after the other. Throws Unfinished when there is less than they need. */
+/** Reads consecutive values. Throws IncompleteInput if the input ends early. */
 export class Unpacker {
   readonly bytes: Uint8Array;
   at: number;
@@ -77,29 +77,29 @@ export class Unpacker {
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   }
 
-  /** A map whose keys are texts. */
+  /** Reads a map with string keys. */
   map(): Fields {
-    const lead = this.#number(1);
+    const typeByte = this.#readUint(1);
     const size =
-      lead >= 0x80 && lead < 0x90
-        ? lead & 15
-        : lead === 0xde
-          ? this.#number(2)
-          : lead === 0xdf
-            ? this.#number(4)
+      typeByte >= 0x80 && typeByte < 0x90
+        ? typeByte & 15
+        : typeByte === 0xde
+          ? this.#readUint(2)
+          : typeByte === 0xdf
+            ? this.#readUint(4)
             : undefined;
-    if (size === undefined) throw new Corrupt(`a map wanted at ${this.at - 1}, got ${lead}`);
+    if (size === undefined) throw new Corrupt(`a map wanted at ${this.at - 1}, got ${typeByte}`);
     if (size > FIELDS_MAX) throw new Corrupt(`a map of ${size} fields, at most ${FIELDS_MAX}`);
     const fields = new Map<string, Value>();
     for (let index = 0; index < size; index++) {
-      const key = this.#value(0);
+      const key = this.#readValue(0);
       const name = key instanceof Uint8Array ? fromUtf8(key) : String(key);
-      fields.set(name, this.#value(0));
+      fields.set(name, this.#readValue(0));
     }
     return new Fields(fields);
   }
 
-  /** The next `size` bytes, as they are. */
+  /** Returns the next `size` bytes without copying. */
   take(size: number): Uint8Array {
     const at = this.#skipBytes(size);
     return this.bytes.subarray(at, at + size);
@@ -107,42 +107,43 @@ export class Unpacker {
 
   #skipBytes(size: number): number {
     const at = this.at;
-    if (at + size > this.bytes.length) throw new Unfinished(at + size);
+    if (at + size > this.bytes.length) throw new IncompleteInput(at + size);
     this.at = at + size;
     return at;
   }
 
-  #value(depth: number): Value {
+  #readValue(depth: number): Value {
     if (depth > DEPTH_MAX) throw new Corrupt(`values nested deeper than ${DEPTH_MAX}`);
-    const lead = this.#number(1);
-    if (lead < 0x80) return lead;
-    if (lead >= 0xe0) return lead - 256;
-    if (lead >= 0xa0 && lead < 0xc0) return this.take(lead & 31);
-    if (lead < 0x90) return this.#skip(2 * (lead & 15), depth);
-    if (lead < 0xa0) return this.#skip(lead & 15, depth);
-    const read = LEADS[lead];
-    if (read === undefined) throw new Corrupt(`illegal type ${lead} at ${this.at - 1}`);
+    const typeByte = this.#readUint(1);
+    if (typeByte < 0x80) return typeByte;
+    if (typeByte >= 0xe0) return typeByte - 256;
+    if (typeByte >= 0xa0 && typeByte < 0xc0) return this.take(typeByte & 31);
+    if (typeByte < 0x90) return this.#skip(2 * (typeByte & 15), depth);
+    if (typeByte < 0xa0) return this.#skip(typeByte & 15, depth);
+    const read = TYPE_BYTES[typeByte];
+    if (read === undefined) throw new Corrupt(`illegal type ${typeByte} at ${this.at - 1}`);
     const [kind, width] = read;
     if (kind === "value") return width === 0 ? undefined : width === 2;
-    if (kind === "uint") return width === 8 ? this.#wide() : this.#number(width);
-    if (kind === "int") return width === 8 ? this.#wide() : signed(this.#number(width), width);
-    if (kind === "raw") return this.take(this.#number(width));
+    if (kind === "uint") return width === 8 ? this.#readInt64() : this.#readUint(width);
+    if (kind === "int")
+      return width === 8 ? this.#readInt64() : toSigned(this.#readUint(width), width);
+    if (kind === "raw") return this.take(this.#readUint(width));
     if (kind === "skip") return void this.#skipBytes(width);
-    return this.#skip((kind === "map" ? 2 : 1) * this.#number(width), depth);
+    return this.#skip((kind === "map" ? 2 : 1) * this.#readUint(width), depth);
   }
 
-  /** Nothing that we read has a list or a map inside. */
+  /** Skips nested arrays and maps, which no needed field uses. */
   #skip(count: number, depth: number): undefined {
-    for (let index = 0; index < count; index++) this.#value(depth + 1);
+    for (let index = 0; index < count; index++) this.#readValue(depth + 1);
   }
 
-  #number(width: number): number {
+  #readUint(width: number): number {
     const at = this.#skipBytes(width);
     if (width === 1) return this.bytes[at]!;
     return width === 2 ? this.#view.getUint16(at) : this.#view.getUint32(at);
   }
 
-  #wide(): number {
+  #readInt64(): number {
     const at = this.#skipBytes(8);
     return Number(this.#view.getBigInt64(at));
   }
@@ -153,15 +154,15 @@ type Value = undefined | boolean | number | Uint8Array;
 const FIELDS_MAX = 256;
 const DEPTH_MAX = 16;
 
-function signed(value: number, width: number): number {
+function toSigned(value: number, width: number): number {
   const half = 2 ** (8 * width - 1);
   return value < half ? value : value - 2 * half;
 }
 
 type Kind = "value" | "uint" | "int" | "raw" | "skip" | "list" | "map";
 
-/** By first byte: what follows, and how wide its number or length is. Floats are of no use here. */
-const LEADS: Readonly<Record<number, readonly [Kind, number]>> = {
+/** Maps a type byte to its kind and the width of its number or length. Floats are skipped. */
+const TYPE_BYTES: Readonly<Record<number, readonly [Kind, number]>> = {
   192: ["value", 0],
   194: ["value", 1],
   195: ["value", 2],
@@ -187,7 +188,7 @@ const LEADS: Readonly<Record<number, readonly [Kind, number]>> = {
   223: ["map", 4],
 };
 
-/** A map that was read: a field that is missing or of another type is what it is when it is empty. */
+/** A decoded map. A missing or mistyped field reads as its zero value. */
 export class Fields {
   readonly #values: ReadonlyMap<string, Value>;
 

@@ -1,11 +1,11 @@
 /**
- * Messages on their way, from the inside out:
+ * Frames messages into packets. The layers, from the inside out:
  *
- *   message, or compound 07 count sizes bodies
- *     compress 09 {Algo, Buf}      when that is shorter
- *       hasCrc 0C crc              when the receiver knows it
+ * 1. one message, or a compound: 07 count sizes bodies
+ * 2. compression, if it is shorter: 09 {Algo, Buf}
+ * 3. a checksum, if the receiver supports it: 0C crc
  *
- * Encryption and the label of the cluster come around that: seal.ts.
+ * envelope.ts adds encryption and the cluster label around these.
  */
 
 import { crc32 } from "../bytes/crc32.ts";
@@ -18,19 +18,22 @@ import { pack, Unpacker } from "./msgpack.ts";
 
 export interface PacketOptions {
   readonly compress: boolean;
-  /** Members since version 5 of the protocol check it. */
+  /** Members verify the CRC since protocol version 5. */
   readonly crc: boolean;
 }
 
-/** Parts of one compound message, and bytes of each. */
+/** The limits on the number and size of parts in a compound message. */
 const PARTS_MAX = 255;
 const PART_SIZE_MAX = 65_535;
 
-/** What a compound message adds, and each of its parts. */
+/** The overhead of a compound message, and of each part. */
 export const COMPOUND_SIZE = 2;
 export const PART_SIZE = 2;
 
-/** Mostly one packet; more where there are many messages, or one that is too long to stand beside others. */
+/**
+ * Usually returns one packet; more if there are too many messages, or one is too long for a
+ * compound.
+ */
 export function encodePackets(
   messages: readonly Uint8Array[],
   { compress, crc }: PacketOptions,
@@ -38,16 +41,16 @@ export function encodePackets(
   const short = messages.filter(({ length }) => length <= PART_SIZE_MAX);
   const plain = messages.filter(({ length }) => length > PART_SIZE_MAX);
   for (let at = 0; at < short.length; at += PARTS_MAX)
-    plain.push(compoundOf(short.slice(at, at + PARTS_MAX)));
+    plain.push(encodeCompound(short.slice(at, at + PARTS_MAX)));
   return plain.map((bytes) => {
-    const packed = compress ? compressMessage(bytes) : bytes;
-    const shorter = packed.length < bytes.length ? packed : bytes;
+    const compressed = compress ? compressMessage(bytes) : bytes;
+    const shorter = compressed.length < bytes.length ? compressed : bytes;
     return crc ? withCrc(shorter) : shorter;
   });
 }
 
-/** One message stands for itself. */
-export function compoundOf(messages: readonly Uint8Array[]): Uint8Array {
+/** A single message is returned unchanged. */
+export function encodeCompound(messages: readonly Uint8Array[]): Uint8Array {
   if (messages.length === 1) return messages[0]!;
   const out = new ByteWriter(
     messages.reduce((sum, { length }) => sum + PART_SIZE + length, COMPOUND_SIZE),
@@ -75,12 +78,12 @@ function withCrc(bytes: Uint8Array): Uint8Array {
   return out;
 }
 
-/** Of one packet, however its compounds are nested. */
+/** The limit per packet, across all nested compounds. */
 const MESSAGES_MAX = 4096;
-/** A compressed compound in a CRC is three; more is a bomb. */
+/** A compressed compound with a CRC has depth three. Much deeper nesting is an attack. */
 const DEPTH_MAX = 5;
 
-/** Types that we do not know are left out. Throws Corrupt when the whole packet is of no use. */
+/** Skips unknown message types. Throws Corrupt if the packet is invalid. */
 export function decodePacket(bytes: Uint8Array): GossipMessage[] {
   return unwrap(bytes, 0, { bytes: MESSAGE_BYTES_MAX, messages: MESSAGES_MAX });
 }
@@ -106,7 +109,7 @@ function unwrap(
       return unwrap(plain, depth + 1, budget);
     }
     case TYPE.compound:
-      return partsOf(bytes).flatMap((part) => unwrap(part, depth + 1, budget));
+      return splitCompound(bytes).flatMap((part) => unwrap(part, depth + 1, budget));
     default: {
       const message = decodeMessage(bytes);
       return message === undefined ? [] : [message];
@@ -114,7 +117,7 @@ function unwrap(
   }
 }
 
-/** Throws Unfinished while more bytes have to come. */
+/** Throws IncompleteInput if more bytes are needed. */
 export function decompressMessage(bytes: Uint8Array, sizeMax: number): Uint8Array {
   const fields = new Unpacker(bytes, 1).map();
   const algorithm = fields.number("Algo");
@@ -122,8 +125,8 @@ export function decompressMessage(bytes: Uint8Array, sizeMax: number): Uint8Arra
   return lzwDecompress(fields.bytes("Buf"), sizeMax);
 }
 
-/** Parts that a cut packet has no longer are left out. */
-function partsOf(bytes: Uint8Array): Uint8Array[] {
+/** Omits the parts that are missing from a truncated packet. */
+function splitCompound(bytes: Uint8Array): Uint8Array[] {
   const count = bytes[1] ?? 0;
   let at = 2 + 2 * count;
   const parts: Uint8Array[] = [];

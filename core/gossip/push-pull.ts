@@ -1,19 +1,19 @@
 /**
- * The message in which two members tell each other all they know: a head, the members, and the state of whatever is
- * built on memberlist.
+ * Encodes the push/pull message, in which two members exchange their full state: a header, the
+ * member list and the application state.
  */
 
 import { ByteWriter } from "../bytes/writer.ts";
 import { Corrupt } from "../model/errors.ts";
 import { MESSAGE_BYTES_MAX } from "./limits.ts";
-import { bytesOrNil, TYPE, type Versions, versionsOf } from "./messages.ts";
-import { pack, Unfinished, Unpacker } from "./msgpack.ts";
-import { type PeerAddress, peerAddress, splitPeerAddress } from "./peer-address.ts";
+import { bytesOrNil, decodeVersions, TYPE, type Versions } from "./messages.ts";
+import { IncompleteInput, pack, Unpacker } from "./msgpack.ts";
+import { formatPeerAddress, type PeerAddress, splitPeerAddress } from "./peer-address.ts";
 
-/** In the order of their numbers. */
+/** The index is the wire value. */
 export const NODE_STATES = ["alive", "suspect", "dead", "left"] as const;
 
-export interface ToldNode {
+export interface NodeInfo {
   readonly name: string;
   readonly address: PeerAddress;
   readonly meta: Uint8Array;
@@ -23,9 +23,9 @@ export interface ToldNode {
 }
 
 export interface PushPull {
-  /** Whether the one who asks is only coming. */
+  /** Whether the initiator is joining the cluster. */
   readonly join: boolean;
-  readonly nodes: readonly ToldNode[];
+  readonly nodes: readonly NodeInfo[];
   readonly userState: Uint8Array;
 }
 
@@ -46,28 +46,29 @@ export function encodePushPull({ join, nodes, userState }: PushPull): Uint8Array
   return out.take();
 }
 
-/** Throws Unfinished while more bytes have to come. What is read stays when the bytes go. */
+/** Throws IncompleteInput if more bytes are needed. The result does not reference `bytes`. */
 export function decodePushPull(bytes: Uint8Array): PushPull {
-  const from = new Unpacker(bytes, 1);
-  const head = from.map();
-  const [count, size] = [head.number("Nodes"), head.number("UserStateLen")];
+  const reader = new Unpacker(bytes, 1);
+  const header = reader.map();
+  const [count, size] = [header.number("Nodes"), header.number("UserStateLen")];
   if (count > NODES_MAX || size > MESSAGE_BYTES_MAX)
     throw new Corrupt(
       `a push/pull of ${count} nodes and ${size} bytes is too large, the limits are ${NODES_MAX} and ${MESSAGE_BYTES_MAX}`,
     );
-  // Whoever waits for the rest need not look again before the state is there.
-  if (bytes.length < from.at + size) throw new Unfinished(from.at + size);
-  const nodes: ToldNode[] = [];
+  // Report the minimum size early, so that the caller does not parse again before that much has
+  // arrived.
+  if (bytes.length < reader.at + size) throw new IncompleteInput(reader.at + size);
+  const nodes: NodeInfo[] = [];
   while (nodes.length < count) {
-    const fields = from.map();
+    const fields = reader.map();
     const state = NODE_STATES[fields.number("State")];
     if (state === undefined) throw new Corrupt(`unknown node state ${fields.number("State")}`);
     nodes.push({
       ...{ name: fields.text("Name"), meta: fields.bytes("Meta").slice(), state },
-      address: peerAddress(fields.bytes("Addr"), fields.number("Port")),
+      address: formatPeerAddress(fields.bytes("Addr"), fields.number("Port")),
       incarnation: fields.number("Incarnation"),
-      versions: versionsOf(fields),
+      versions: decodeVersions(fields),
     });
   }
-  return { join: head.bool("Join"), nodes, userState: from.take(size).slice() };
+  return { join: header.bool("Join"), nodes, userState: reader.take(size).slice() };
 }

@@ -1,21 +1,21 @@
-/** Packets of a step, with as much news as they have room for. */
-import { takeBroadcasts, tellMaxOf } from "./broadcasts.ts";
+/** Emits packets from the state machine, with queued broadcasts piggybacked on them. */
+import { retransmitLimit, takeBroadcasts } from "./broadcasts.ts";
 import { encodeMessage, type GossipMessage } from "./messages.ts";
 import { COMPOUND_SIZE } from "./packet.ts";
-import { dialled, type PeerAddress } from "./peer-address.ts";
+import { type PeerAddress, toDialAddress } from "./peer-address.ts";
 import type { StepContext } from "./state.ts";
 
-/** Members since this version check a CRC. */
+/** Members verify a CRC since this protocol version. */
 const CRC_VERSION = 5;
 const CRC_SIZE = 5;
 
-/** A message, and news with it. */
+/** Sends a message with as many broadcasts as fit. */
 export function sendTo(context: StepContext, to: PeerAddress, message: GossipMessage): void {
   const bytes = encodeMessage(message);
-  const news = takeNews(context, bytes.length + COMPOUND_SIZE);
-  const messages = [bytes, ...news];
+  const broadcasts = takePendingBroadcasts(context, bytes.length + COMPOUND_SIZE);
+  const messages = [bytes, ...broadcasts];
   const node = [...context.state.nodes.values()].find(
-    ({ address }) => dialled(address) === dialled(to),
+    ({ address }) => toDialAddress(address) === toDialAddress(to),
   );
   context.effects.push({
     kind: "send",
@@ -25,16 +25,22 @@ export function sendTo(context: StepContext, to: PeerAddress, message: GossipMes
   });
 }
 
-/** What is to be told now, and fits beside `taken` bytes: news of members first. */
-export function takeNews({ state }: StepContext, taken: number): readonly Uint8Array[] {
-  if (state.news.length === 0 && state.userNews.length === 0) return [];
-  const { settings, sealSize, nodes } = state;
-  const tellMax = tellMaxOf(settings.retransmitFactor, nodes.size);
-  let size = settings.packetSizeMax - sealSize - CRC_SIZE - COMPOUND_SIZE - taken;
-  const news = takeBroadcasts(state.news, { size, tellMax });
-  state.news = news.rest;
-  for (const { length } of news.messages) size -= length + COMPOUND_SIZE;
-  const user = takeBroadcasts(state.userNews, { size, tellMax });
-  state.userNews = user.rest;
-  return [...news.messages, ...user.messages];
+/**
+ * Takes the broadcasts that fit into a packet with `usedBytes` already used. Membership messages go
+ * first.
+ */
+export function takePendingBroadcasts(
+  { state }: StepContext,
+  usedBytes: number,
+): readonly Uint8Array[] {
+  if (state.broadcasts.length === 0 && state.userBroadcasts.length === 0) return [];
+  const { settings, envelopeSize, nodes } = state;
+  const transmitsMax = retransmitLimit(settings.retransmitFactor, nodes.size);
+  let size = settings.packetSizeMax - envelopeSize - CRC_SIZE - COMPOUND_SIZE - usedBytes;
+  const broadcasts = takeBroadcasts(state.broadcasts, { size, transmitsMax });
+  state.broadcasts = broadcasts.rest;
+  for (const { length } of broadcasts.messages) size -= length + COMPOUND_SIZE;
+  const user = takeBroadcasts(state.userBroadcasts, { size, transmitsMax });
+  state.userBroadcasts = user.rest;
+  return [...broadcasts.messages, ...user.messages];
 }

@@ -1,31 +1,31 @@
-/** How often members look after each other, and how much they say at once. */
+/** The intervals and limits of the gossip protocol. */
 
 export interface GossipSettings {
   readonly probeIntervalMs: number;
-  /** After so long without an answer others are asked to try. */
+  /** After this long without an ack, indirect probes are sent. */
   readonly probeTimeoutMs: number;
-  /** How many others. */
+  /** The number of members that probe indirectly. */
   readonly indirectProbes: number;
   readonly gossipIntervalMs: number;
-  /** Members that are told at each turn. */
+  /** The number of members gossiped to per interval. */
   readonly gossipNodes: number;
-  /** How long the dead are still told that they are. */
+  /** How long dead members still receive gossip, so that they can refute it. */
   readonly gossipToDeadMs: number;
-  /** After how long a dead member's name may come from another address; 0 for never. */
+  /** How long until a dead member's name may be reused at another address; 0 for never. */
   readonly deadReclaimMs: number;
-  /** Each message is told so many times for each digit of the number of members. */
+  /** Each broadcast is transmitted this many times per decimal digit of the member count. */
   readonly retransmitFactor: number;
-  /** A suspect has so many probe intervals, for each digit of that number, to say that it lives … */
+  /** The minimum suspicion timeout, in probe intervals times log10 of the member count. */
   readonly suspicionFactor: number;
-  /** … and so many times that while nobody else suspects it. */
+  /** The multiplier of that timeout while no other member confirms the suspicion. */
   readonly suspicionMaxFactor: number;
-  /** How often all is told to one member; less often among many. */
+  /** The push/pull interval, which grows in large clusters. */
   readonly syncIntervalMs: number;
-  /** Bytes of a packet, head and seal included. */
+  /** The size limit of a packet, including headers and encryption. */
   readonly packetSizeMax: number;
 }
 
-/** Loki's: packets go over TCP. */
+/** Loki's settings, for packets over TCP. */
 export const DSKIT_GOSSIP: GossipSettings = {
   probeIntervalMs: 5000,
   probeTimeoutMs: 2000,
@@ -41,7 +41,7 @@ export const DSKIT_GOSSIP: GossipSettings = {
   packetSizeMax: 10 * 1024 * 1024,
 };
 
-/** memberlist's own for a local network, as serf uses it. */
+/** memberlist's LAN defaults, which serf uses. */
 export const LAN_GOSSIP: GossipSettings = {
   ...DSKIT_GOSSIP,
   probeIntervalMs: 1000,

@@ -1,79 +1,90 @@
 /**
- * What is said of members, and whom to believe. The higher incarnation is right; among equal ones
- * alive < suspect < dead. A member that hears it is suspected or dead says otherwise with an incarnation of its own
- * making, which only it may raise.
+ * Handles alive, suspect and dead messages. The higher incarnation wins; at equal incarnations,
+ * alive < suspect < dead. A member refutes its own suspicion or death by raising its incarnation,
+ * which only it may do.
  */
 import { sameBytes } from "../bytes/same.ts";
-import { withBroadcast } from "./broadcasts.ts";
-import { type Accusation, type Alive, encodeMessage } from "./messages.ts";
-import { dialled } from "./peer-address.ts";
-import type { ToldNode } from "./push-pull.ts";
-import { type GossipNode, putNode, type StepContext, selfOf } from "./state.ts";
-import { confirmed, newSuspicion } from "./suspicion.ts";
+import { enqueueBroadcast } from "./broadcasts.ts";
+import { type Alive, encodeMessage, type SuspectOrDead } from "./messages.ts";
+import { toDialAddress } from "./peer-address.ts";
+import type { NodeInfo } from "./push-pull.ts";
+import { type GossipNode, getSelf, putNode, type StepContext } from "./state.ts";
+import { confirmSuspicion, newSuspicion } from "./suspicion.ts";
 
-const WEAKNESS_MAX = 7;
+const HEALTH_SCORE_MAX = 7;
 
-export function weaken({ state }: StepContext, by: number): void {
-  state.weakness = Math.min(WEAKNESS_MAX, Math.max(0, state.weakness + by));
+export function adjustHealthScore({ state }: StepContext, delta: number): void {
+  state.weakness = Math.min(HEALTH_SCORE_MAX, Math.max(0, state.weakness + delta));
 }
 
-export function hear(context: StepContext, rumour: Alive | Accusation): void {
-  if (rumour.kind === "alive") hearAlive(context, rumour);
-  else if (rumour.kind === "suspect") hearSuspect(context, rumour);
-  else hearDead(context, rumour);
+export function handleStateMessage(context: StepContext, message: Alive | SuspectOrDead): void {
+  if (message.kind === "alive") handleAlive(context, message);
+  else if (message.kind === "suspect") handleSuspect(context, message);
+  else handleDead(context, message);
 }
 
-/** What another member told of all: its dead count as suspects, since they may know better. */
-export function hearAll(context: StepContext, nodes: readonly ToldNode[]): void {
-  const why = strangerAmong([...context.state.nodes.values(), ...nodes]);
+/**
+ * Merges the member list of a push/pull. Dead members become only suspects, so that they can refute
+ * it.
+ */
+export function mergeNodes(context: StepContext, nodes: readonly NodeInfo[]): void {
+  const why = findVersionConflict([...context.state.nodes.values(), ...nodes]);
   if (why !== undefined) {
     context.effects.push({ kind: "refused", why });
     return;
   }
   for (const { name, state, ...node } of nodes) {
     const { incarnation } = node;
-    if (state === "alive") hear(context, { kind: "alive", node: name, ...node });
-    else if (state === "left") hear(context, { kind: "dead", node: name, from: name, incarnation });
-    else hear(context, { kind: "suspect", node: name, from: context.state.self, incarnation });
+    if (state === "alive") handleStateMessage(context, { kind: "alive", node: name, ...node });
+    else if (state === "left")
+      handleStateMessage(context, { kind: "dead", node: name, from: name, incarnation });
+    else
+      handleStateMessage(context, {
+        kind: "suspect",
+        node: name,
+        from: context.state.self,
+        incarnation,
+      });
   }
 }
 
-function hearAlive(context: StepContext, alive: Alive): void {
+function handleAlive(context: StepContext, alive: Alive): void {
   const { state, nowMs, random, effects } = context;
   const isSelf = alive.node === state.self;
   if (isSelf && state.isLeaving) return;
-  const known = state.nodes.get(alive.node);
-  if (known === undefined) {
+  const current = state.nodes.get(alive.node);
+  if (current === undefined) {
     const at = random.int(0, state.order.length + 1);
     state.order = state.order.toSpliced(at, 0, alive.node);
   }
-  const isMoved = known !== undefined && dialled(known.address) !== dialled(alive.address);
-  if (isMoved && !mayMove(context, known)) {
-    const why = `${alive.node} is ${known.address}, not ${alive.address}`;
+  const isMoved =
+    current !== undefined && toDialAddress(current.address) !== toDialAddress(alive.address);
+  if (isMoved && !mayMove(context, current)) {
+    const why = `${alive.node} is ${current.address}, not ${alive.address}`;
     effects.push({ kind: "refused", why });
     return;
   }
-  const incarnation = known?.incarnation ?? -1;
+  const incarnation = current?.incarnation ?? -1;
   if (isSelf ? alive.incarnation < incarnation : alive.incarnation <= incarnation && !isMoved)
     return;
   if (isSelf) {
-    const isSame = known !== undefined && sameBytes(known.meta, alive.meta);
+    const isSame = current !== undefined && sameBytes(current.meta, alive.meta);
     if (alive.incarnation > incarnation || !isSame) refute(context, alive.incarnation);
     return;
   }
   clearSuspicion(context, alive.node);
-  spread(context, alive);
-  const { kind: _, node: name, ...told } = alive;
-  const wasHere = known?.state === "alive" || known?.state === "suspect";
-  const changedMs = known?.state === "alive" ? known.changedMs : nowMs;
-  const node: GossipNode = { name, ...told, state: "alive", changedMs };
+  broadcast(context, alive);
+  const { kind: _, node: name, ...fields } = alive;
+  const wasLive = current?.state === "alive" || current?.state === "suspect";
+  const changedMs = current?.state === "alive" ? current.changedMs : nowMs;
+  const node: GossipNode = { name, ...fields, state: "alive", changedMs };
   putNode(context, node);
-  if (!wasHere) effects.push({ kind: "member", change: "joined", node });
-  else if (!sameBytes(known.meta, node.meta))
+  if (!wasLive) effects.push({ kind: "member", change: "joined", node });
+  else if (!sameBytes(current.meta, node.meta))
     effects.push({ kind: "member", change: "updated", node });
 }
 
-/** A name may come from elsewhere once its member has left, or has been dead for long enough. */
+/** A name may move to another address once its member has left or has been dead for long enough. */
 function mayMove({ state, nowMs }: StepContext, { state: was, changedMs }: GossipNode): boolean {
   const { deadReclaimMs } = state.settings;
   return (
@@ -81,95 +92,98 @@ function mayMove({ state, nowMs }: StepContext, { state: was, changedMs }: Gossi
   );
 }
 
-function hearSuspect(context: StepContext, suspect: Accusation): void {
+function handleSuspect(context: StepContext, suspect: SuspectOrDead): void {
   const { state, nowMs } = context;
   const { node: name, incarnation, from } = suspect;
-  const known = state.nodes.get(name);
-  if (known === undefined || incarnation < known.incarnation) return;
+  const current = state.nodes.get(name);
+  if (current === undefined || incarnation < current.incarnation) return;
   const suspicion = state.suspicions.get(name);
   if (suspicion !== undefined) {
-    const more = confirmed(suspicion, from);
-    if (more === undefined) return;
-    state.suspicions = new Map(state.suspicions).set(name, more);
-    spread(context, suspect);
+    const updated = confirmSuspicion(suspicion, from);
+    if (updated === undefined) return;
+    state.suspicions = new Map(state.suspicions).set(name, updated);
+    broadcast(context, suspect);
     return;
   }
-  if (known.state !== "alive") return;
+  if (current.state !== "alive") return;
   if (name === state.self) {
     refute(context, incarnation);
     return;
   }
-  spread(context, suspect);
-  putNode(context, { ...known, incarnation, state: "suspect", changedMs: nowMs });
-  const members = livingOf(state.nodes.values());
-  const fresh = newSuspicion(from, state.settings, { nowMs, members });
-  state.suspicions = new Map(state.suspicions).set(name, fresh);
+  broadcast(context, suspect);
+  putNode(context, { ...current, incarnation, state: "suspect", changedMs: nowMs });
+  const members = countLive(state.nodes.values());
+  const created = newSuspicion(from, state.settings, { nowMs, members });
+  state.suspicions = new Map(state.suspicions).set(name, created);
 }
 
-function hearDead(context: StepContext, dead: Accusation): void {
+function handleDead(context: StepContext, dead: SuspectOrDead): void {
   const { state, nowMs, effects } = context;
   const { node: name, incarnation, from } = dead;
-  const known = state.nodes.get(name);
-  if (known === undefined || incarnation < known.incarnation) return;
+  const current = state.nodes.get(name);
+  if (current === undefined || incarnation < current.incarnation) return;
   clearSuspicion(context, name);
-  if (known.state === "dead" || known.state === "left") return;
+  if (current.state === "dead" || current.state === "left") return;
   if (name === state.self && !state.isLeaving) {
     refute(context, incarnation);
     return;
   }
-  spread(context, dead);
+  broadcast(context, dead);
   const hasLeft = name === from;
   const next = hasLeft ? ("left" as const) : ("dead" as const);
-  const node: GossipNode = { ...known, incarnation, state: next, changedMs: nowMs };
+  const node: GossipNode = { ...current, incarnation, state: next, changedMs: nowMs };
   putNode(context, node);
   if (name !== state.self)
     effects.push({ kind: "member", change: hasLeft ? "left" : "died", node });
 }
 
-/** This member lives, whatever is said. */
+/** Announces that this member is alive, with an incarnation above the accusation's. */
 function refute(context: StepContext, accused: number): void {
-  const self = selfOf(context.state);
+  const self = getSelf(context.state);
   putNode(context, { ...self, incarnation: Math.max(self.incarnation, accused) + 1 });
-  weaken(context, 1);
-  tellOfSelf(context);
+  adjustHealthScore(context, 1);
+  broadcastAlive(context);
 }
 
-export function tellOfSelf(context: StepContext): void {
-  const { name, address, meta, incarnation, versions } = selfOf(context.state);
-  spread(context, { kind: "alive", node: name, address, meta, incarnation, versions });
+export function broadcastAlive(context: StepContext): void {
+  const { name, address, meta, incarnation, versions } = getSelf(context.state);
+  broadcast(context, { kind: "alive", node: name, address, meta, incarnation, versions });
 }
 
-function spread({ state }: StepContext, rumour: Alive | Accusation): void {
-  state.news = withBroadcast(state.news, { about: rumour.node, bytes: encodeMessage(rumour) });
+function broadcast({ state }: StepContext, message: Alive | SuspectOrDead): void {
+  state.broadcasts = enqueueBroadcast(state.broadcasts, {
+    subject: message.node,
+    bytes: encodeMessage(message),
+  });
 }
 
 function clearSuspicion({ state }: StepContext, name: string): void {
   if (!state.suspicions.has(name)) return;
-  const left = new Map(state.suspicions);
-  left.delete(name);
-  state.suspicions = left;
+  const remaining = new Map(state.suspicions);
+  remaining.delete(name);
+  state.suspicions = remaining;
 }
 
-export function livingOf(nodes: Iterable<ToldNode>): number {
+export function countLive(nodes: Iterable<NodeInfo>): number {
   let count = 0;
   for (const { state } of nodes) if (state === "alive" || state === "suspect") count++;
   return count;
 }
 
-/** Everybody alive must speak a version that all understand: of memberlist, and of what is built on it. */
-function strangerAmong(nodes: readonly ToldNode[]): string | undefined {
+/** Every live member must use protocol and application versions that all others support. */
+function findVersionConflict(nodes: readonly NodeInfo[]): string | undefined {
   const alive = nodes.filter(({ state }) => state === "alive");
-  for (const [first, what] of [
+  for (const [first, protocol] of [
     [0, "protocol"],
     [3, "delegate protocol"],
   ] as const) {
-    const least = Math.max(0, ...alive.map(({ versions }) => versions[first]!));
-    const most = Math.min(255, ...alive.map(({ versions }) => versions[first + 1]!));
-    const stranger = alive.find(
-      ({ versions }) => versions[first + 2]! < least || versions[first + 2]! > most,
+    const min = Math.max(0, ...alive.map(({ versions }) => versions[first]!));
+    const max = Math.min(255, ...alive.map(({ versions }) => versions[first + 1]!));
+    const incompatible = alive.find(
+      ({ versions }) => versions[first + 2]! < min || versions[first + 2]! > max,
     );
-    if (stranger !== undefined)
-      return `${stranger.name} speaks ${what} version ${stranger.versions[first + 2]}, not within [${least}, ${most}]`;
+    if (incompatible !== undefined)
+      return `${incompatible.name} speaks ${protocol} version ${incompatible.versions[first + 2]}, not within [${min}, ${max}]`;
   }
   return undefined;
 }

@@ -1,77 +1,77 @@
-/** What a member knows, as a value: step.ts makes the next one of it. */
+/** The immutable state, events and effects of the state machine in swim.ts. */
 import type { Random } from "../ports/clock.ts";
 import type { Broadcast, Broadcasts } from "./broadcasts.ts";
-import type { Asker, GossipMessage } from "./messages.ts";
+import type { GossipMessage, PingSource } from "./messages.ts";
 import type { PeerAddress } from "./peer-address.ts";
-import type { ToldNode } from "./push-pull.ts";
+import type { NodeInfo } from "./push-pull.ts";
 import type { GossipSettings } from "./settings.ts";
 import type { Suspicion } from "./suspicion.ts";
 
-export interface GossipNode extends ToldNode {
-  /** When its state was another one last. */
+export interface GossipNode extends NodeInfo {
+  /** When the member's state last changed. */
   readonly changedMs: number;
 }
 
-/** A ping that waits for its answer. */
+/** A ping that awaits its ack. */
 export interface Probe {
   readonly seq: number;
   readonly node: string;
-  /** When others are asked; undefined when they have been. */
+  /** When to send indirect probes; undefined once they are sent. */
   readonly indirectAtMs: number | undefined;
   readonly endMs: number;
-  /** Of those that were asked: how many say so if they have no answer either, and how many have. */
+  /** How many relays support nacks, and how many have sent one. */
   readonly expectedNacks: number;
   readonly nacks: number;
 }
 
-/** A ping that somebody else asked for. */
+/** A ping sent on behalf of another member. */
 export interface Relay {
-  readonly asker: Asker;
+  readonly source: PingSource;
   readonly seq: number;
-  /** Whether to tell when there is no answer. */
+  /** Whether to send a nack on timeout. */
   readonly nack: boolean;
   readonly endMs: number;
 }
 
 export interface GossipState {
   readonly settings: GossipSettings;
-  /** Bytes that the seal of the cluster takes of a packet. */
-  readonly sealSize: number;
+  /** The bytes per packet used by the cluster label and encryption. */
+  readonly envelopeSize: number;
   /** This member's name; it is among the nodes. */
   readonly self: string;
   readonly nodes: ReadonlyMap<string, GossipNode>;
   readonly isLeaving: boolean;
-  /** 0 is well. The less well this member is, the longer it waits before it accuses others. */
+  /** Lifeguard's local health score; 0 is healthy. A higher score delays suspecting others. */
   readonly weakness: number;
   readonly seq: number;
-  /** Names in the order in which they are probed, and the place of the next. */
+  /** The member names in probe order, and the index of the next. */
   readonly order: readonly string[];
   readonly orderAt: number;
   readonly probe: Probe | undefined;
-  /** By the number of the ping. */
+  /** Keyed by the sequence number of this member's ping. */
   readonly relays: ReadonlyMap<number, Relay>;
   readonly suspicions: ReadonlyMap<string, Suspicion>;
-  /** About members. */
-  readonly news: Broadcasts;
-  /** Of whatever is built on memberlist. They come after the news. */
-  readonly userNews: Broadcasts;
+  /** Queued membership messages. */
+  readonly broadcasts: Broadcasts;
+  /** Queued application messages, which have lower priority. */
+  readonly userBroadcasts: Broadcasts;
   readonly nextProbeMs: number;
   readonly nextGossipMs: number;
   readonly nextSyncMs: number;
 }
 
 export type GossipEvent =
-  /** Time has gone on. */
+  /** A timer has fired. */
   | { readonly kind: "time" }
   | {
       readonly kind: "packet";
       readonly from: PeerAddress;
       readonly messages: readonly GossipMessage[];
     }
-  /** What another member told in a push/pull. */
-  | { readonly kind: "told"; readonly nodes: readonly ToldNode[] }
+  /** The member list from a push/pull. */
+  | { readonly kind: "told"; readonly nodes: readonly NodeInfo[] }
   | { readonly kind: "broadcast"; readonly broadcast: Broadcast }
-  /** This member describes itself anew. */
+  /** This member's metadata has changed. */
   | { readonly kind: "meta"; readonly meta: Uint8Array }
   | { readonly kind: "leave" };
 
@@ -82,7 +82,7 @@ export type GossipEffect =
       readonly messages: readonly Uint8Array[];
       readonly crc: boolean;
     }
-  /** Exchange everything with this member. */
+  /** Start a push/pull with this member. */
   | { readonly kind: "sync"; readonly to: PeerAddress }
   | { readonly kind: "user"; readonly payload: Uint8Array }
   | {
@@ -90,12 +90,15 @@ export type GossipEffect =
       readonly change: "joined" | "updated" | "left" | "died";
       readonly node: GossipNode;
     }
-  /** Somebody was not believed. */
+  /** A message was rejected. */
   | { readonly kind: "refused"; readonly why: string };
 
 type Draft<T> = { -readonly [Key in keyof T]: T[Key] };
 
-/** One step under way: a state of its own that may be written to, while the values in it are replaced, not changed. */
+/**
+ * The context of one step. `state` is a shallow copy: assign its fields, but never mutate their
+ * values.
+ */
 export interface StepContext {
   readonly state: Draft<GossipState>;
   readonly effects: GossipEffect[];
@@ -107,27 +110,27 @@ export function putNode({ state }: StepContext, node: GossipNode): void {
   state.nodes = new Map(state.nodes).set(node.name, node);
 }
 
-export function selfOf({ self, nodes }: GossipState): GossipNode {
+export function getSelf({ self, nodes }: GossipState): GossipNode {
   return nodes.get(self)!;
 }
 
-/** Some of a list by chance, each once. */
-export function someOf<T>(list: readonly T[], count: number, random: Random): T[] {
-  const left = [...list];
-  const some: T[] = [];
-  while (some.length < count && left.length > 0)
-    some.push(...left.splice(random.int(0, left.length), 1));
-  return some;
+/** Picks up to `count` distinct items at random. */
+export function pickRandom<T>(list: readonly T[], count: number, random: Random): T[] {
+  const remaining = [...list];
+  const picked: T[] = [];
+  while (picked.length < count && remaining.length > 0)
+    picked.push(...remaining.splice(random.int(0, remaining.length), 1));
+  return picked;
 }
 
-/** What is built on gossip. */
+/** The application that runs on top of gossip, which memberlist calls the delegate. */
 export interface GossipApplication {
-  /** All that a member who knows nothing has to know. */
+  /** Returns the full state for a push/pull. */
   localState(): Uint8Array;
-  /** What another member knows. */
+  /** Merges another member's full state. */
   merge(state: Uint8Array): void;
-  /** One message of another member; whoever learns something from it tells it on. */
-  hear(payload: Uint8Array): void;
-  /** Somebody came, left or changed. */
+  /** Handles a broadcast. The application must rebroadcast anything that is new to it. */
+  handleMessage(payload: Uint8Array): void;
+  /** Called when a member joins, leaves, dies or is updated. */
   changed?(change: (GossipEffect & { kind: "member" })["change"], node: GossipNode): void;
 }

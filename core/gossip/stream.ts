@@ -1,52 +1,55 @@
-/** Messages in conversations: all that two members know, one way and the other. */
+/** Reads and writes messages on a TCP stream between two members. */
 
 import { ByteWriter } from "../bytes/writer.ts";
 import { Corrupt, Unavailable } from "../model/errors.ts";
 import type { GossipStream } from "../ports/gossip-transport.ts";
+import type { Envelope } from "./envelope.ts";
 import { MESSAGE_BYTES_MAX } from "./limits.ts";
 import { decodeMessage, encodeMessage, type GossipMessage, TYPE } from "./messages.ts";
-import { Unfinished, Unpacker } from "./msgpack.ts";
+import { IncompleteInput, Unpacker } from "./msgpack.ts";
 import { compressMessage, decompressMessage } from "./packet.ts";
 import { decodePushPull, encodePushPull, type PushPull } from "./push-pull.ts";
-import type { Seal } from "./seal.ts";
 
-export type StreamMessage = { readonly kind: "pushPull"; readonly told: PushPull } | GossipMessage;
+export type StreamMessage = { readonly kind: "pushPull"; readonly state: PushPull } | GossipMessage;
 
-export interface StreamWays {
-  readonly seal: Seal;
+export interface StreamOptions {
+  readonly seal: Envelope;
   readonly compress: boolean;
 }
 
 export async function writeMessage(
   stream: GossipStream,
   message: StreamMessage,
-  { seal, compress }: StreamWays,
-  isAnswer = false,
+  { seal: envelope, compress }: StreamOptions,
+  isResponse = false,
 ): Promise<void> {
-  const plain = message.kind === "pushPull" ? encodePushPull(message.told) : encodeMessage(message);
-  await stream.write(await seal.stream(compress ? compressMessage(plain) : plain, isAnswer));
+  const plain =
+    message.kind === "pushPull" ? encodePushPull(message.state) : encodeMessage(message);
+  await stream.write(
+    await envelope.wrapStream(compress ? compressMessage(plain) : plain, isResponse),
+  );
 }
 
-/** Reads until there is a whole message. */
+/** Reads until a message is complete. */
 export async function readMessage(
   stream: GossipStream,
-  { seal }: StreamWays,
-  isAnswer = false,
+  { seal: envelope }: StreamOptions,
+  isResponse = false,
 ): Promise<StreamMessage> {
-  const came = new ByteWriter(4096);
-  let wanted = 1;
+  const buffer = new ByteWriter(4096);
+  let neededBytes = 1;
   for (;;) {
-    while (came.size < wanted) {
-      const more = await stream.read();
-      if (more === undefined) throw new Unavailable(`${stream.from} broke off a conversation`);
-      came.raw(more);
+    while (buffer.size < neededBytes) {
+      const chunk = await stream.read();
+      if (chunk === undefined) throw new Unavailable(`${stream.from} broke off a conversation`);
+      buffer.raw(chunk);
     }
     try {
-      return decodeStream(await seal.openStream(came.view(), isAnswer));
+      return decodeStream(await envelope.unwrapStream(buffer.view(), isResponse));
     } catch (error) {
-      if (!(error instanceof Unfinished)) throw error;
-      wanted = Math.max(came.size + 1, error.size);
-      if (wanted > MESSAGE_BYTES_MAX)
+      if (!(error instanceof IncompleteInput)) throw error;
+      neededBytes = Math.max(buffer.size + 1, error.size);
+      if (neededBytes > MESSAGE_BYTES_MAX)
         throw new Corrupt(`${stream.from} says more than ${MESSAGE_BYTES_MAX} bytes`);
     }
   }
@@ -59,16 +62,16 @@ function decodeStream(bytes: Uint8Array): StreamMessage {
     return decodePlain(plain);
   } catch (error) {
     // More input cannot complete it, and each try would decompress it again.
-    throw error instanceof Unfinished ? new Corrupt(error.message) : error;
+    throw error instanceof IncompleteInput ? new Corrupt(error.message) : error;
   }
 }
 
 function decodePlain(bytes: Uint8Array): StreamMessage {
-  if (bytes[0] === TYPE.pushPull) return { kind: "pushPull", told: decodePushPull(bytes) };
-  // Unlike in a packet, where its end is the packet's.
+  if (bytes[0] === TYPE.pushPull) return { kind: "pushPull", state: decodePushPull(bytes) };
+  // On a stream, a user message has a length header. In a packet it has none.
   if (bytes[0] === TYPE.user) {
-    const from = new Unpacker(bytes, 1);
-    return { kind: "user", payload: from.take(from.map().number("UserMsgLen")).slice() };
+    const reader = new Unpacker(bytes, 1);
+    return { kind: "user", payload: reader.take(reader.map().number("UserMsgLen")).slice() };
   }
   const message = decodeMessage(bytes);
   if (message === undefined)

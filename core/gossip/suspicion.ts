@@ -1,14 +1,17 @@
-/** How long a suspect has to say that it lives: the shorter the more others suspect it too. */
+/**
+ * Computes how long a suspect has to refute. The timeout shrinks as other members confirm the
+ * suspicion.
+ */
 import type { GossipSettings } from "./settings.ts";
 
 export interface Suspicion {
   readonly sinceMs: number;
   readonly minMs: number;
   readonly maxMs: number;
-  /** So many others have to agree for the shortest time. */
-  readonly wanted: number;
-  /** Who suspects it; the first does not count as agreeing. */
-  readonly by: ReadonlySet<string>;
+  /** The confirmations needed to reach the minimum timeout. */
+  readonly confirmationsNeeded: number;
+  /** The members that suspect it. The first does not count as a confirmation. */
+  readonly reporters: ReadonlySet<string>;
 }
 
 export function newSuspicion(
@@ -20,20 +23,28 @@ export function newSuspicion(
   const minMs = (suspicionFactor * Math.floor(digits * 1000) * probeIntervalMs) / 1000;
   const others = suspicionFactor - 2;
   return {
-    ...{ sinceMs: nowMs, minMs, maxMs: minMs * suspicionMaxFactor, by: new Set([from]) },
-    wanted: members - 2 < others ? 0 : others,
+    ...{ sinceMs: nowMs, minMs, maxMs: minMs * suspicionMaxFactor, reporters: new Set([from]) },
+    confirmationsNeeded: members - 2 < others ? 0 : others,
   };
 }
 
-/** Undefined when this says nothing new. */
-export function confirmed(suspicion: Suspicion, from: string): Suspicion | undefined {
-  const { by, wanted } = suspicion;
-  return by.has(from) || by.size > wanted ? undefined : { ...suspicion, by: new Set(by).add(from) };
+/** Returns undefined if the confirmation changes nothing. */
+export function confirmSuspicion(suspicion: Suspicion, from: string): Suspicion | undefined {
+  const { reporters, confirmationsNeeded } = suspicion;
+  return reporters.has(from) || reporters.size > confirmationsNeeded
+    ? undefined
+    : { ...suspicion, reporters: new Set(reporters).add(from) };
 }
 
-/** When it counts as dead. */
-export function endOf({ sinceMs, minMs, maxMs, wanted, by }: Suspicion): number {
-  if (wanted < 1) return sinceMs + minMs;
-  const share = Math.log(by.size) / Math.log(wanted + 1);
-  return sinceMs + Math.max(minMs, Math.floor(maxMs - share * (maxMs - minMs)));
+/** Returns the time at which the suspect is declared dead. */
+export function suspicionDeadlineMs({
+  sinceMs,
+  minMs,
+  maxMs,
+  confirmationsNeeded,
+  reporters,
+}: Suspicion): number {
+  if (confirmationsNeeded < 1) return sinceMs + minMs;
+  const fraction = Math.log(reporters.size) / Math.log(confirmationsNeeded + 1);
+  return sinceMs + Math.max(minMs, Math.floor(maxMs - fraction * (maxMs - minMs)));
 }

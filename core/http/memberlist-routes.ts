@@ -1,5 +1,5 @@
 /** `/memberlist`: who gossips here, and what they all know. */
-import { dialled } from "../gossip/peer-address.ts";
+import { toDialAddress } from "../gossip/peer-address.ts";
 import type { GossipNode } from "../gossip/state.ts";
 import type { Clock } from "../ports/clock.ts";
 import { escapeHtml, STATUS_PAGE_HEADERS } from "./html.ts";
@@ -15,7 +15,7 @@ export function memberlistRoutes({ member, store }: MemberlistView, clock: Clock
   const page = () => {
     const nodes = [...member.nodes()].sort((a, b) => (a.name < b.name ? -1 : 1));
     const members = nodes.map(({ name, address, state, incarnation }) => [
-      ...[name, dialled(address), state, String(incarnation)],
+      ...[name, toDialAddress(address), state, String(incarnation)],
     ]);
     const keys = store.keys().map((key) => [key, store.codecOf(key) ?? ""]);
     const now = new Date(clock.nowMs()).toISOString();

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { packetOf, recordedConnections } from "../../fixtures/gossip/capture.ts";
+import { extractPacket, recordedConnections } from "../../fixtures/gossip/capture.ts";
 import { fromHex, toHex } from "../bytes/text.ts";
 import { decodePair, encodePair, KeyValueStore } from "../gossip/key-value-store.ts";
 import { decodePacket, decompressMessage } from "../gossip/packet.ts";
@@ -64,7 +64,7 @@ test("a recorded cluster's rings come out of its gossip", () => {
     );
   let sawBoth = false;
   for (const connection of recordedConnections()) {
-    const packet = packetOf(connection);
+    const packet = extractPacket(connection);
     const payloads = packet === undefined ? [] : decodePacket(packet);
     for (const message of payloads) {
       if (message.kind !== "user") continue;
@@ -72,7 +72,7 @@ test("a recorded cluster's rings come out of its gossip", () => {
       assert.equal(toHex(encodePair(key, id, value)), toHex(message.payload));
       if (id === "ringDesc")
         assert.deepEqual(codec.decode(codec.encode(codec.decode(value))), codec.decode(value));
-      store.hear(message.payload);
+      store.handleMessage(message.payload);
     }
     if (connection.client[0] === 2 && connection.server.length > 0) {
       const { userState } = decodePushPull(decompressMessage(connection.server, 1 << 20));

@@ -19,7 +19,7 @@ export function ringCodec(clock: Clock, leftTimeoutMs: number): GossipCodec<Ring
       const { value, change } = mergeRings(known, incoming, forgetSeconds);
       return { value, change: change.size === 0 ? undefined : change };
     },
-    partsOf: (desc) => new Set(desc.keys()),
+    listParts: (desc) => new Set(desc.keys()),
   };
 }
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { World } from "../../fixtures/ruler/world.ts";
+import { RulerHarness } from "../../fixtures/ruler/harness.ts";
 import { utf8 } from "../bytes/text.ts";
 
 const RULES = "/api/prom/rules";
@@ -15,10 +15,10 @@ function group(name: string, length = 1): { body: string } {
   };
 }
 
-test("limits hold for requests that come at once, and a group may be replaced at the limit", async () => {
+test("limits hold under concurrent requests, and a group may be replaced at the limit", async () => {
   const overrides = { ruler_max_rules_per_rule_group: 1, ruler_max_rule_groups_per_tenant: 1 };
-  const { ask } = await new World().start({ inBucket: true, overrides });
-  const post = async (sent: { body: string }) => (await ask("POST", `${RULES}/n`, sent)).body;
+  const { request } = await new RulerHarness().start({ inBucket: true, overrides });
+  const post = async (sent: { body: string }) => (await request("POST", `${RULES}/n`, sent)).body;
   assert.equal(
     await post(group("a", 2)),
     "per-user rules per rule group limit (limit: 1 actual: 2) exceeded\n",
@@ -28,43 +28,47 @@ test("limits hold for requests that come at once, and a group may be replaced at
   assert.match(await post(group("a")), /success/);
 });
 
-test("a folder that is only read refuses in Loki's words", async () => {
-  const { ask } = await new World().start();
-  const said = async (method: string, path: string) => {
-    const { status, body } = await ask(method, RULES + path, method === "POST" ? group("g") : {});
+test("a read-only folder rejects edits with Loki's messages", async () => {
+  const { request } = await new RulerHarness().start();
+  const send = async (method: string, path: string) => {
+    const { status, body } = await request(
+      method,
+      RULES + path,
+      method === "POST" ? group("g") : {},
+    );
     return `${status} ${body}`;
   };
   assert.equal(
-    await said("GET", "/test/test"),
+    await send("GET", "/test/test"),
     "400 GetRuleGroup unsupported in rule local store\n",
   );
-  assert.equal(await said("POST", "/n"), "500 SetRuleGroup unsupported in rule local store\n");
+  assert.equal(await send("POST", "/n"), "500 SetRuleGroup unsupported in rule local store\n");
   assert.match(
-    await said("DELETE", "/n/g"),
+    await send("DELETE", "/n/g"),
     /^500 \{.*"server_error","error":"DeleteRuleGroup unsupported/,
   );
-  assert.match(await said("DELETE", "/n"), /^500 \{.*DeleteNamespace unsupported/);
+  assert.match(await send("DELETE", "/n"), /^500 \{.*DeleteNamespace unsupported/);
 });
 
-test("a writable folder loses no group of a file, and no file that it cannot read", async () => {
-  const world = new World();
-  world.files.set("t/broken", "groups: [");
-  const { ask } = await world.start(WRITABLE);
-  await Promise.all(["a", "b", "c/d"].map((name) => ask("POST", `${RULES}/n`, group(name))));
-  await ask("DELETE", `${RULES}/n/c%252Fd`);
-  const again = await world.start(WRITABLE);
-  assert.deepEqual((await again.ask("GET", `${RULES}/n`)).body.match(/name: .*/g), [
+test("concurrent writes to a folder lose no group and never overwrite an unparsable file", async () => {
+  const harness = new RulerHarness();
+  harness.files.set("t/broken", "groups: [");
+  const { request } = await harness.start(WRITABLE);
+  await Promise.all(["a", "b", "c/d"].map((name) => request("POST", `${RULES}/n`, group(name))));
+  await request("DELETE", `${RULES}/n/c%252Fd`);
+  const again = await harness.start(WRITABLE);
+  assert.deepEqual((await again.request("GET", `${RULES}/n`)).body.match(/name: .*/g), [
     "name: a",
     "name: b",
   ]);
-  assert.equal((await ask("POST", `${RULES}/broken`, group("a"))).status, 400);
-  await ask("DELETE", `${RULES}/n`);
-  assert.deepEqual([...world.files], [["t/broken", "groups: ["]]);
+  assert.equal((await request("POST", `${RULES}/broken`, group("a"))).status, 400);
+  await request("DELETE", `${RULES}/n`);
+  assert.deepEqual([...harness.files], [["t/broken", "groups: ["]]);
 });
 
-test("a namespace that is no name of a file is refused, however often it is escaped", async () => {
-  const world = new World();
-  const { ask } = await world.start(WRITABLE);
+test("a namespace that is not a valid file name is rejected, however often it is escaped", async () => {
+  const harness = new RulerHarness();
+  const { request } = await harness.start(WRITABLE);
   for (const name of [
     "..%252Fu%252Fr",
     "..%25252Fu",
@@ -81,7 +85,7 @@ test("a namespace that is no name of a file is refused, however often it is esca
       ["DELETE", ""],
       ["DELETE", "/g"],
     ] as const) {
-      const { status, body } = await ask(
+      const { status, body } = await request(
         method,
         `${RULES}/${name}${end}`,
         method === "POST" ? group("g") : {},
@@ -89,51 +93,54 @@ test("a namespace that is no name of a file is refused, however often it is esca
       assert.match(`${status} ${body}`, /^400 invalid namespace/, `${method} ${name}`);
     }
   }
-  assert.equal(world.files.size, 0);
+  assert.equal(harness.files.size, 0);
 });
 
-test("a damaged object is named, and costs only its own group", async () => {
-  const world = new World();
-  await world.objects.put("rules/t/bg==/Zw==", utf8("no protobuf"));
-  const { ask } = await world.start({ inBucket: true });
-  await ask("POST", `${RULES}/other`, group("a"));
-  await world.until(2);
-  assert.equal(world.alerts().length, 1);
-  assert.match((await ask("GET", RULES)).body, /^failed to unmarshal rule group g of namespace n/);
+test("a corrupt object is reported and affects only its own group", async () => {
+  const harness = new RulerHarness();
+  await harness.objects.put("rules/t/bg==/Zw==", utf8("no protobuf"));
+  const { request } = await harness.start({ inBucket: true });
+  await request("POST", `${RULES}/other`, group("a"));
+  await harness.advanceTo(2);
+  assert.equal(harness.alerts().length, 1);
+  assert.match(
+    (await request("GET", RULES)).body,
+    /^failed to unmarshal rule group g of namespace n/,
+  );
 });
 
-test("files with a mark of byte order, CRLF or UTF-16 are read", async () => {
-  const world = new World();
+test("rule files with a BOM, CRLF or UTF-16 are read", async () => {
+  const harness = new RulerHarness();
   const text =
     "\ufeffgroups:\r\n- name: ü\r\n  rules:\r\n  - record: r\r\n    expr: |\r\n      vector(1)\r\n";
-  world.files
+  harness.files
     .set("t/a", text)
     .set("t/b", new Uint8Array(Uint16Array.from(text, (char) => char.charCodeAt(0)).buffer));
-  const { ask } = await world.start();
+  const { request } = await harness.start();
   const printed =
     "    - name: ü\n      rules:\n        - record: r\n          expr: |\n            vector(1)\n";
-  assert.equal((await ask("GET", RULES)).body, `a:\n${printed}b:\n${printed}`);
+  assert.equal((await request("GET", RULES)).body, `a:\n${printed}b:\n${printed}`);
 });
 
-test("a body that is too large, or no text, is refused", async () => {
-  const { ask } = await new World().start(WRITABLE);
-  const large = await ask("POST", `${RULES}/n`, { body: " ".repeat(2 ** 20 + 1) });
+test("an oversized or binary body is rejected", async () => {
+  const { request } = await new RulerHarness().start(WRITABLE);
+  const large = await request("POST", `${RULES}/n`, { body: " ".repeat(2 ** 20 + 1) });
   assert.match(`${large.status} ${large.body}`, /^413 rule group too large/);
   assert.equal(
-    (await ask("POST", `${RULES}/n`, { body: "\0\x01" })).body,
+    (await request("POST", `${RULES}/n`, { body: "\0\x01" })).body,
     "unable to decoded rule group\n",
   );
 });
 
-test("a selector or a template without quotes is logged with the cure", async () => {
-  const world = new World();
+test("an unquoted selector or template is logged with a hint", async () => {
+  const harness = new RulerHarness();
   for (const [name, field] of [
     'expr: {a="b"} |= "c"',
     'expr: rate({a="b"} |= "c: d" [1m])',
     "labels:\n      a: {{ $value }}",
   ].entries()) {
-    world.files.set(`t/${name}`, `groups:\n- name: g\n  rules:\n  - alert: A\n    ${field}\n`);
+    harness.files.set(`t/${name}`, `groups:\n- name: g\n  rules:\n  - alert: A\n    ${field}\n`);
   }
-  await world.start();
-  assert.equal(world.log.filter(({ advice }) => /single quotes/.test(`${advice}`)).length, 3);
+  await harness.start();
+  assert.equal(harness.log.filter(({ advice }) => /single quotes/.test(`${advice}`)).length, 3);
 });

@@ -1,4 +1,4 @@
-/** What the routes of rules do: groups in and out of the store, within the tenant's limits. */
+/** Implements the rules API: reads and writes groups in the store, within the tenant's limits. */
 
 import { Semaphore } from "../concurrency/semaphore.ts";
 import { decodeTextFile } from "../config/decode-text-file.ts";
@@ -7,34 +7,34 @@ import type { Tenant } from "../model/tenant.ts";
 import type { RuleApi } from "../ports/rules.ts";
 import { textSize } from "./evaluation/text-budget.ts";
 import type { RuleGroup, StoredGroup } from "./rules/group.ts";
+import { readPostedGroup } from "./rules/parse.ts";
 import { printGroup, printGroupLists } from "./rules/print.ts";
-import { readPostedGroup } from "./rules/read.ts";
-import type { TenantRuling } from "./settings.ts";
+import type { TenantRulerSettings } from "./settings.ts";
 import { alertsJson, rulesJson, type TenantStatus } from "./status.ts";
 import type { RuleStore } from "./store/store.ts";
 
-export interface RuleApiParts {
+export interface RuleApiDeps {
   readonly store: RuleStore;
-  tenantOf(tenant: Tenant): TenantRuling;
+  tenantOf(tenant: Tenant): TenantRulerSettings;
   status(tenant: Tenant, signal: AbortSignal): Promise<TenantStatus>;
   changed(): void;
 }
 
-/** The names are empty in Loki's text too, and Grafana looks for its end. */
+/** The names are empty in Loki's message too, and Grafana matches its ending. */
 const NO_GROUP = 'get rule group user="", namespace="", name="": group does not exist';
 
 const GROUP_LABELS_MAX = 1 << 20;
 
 const NOT_DECODED = "unable to decoded rule group";
 
-export function ruleApi(parts: RuleApiParts): RuleApi {
-  const { store, status, changed } = parts;
-  // A change reads before it writes: a file with other groups, or how many there are.
-  const changes = new Semaphore(1);
+export function createRuleApi(deps: RuleApiDeps): RuleApi {
+  const { store, status, changed } = deps;
+  // Changes are serialised because each first reads the file's other groups or the group count.
+  const writeLock = new Semaphore(1);
   return {
-    async list(tenant, within) {
-      const { groups, unread } = await store.read(tenant, within);
-      if (unread[0] !== undefined) throw new BadRequest(unread[0].text);
+    async list(tenant, namespaceFilter) {
+      const { groups, errors } = await store.read(tenant, namespaceFilter);
+      if (errors[0] !== undefined) throw new BadRequest(errors[0].text);
       if (groups.length === 0) throw new BadRequest("no rule groups found", { status: 404 });
       const lists = new Map(groups.map(({ namespace }): [string, RuleGroup[]] => [namespace, []]));
       for (const group of groups) lists.get(group.namespace)!.push(group);
@@ -46,15 +46,15 @@ export function ruleApi(parts: RuleApiParts): RuleApi {
       return printGroup(group);
     },
     async set(tenant, namespace, body) {
-      const group = { ...postedGroup(body), tenant, namespace };
-      await changes.through(async () => {
-        await checkLimits(group, parts);
+      const group = { ...parsePostedGroup(body), tenant, namespace };
+      await writeLock.through(async () => {
+        await checkLimits(group, deps);
         await store.set(group);
       });
       changed();
     },
     async remove(tenant, namespace, name) {
-      await changes.through(() => store.remove(tenant, namespace, name));
+      await writeLock.through(() => store.remove(tenant, namespace, name));
       changed();
     },
     rules: async (tenant, filter, signal) => rulesJson(await status(tenant, signal), filter),
@@ -62,8 +62,8 @@ export function ruleApi(parts: RuleApiParts): RuleApi {
   };
 }
 
-function postedGroup(body: Uint8Array): RuleGroup {
-  const { groups, problems } = readPostedGroup(textOf(body));
+function parsePostedGroup(body: Uint8Array): RuleGroup {
+  const { groups, problems } = readPostedGroup(decodeBody(body));
   const limit = problems.find(({ isLimit }) => isLimit);
   if (limit !== undefined) throw new BadRequest(`${NOT_DECODED}: ${limit.text}`);
   if (problems.some(({ kind }) => kind !== "rule")) throw new BadRequest(NOT_DECODED);
@@ -77,7 +77,7 @@ function postedGroup(body: Uint8Array): RuleGroup {
   return group;
 }
 
-function textOf(body: Uint8Array): string {
+function decodeBody(body: Uint8Array): string {
   try {
     return decodeTextFile("the body", body);
   } catch (cause) {
@@ -87,7 +87,7 @@ function textOf(body: Uint8Array): string {
 
 async function checkLimits(
   { tenant, namespace, name, rules }: StoredGroup,
-  { store, tenantOf }: RuleApiParts,
+  { store, tenantOf }: RuleApiDeps,
 ): Promise<void> {
   const { rulesMax, groupsMax } = tenantOf(tenant);
   if (rulesMax > 0 && rules.length > rulesMax) {

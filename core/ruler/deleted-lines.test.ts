@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { lineAt, World } from "../../fixtures/ruler/world.ts";
+import { lineAt, RulerHarness } from "../../fixtures/ruler/harness.ts";
 import { fromUtf8 } from "../bytes/text.ts";
 
 test("after a delete request, sample lines are neither saved nor sent again", async () => {
-  const world = new World().rules({
+  const harness = new RulerHarness().setRules({
     alert: "A",
     expr: 'sum by (app) (count_over_time({app=~".+"}[1h])) > 0',
     keep_firing_for: "1h",
@@ -15,21 +15,21 @@ test("after a delete request, sample lines are neither saved nor sent again", as
     },
   });
   const kept = lineAt(-1, { app: "b" }, "harmless");
-  world.lines([lineAt(-2, { app: "a" }, "secret"), lineAt(-2, { app: "b" }, "secret"), kept]);
+  harness.setLines([lineAt(-2, { app: "a" }, "secret"), lineAt(-2, { app: "b" }, "secret"), kept]);
   let generation = "";
-  await world.start({ deletes: { generation: async () => generation } });
+  await harness.start({ deletes: { generation: async () => generation } });
   const savedAndSent = async () => {
     let saved = "";
-    for await (const { key } of world.objects.list("lokits/alerts/"))
-      saved += fromUtf8((await world.objects.get(key))!);
-    return [saved, JSON.stringify(world.alerts())];
+    for await (const { key } of harness.objects.list("lokits/alerts/"))
+      saved += fromUtf8((await harness.objects.get(key))!);
+    return [saved, JSON.stringify(harness.alerts())];
   };
-  await world.until(3);
+  await harness.advanceTo(3);
   for (const text of await savedAndSent()) assert.match(text, /SECRET/);
-  world.lines([kept]);
+  harness.setLines([kept]);
   generation = "1";
-  world.posts.length = 0;
-  await world.until(12);
+  harness.posts.length = 0;
+  await harness.advanceTo(12);
   for (const text of await savedAndSent()) {
     assert.doesNotMatch(text, /secret/i);
     assert.match(text, /removed after a delete request.*unchanged.*HARMLESS/);

@@ -1,87 +1,87 @@
-/** What becomes of firing alerts when people edit rules, and when the bucket fails at the wrong moment. */
+/** Tests firing alerts across rule edits and bucket failures. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { lineAt, World } from "../../fixtures/ruler/world.ts";
+import { lineAt, RulerHarness } from "../../fixtures/ruler/harness.ts";
 import { Unavailable } from "../model/errors.ts";
 
 const ALWAYS = { alert: "A", expr: "vector(1)" };
 const ruler = { webhook_url: "http://hook.test/", for_outage_tolerance: "5s" };
 
-function heard(world: World, host = "hook.test"): string[] {
-  return world
+function receivedEvents(harness: RulerHarness, host = "hook.test"): string[] {
+  return harness
     .alerts(host)
     .map(({ startsAt, endsAt, at }) => `${endsAt > at ? "start" : "end"} of ${startsAt}`);
 }
 
-const LOSSES: Record<string, (world: World) => unknown> = {
-  "rule is deleted": (world) => world.rules(),
-  "group is deleted": (world) => world.files.clear(),
-  "group goes over its limit": (world) => {
+const REMOVALS: Record<string, (harness: RulerHarness) => unknown> = {
+  "rule is deleted": (harness) => harness.setRules(),
+  "group is deleted": (harness) => harness.files.clear(),
+  "group goes over its limit": (harness) => {
     const rules = [{ alert: "A", expr: 'count_over_time({app=~".+"}[1m])' }];
-    world.lines([lineAt(1, { app: "x" }, "l"), lineAt(1, { app: "y" }, "l")]);
-    world.files.set("t/r.yaml", JSON.stringify({ groups: [{ name: "g", limit: 1, rules }] }));
+    harness.setLines([lineAt(1, { app: "x" }, "l"), lineAt(1, { app: "y" }, "l")]);
+    harness.files.set("t/r.yaml", JSON.stringify({ groups: [{ name: "g", limit: 1, rules }] }));
   },
 };
 
-for (const [name, lose] of Object.entries(LOSSES)) {
-  test(`the webhook alone hears the end of an alert whose ${name}`, async () => {
-    const world = new World().rules(ALWAYS);
-    await world.start({ ruler });
-    await world.until(1.5);
-    lose(world);
-    await world.until(5);
-    assert.deepEqual(heard(world), ["start of 1", "end of 1"]);
-    assert.deepEqual(heard(world, "am.test"), ["start of 1"]);
+for (const [name, remove] of Object.entries(REMOVALS)) {
+  test(`only the webhook is sent the resolution of an alert whose ${name}`, async () => {
+    const harness = new RulerHarness().setRules(ALWAYS);
+    await harness.start({ ruler });
+    await harness.advanceTo(1.5);
+    remove(harness);
+    await harness.advanceTo(5);
+    assert.deepEqual(receivedEvents(harness), ["start of 1", "end of 1"]);
+    assert.deepEqual(receivedEvents(harness, "am.test"), ["start of 1"]);
   });
 }
 
-test("the webhook hears the end of alerts that a restart does not take up", async () => {
+test("the webhook is sent the resolution of alerts that a restart does not restore", async () => {
   for (const [second, rules, later] of [
     [2.5, [], []],
     [9.5, [ALWAYS], ["start of 10"]],
   ] as const) {
-    const world = new World().rules(ALWAYS);
-    const { stop } = await world.start({ ruler });
-    await world.until(1.5);
+    const harness = new RulerHarness().setRules(ALWAYS);
+    const { stop } = await harness.start({ ruler });
+    await harness.advanceTo(1.5);
     await stop();
-    await world.rules(...rules).until(second);
-    await world.start({ ruler });
-    await world.until(second + 2);
-    assert.deepEqual(heard(world), ["start of 1", "end of 1", ...later]);
+    await harness.setRules(...rules).advanceTo(second);
+    await harness.start({ ruler });
+    await harness.advanceTo(second + 2);
+    assert.deepEqual(receivedEvents(harness), ["start of 1", "end of 1", ...later]);
   }
 });
 
 test("a rule keeps its alert when another with its name and labels is put before it", async () => {
-  const world = new World().rules(ALWAYS);
-  await world.start({ ruler });
-  await world.until(1.5);
-  await world.rules({ alert: "A", expr: "vector(1) > 2" }, ALWAYS).until(4);
-  assert.deepEqual(heard(world), ["start of 1"]);
+  const harness = new RulerHarness().setRules(ALWAYS);
+  await harness.start({ ruler });
+  await harness.advanceTo(1.5);
+  await harness.setRules({ alert: "A", expr: "vector(1) > 2" }, ALWAYS).advanceTo(4);
+  assert.deepEqual(receivedEvents(harness), ["start of 1"]);
 });
 
-test("saved alerts that the bucket does not give at the start are asked for again", async () => {
-  const world = new World().rules(ALWAYS);
-  const { stop } = await world.start({ ruler });
-  await world.until(2.1);
+test("loading saved alerts is retried if the bucket fails at startup", async () => {
+  const harness = new RulerHarness().setRules(ALWAYS);
+  const { stop } = await harness.start({ ruler });
+  await harness.advanceTo(2.1);
   await stop();
-  const get = world.objects.get.bind(world.objects);
-  world.objects.get = () => Promise.reject(new Unavailable("away"));
-  await world.start({ ruler });
-  await world.until(2.8);
-  world.objects.get = get;
-  await world.until(4);
-  assert.deepEqual(heard(world), ["start of 1"]);
+  const get = harness.objects.get.bind(harness.objects);
+  harness.objects.get = () => Promise.reject(new Unavailable("away"));
+  await harness.start({ ruler });
+  await harness.advanceTo(2.8);
+  harness.objects.get = get;
+  await harness.advanceTo(4);
+  assert.deepEqual(receivedEvents(harness), ["start of 1"]);
 });
 
-test("what editors leave beside a file is no namespace", async () => {
-  const world = new World().rules(ALWAYS);
+test("editor backup and swap files are not namespaces", async () => {
+  const harness = new RulerHarness().setRules(ALWAYS);
   for (const name of ["r.yaml~", "#r.yaml#"])
-    world.files.set(`t/${name}`, world.files.get("t/r.yaml")!);
+    harness.files.set(`t/${name}`, harness.files.get("t/r.yaml")!);
   for (const name of [".r.yaml.swp", ".DS_Store", "._r.yaml", ".gitkeep"])
-    world.files.set(`t/${name}`, "\0");
-  const { ask } = await world.start({ ruler: { storage: { local: { writable: true } } } });
-  await world.until(1.5);
-  assert.equal(world.alerts().length, 1);
-  assert.equal((await ask("GET", "/loki/api/v1/rules")).status, 200);
-  assert.equal((await ask("POST", "/loki/api/v1/rules/n~", { body: "name: g" })).status, 400);
+    harness.files.set(`t/${name}`, "\0");
+  const { request } = await harness.start({ ruler: { storage: { local: { writable: true } } } });
+  await harness.advanceTo(1.5);
+  assert.equal(harness.alerts().length, 1);
+  assert.equal((await request("GET", "/loki/api/v1/rules")).status, 200);
+  assert.equal((await request("POST", "/loki/api/v1/rules/n~", { body: "name: g" })).status, 400);
 });

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { World } from "../../fixtures/ruler/world.ts";
+import { RulerHarness } from "../../fixtures/ruler/harness.ts";
 import { utf8 } from "../bytes/text.ts";
 import { literalTenant } from "../model/tenant.ts";
-import { type RuleApiParts, ruleApi } from "./api.ts";
+import { createRuleApi, type RuleApiDeps } from "./api.ts";
 import { TextBudget } from "./evaluation/text-budget.ts";
 
-test("a group that would grow in memory is refused with its limit, before the store is used", async () => {
-  const api = ruleApi({} as RuleApiParts);
+test("a group that would expand in memory is rejected with the limit, before the store is used", async () => {
+  const api = createRuleApi({} as RuleApiDeps);
   const long = "x".repeat(100_000);
   for (const [body, limit] of [
     ["[".repeat(500_000), /more than 64 deep/],
@@ -31,16 +31,18 @@ test("a tenant's rules share a text limit, and a deleted rule frees its part", a
     expr: "vector(1)",
     annotations: { a: '{{printf "%600d" 1}}' },
   });
-  const world = new World().rules(rule("A"), rule("B"));
-  const sent = () => [...new Set(world.alerts("am.test").map(({ labels }) => labels["alertname"]))];
-  await world.start({ ruler: { max_text_per_tenant: "1KB" } });
-  await world.until(3.5);
+  const harness = new RulerHarness().setRules(rule("A"), rule("B"));
+  const sent = () => [
+    ...new Set(harness.alerts("am.test").map(({ labels }) => labels["alertname"])),
+  ];
+  await harness.start({ ruler: { max_text_per_tenant: "1KB" } });
+  await harness.advanceTo(3.5);
   assert.deepEqual(sent(), ["A"]);
-  await world.rules(rule("B")).until(8);
+  await harness.setRules(rule("B")).advanceTo(8);
   assert.deepEqual(sent(), ["A", "B"]);
 });
 
-test("the text limit of the process spares small tenants", () => {
+test("the process-wide text limit exempts small tenants", () => {
   const budget = new TextBudget({ tenantTextMax: 0, textMax: 4 << 20 });
   budget.open(literalTenant("large")).charge(4 << 20);
   const small = budget.open(literalTenant("small"));

@@ -1,17 +1,20 @@
-/** Loki's answers to requests for rules, Grafana's among them, and to wrong files. Differences: fixtures/ruler/README.md. */
+/**
+ * Compares the rules API and invalid rule files with recordings of Loki. fixtures/ruler/README.md
+ * lists the differences.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parse } from "yaml";
+import { RulerHarness } from "../../fixtures/ruler/harness.ts";
 import {
-  type RecordedAnswer,
-  recorded,
+  loadRecording,
+  type RecordedResponse,
   withEscapedLinks,
-  withTokens,
+  withPlaceholders,
 } from "../../fixtures/ruler/recorded.ts";
-import { World } from "../../fixtures/ruler/world.ts";
 import { fromUtf8, toHex } from "../bytes/text.ts";
 
-interface Step extends RecordedAnswer {
+interface Step extends RecordedResponse {
   readonly method: string;
   readonly path: string;
   readonly send?: string;
@@ -28,11 +31,20 @@ interface Recorded {
   readonly posts?: { path: string; headers: object; body: string }[];
 }
 
-const KEPT = "          keep_firing_for: 5m\n";
+const KEEP_FIRING_LINE = "          keep_firing_for: 5m\n";
 
-/** What holds of our answer where it is not Loki's, by the list's name and the request. */
-const BETTER: readonly [RegExp, (ours: RecordedAnswer, theirs: RecordedAnswer) => void][] = [
-  [/refused GET/, (ours, theirs) => assert.equal(ours.body, theirs.body + KEPT)],
+/**
+ * Assertions for responses that deliberately differ from Loki's, matched by scenario name and
+ * request.
+ */
+const DIFFERENCES: readonly [
+  RegExp,
+  (actual: RecordedResponse, expected: RecordedResponse) => void,
+][] = [
+  [
+    /refused GET/,
+    (actual, expected) => assert.equal(actual.body, expected.body + KEEP_FIRING_LINE),
+  ],
   [
     /\?type=alert$/,
     ({ body }) => assert.deepEqual(body.match(/alerting|recording/g), ["alerting"]),
@@ -42,44 +54,46 @@ const BETTER: readonly [RegExp, (ours: RecordedAnswer, theirs: RecordedAnswer) =
   [/\/%2E|POST .*\/a%2Fb$/, ({ status }) => assert.equal(status, 404)],
 ];
 
-const RECORDS = recorded<Recorded[]>("api");
+const RECORDS = loadRecording<Recorded[]>("api");
 
-for (const { name, tenant: usual, steps, objects } of RECORDS.filter((record) => record.steps)) {
+for (const { name, tenant: defaultTenant, steps, objects } of RECORDS.filter(
+  (record) => record.steps,
+)) {
   // Grafana edits through the old prefix, which has the same routes.
   for (const prefix of ["/loki/api/v1/rules", "/api/prom/rules"]) {
-    test(`as Loki, at ${prefix}: ${name}`, async () => {
-      const world = new World();
-      const { ask } = await world.start({ inBucket: true });
-      for (const { method, path, send, headers, wait_ms, ...theirs } of steps!) {
+    test(`the API at ${prefix} matches Loki: ${name}`, async () => {
+      const harness = new RulerHarness();
+      const { request } = await harness.start({ inBucket: true });
+      for (const { method, path, send, headers, wait_ms, ...expected } of steps!) {
         if (wait_ms !== undefined) {
-          await world.clock.advance(wait_ms);
+          await harness.clock.advance(wait_ms);
           continue;
         }
-        const { "X-Scope-OrgID": tenant = usual } = headers ?? {};
-        const ours = await ask(method, path.replace("/loki/api/v1/rules", prefix), {
+        const { "X-Scope-OrgID": tenant = defaultTenant } = headers ?? {};
+        const actual = await request(method, path.replace("/loki/api/v1/rules", prefix), {
           body: send,
           tenant,
         });
         const what = `${name} ${method} ${path}`;
-        const better = BETTER.find(([pattern]) => pattern.test(what))?.[1];
-        if (better !== undefined) better(ours, theirs);
+        const checkDifference = DIFFERENCES.find(([pattern]) => pattern.test(what))?.[1];
+        if (checkDifference !== undefined) checkDifference(actual, expected);
         else
           assert.deepEqual(
-            { what, ...ours, body: withTokens(ours.body, theirs.body) },
-            { what, ...theirs },
+            { what, ...actual, body: withPlaceholders(actual.body, expected.body) },
+            { what, ...expected },
           );
       }
       const stored: Record<string, string> = {};
-      for await (const { key } of world.objects.list("rules/"))
-        stored[key] = toHex((await world.objects.get(key))!);
+      for await (const { key } of harness.objects.list("rules/"))
+        stored[key] = toHex((await harness.objects.get(key))!);
       if (objects !== undefined) assert.deepEqual(stored, objects);
     });
   }
 }
 
-test("as Loki: version 2, external labels, the data source, relabelling", async () => {
+test("notifications match Loki with API v2, external labels, a data source and relabelling", async () => {
   const { config, posts } = RECORDS.find((record) => record.posts)!;
-  const world = new World({ from: -11.5 });
+  const harness = new RulerHarness({ from: -11.5 });
   const ext = "{{ $externalLabels.region }} {{ $externalLabels }} {{ externalURL }}";
   const rules = [
     {
@@ -90,44 +104,47 @@ test("as Loki: version 2, external labels, the data source, relabelling", async 
     },
     { alert: "Muted", expr: "vector(1) > 0" },
   ];
-  world.files.set("v2/r.yaml", JSON.stringify({ groups: [{ name: "g", rules }] }));
-  await world.start({ ruler: parse(config!) });
-  await world.until(12);
-  const [early, ...ours] = world.to("am.test");
+  harness.files.set("v2/r.yaml", JSON.stringify({ groups: [{ name: "g", rules }] }));
+  await harness.start({ ruler: parse(config!) });
+  await harness.advanceTo(12);
+  const [early, ...actual] = harness.postsTo("am.test");
   assert.equal(early!.at, -11, "the one that Loki dropped");
   assert.deepEqual(
-    ours.map(({ url, headers, body }, at) => [
+    actual.map(({ url, headers, body }, at) => [
       new URL(url).pathname,
       headers,
-      withTokens(fromUtf8(body), withEscapedLinks(posts![at]!.body)),
+      withPlaceholders(fromUtf8(body), withEscapedLinks(posts![at]!.body)),
     ]),
     posts!.map(({ path, headers, body }) => [path, headers, withEscapedLinks(body)]),
   );
 });
 
-interface WrongFile {
+interface InvalidFile {
   readonly name: string;
   readonly file: string;
   readonly log: string[];
   readonly groups_at_work: string[];
-  readonly loki_api: RecordedAnswer;
+  readonly loki_api: RecordedResponse;
 }
 
-for (const { name, file, log, groups_at_work, loki_api } of recorded<WrongFile[]>("wrong-files")) {
-  test(`as Loki, a file with ${name}`, async () => {
-    const world = new World();
-    world.files.set(
+for (const { name, file, log, groups_at_work, loki_api } of loadRecording<InvalidFile[]>(
+  "wrong-files",
+)) {
+  test(`loading matches Loki for a file with ${name}`, async () => {
+    const harness = new RulerHarness();
+    harness.files.set(
       "t-wrong/good.yaml",
       "groups:\n- name: good\n  rules:\n  - alert: Good\n    expr: vector(1) > 0\n",
     );
-    world.files.set("t-wrong/wrong.yaml", file);
-    const { ask } = await world.start();
-    const get = (path: string) => ask("GET", path, { tenant: "t-wrong" });
-    // The words of a syntax error are those of the YAML library.
-    const plain = (text: string) => text.replace(/(yaml: line) \d+: .*/, "$1");
-    const ours = await get("/loki/api/v1/rules");
-    const body = plain(loki_api.body) + (file.includes("keep_firing_for") ? KEPT : "");
-    assert.deepEqual({ ...ours, body: plain(ours.body) }, { ...loki_api, body });
+    harness.files.set("t-wrong/wrong.yaml", file);
+    const { request } = await harness.start();
+    const get = (path: string) => request("GET", path, { tenant: "t-wrong" });
+    // The wording of a syntax error depends on the YAML library.
+    const normalize = (text: string) => text.replace(/(yaml: line) \d+: .*/, "$1");
+    const actual = await get("/loki/api/v1/rules");
+    const body =
+      normalize(loki_api.body) + (file.includes("keep_firing_for") ? KEEP_FIRING_LINE : "");
+    assert.deepEqual({ ...actual, body: normalize(actual.body) }, { ...loki_api, body });
     const groups: { file: string; name: string }[] = JSON.parse(
       (await get("/prometheus/api/v1/rules")).body,
     ).data.groups;
@@ -136,8 +153,8 @@ for (const { name, file, log, groups_at_work, loki_api } of recorded<WrongFile[]
       groups_at_work,
     );
     assert.deepEqual(
-      world.log.flatMap(({ err }) => (err ? [plain(`err=${JSON.stringify(err)}`)] : [])),
-      log.map(plain),
+      harness.log.flatMap(({ err }) => (err ? [normalize(`err=${JSON.stringify(err)}`)] : [])),
+      log.map(normalize),
     );
   });
 }

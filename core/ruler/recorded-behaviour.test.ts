@@ -1,9 +1,12 @@
-/** Loki's sendings when receivers refuse, rules change and the process restarts. Differences: fixtures/ruler/README.md. */
+/**
+ * Compares notifications and writes with recordings of Loki when receivers fail, rules change and
+ * the process restarts. fixtures/ruler/README.md lists the differences.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { alertsOf, samplesOf } from "../../fixtures/ruler/receivers.ts";
-import { isNear, recorded } from "../../fixtures/ruler/recorded.ts";
-import { lineAt, World } from "../../fixtures/ruler/world.ts";
+import { lineAt, RulerHarness } from "../../fixtures/ruler/harness.ts";
+import { decodeAlerts, decodeSamples } from "../../fixtures/ruler/receivers.ts";
+import { isNear, loadRecording } from "../../fixtures/ruler/recorded.ts";
 
 interface Tenant {
   readonly posts: {
@@ -16,72 +19,74 @@ interface Tenant {
   readonly writes: { at: number; first: number; stale: number }[];
 }
 
-const { tenants } = recorded<{ tenants: Record<string, Tenant> }>("behaviour");
-const [CHANGED, STOPPED, BACK] = [12.4, 26.04, 27.54];
+const { tenants } = loadRecording<{ tenants: Record<string, Tenant> }>("behaviour");
+const [CHANGED, STOPPED, RESTARTED] = [12.4, 26.04, 27.54];
 const ALERT = { alert: "A", expr: 'sum(count_over_time({app="probe"}[1h])) > 0' };
 const RECORD = { record: "r", expr: "vector(1)" };
 
-/** Until the stop. */
+/** Replays a scenario up to the restart. */
 async function replay(
   name: string,
   rule: object,
-  { change = (_: World): unknown => 0, status = 200 } = {},
+  { change = (_: RulerHarness): unknown => 0, status = 200 } = {},
 ) {
   const { posts, writes } = tenants[name]!;
-  const world = new World({ from: -0.5 }).rules(rule);
-  world.lines([lineAt(0.02, { app: "probe" }, "boom")]);
-  world.answer = () => status;
+  const harness = new RulerHarness({ from: -0.5 }).setRules(rule);
+  harness.setLines([lineAt(0.02, { app: "probe" }, "boom")]);
+  harness.respond = () => status;
   const start = () =>
-    world.start({
+    harness.start({
       ruler: { for_grace_period: "2s" },
       offsetOf: ({ group }) =>
         Math.round(1000 * (group.namespace === "r.yaml" ? writes[0]!.first : posts[2]!.at)),
     });
   const { stop } = await start();
-  await world.until(CHANGED);
-  change(world);
-  await world.until(STOPPED);
-  const sent = world.to("am.test").flatMap(alertsOf);
+  await harness.advanceTo(CHANGED);
+  change(harness);
+  await harness.advanceTo(STOPPED);
+  const sent = harness.postsTo("am.test").flatMap(decodeAlerts);
   await stop();
-  await world.until(BACK);
-  return { world, start, sent, theirs: posts.filter(({ at }) => at < STOPPED), writes };
+  await harness.advanceTo(RESTARTED);
+  return { world: harness, start, sent, expected: posts.filter(({ at }) => at < STOPPED), writes };
 }
 
-const rename = ({ files }: World) =>
+const rename = ({ files }: RulerHarness) =>
   files.set("t/s.yaml", files.get("t/r.yaml")!).delete("t/r.yaml");
 
-for (const [name, rule, how] of [
+for (const [name, rule, options] of [
   ["am-204", ALERT, {}],
   ["am-400", ALERT, { status: 400 }],
-  ["removed", ALERT, { change: (world: World) => world.files.clear() }],
-  ["rec-removed", RECORD, { change: (world: World) => world.rules() }],
+  ["removed", ALERT, { change: (harness: RulerHarness) => harness.files.clear() }],
+  ["rec-removed", RECORD, { change: (harness: RulerHarness) => harness.setRules() }],
   [
     "changed-annotation",
     ALERT,
-    { change: (world: World) => world.rules({ ...ALERT, annotations: { n: "new" } }) },
+    {
+      change: (harness: RulerHarness) => harness.setRules({ ...ALERT, annotations: { n: "new" } }),
+    },
   ],
   ["file-renamed", ALERT, { change: rename }],
   ["for", { ...ALERT, for: "6s" }, {}],
   ["restart-for", { ...ALERT, for: "6s" }, {}],
 ] as const) {
-  test(`as Loki until the restart, and with the same start after it: ${name}`, async () => {
-    const { world, start, sent, theirs, writes } = await replay(name, rule, how);
-    assert.equal(sent.length, theirs.length);
-    theirs.forEach((post, index) => {
+  test(`notifications match Loki, and a restart keeps startsAt: ${name}`, async () => {
+    const { world: harness, start, sent, expected, writes } = await replay(name, rule, options);
+    assert.equal(sent.length, expected.length);
+    expected.forEach((post, index) => {
       for (const time of ["at", "startsAt", "endsAt"] as const)
         assert.ok(isNear(sent[index]![time], post[time]), `${time} of ${index}`);
       assert.deepEqual(sent[index]!.annotations, post.annotations);
     });
     await start();
-    await world.until(BACK + 1.1);
-    const after = world.to("am.test").flatMap(alertsOf).slice(sent.length);
+    await harness.advanceTo(RESTARTED + 1.1);
+    const after = harness.postsTo("am.test").flatMap(decodeAlerts).slice(sent.length);
     assert.deepEqual(
       after.map(({ startsAt }) => startsAt),
       name.endsWith("removed") ? [] : [sent.at(-1)!.startsAt],
     );
-    const stale = world
-      .to("prometheus.test")
-      .flatMap(samplesOf)
+    const stale = harness
+      .postsTo("prometheus.test")
+      .flatMap(decodeSamples)
       .filter(({ value }) => value === "stale");
     assert.equal(
       stale.length,
@@ -90,40 +95,44 @@ for (const [name, rule, how] of [
   });
 }
 
-test("restart-pending: the wait goes on, where Loki's begins again", async () => {
-  const { world, start, writes } = await replay("restart-pending", { ...ALERT, for: "40s" });
+test("restart-pending: the `for` timer survives a restart, unlike in Loki", async () => {
+  const {
+    world: harness,
+    start,
+    writes,
+  } = await replay("restart-pending", { ...ALERT, for: "40s" });
   await start();
-  await world.until(42);
+  await harness.advanceTo(42);
   assert.deepEqual(
-    world.alerts().map(({ startsAt }) => startsAt),
+    harness.alerts().map(({ startsAt }) => startsAt),
     [writes[0]!.first + 40],
   );
 });
 
 test("am-500: a failed POST is sent again before the next is due", async () => {
-  const { sent, theirs } = await replay("am-500", ALERT, { status: 500 });
-  assert.ok(sent.filter(({ at }) => at < theirs[1]!.at).length > 2);
-  assert.ok(sent.every(({ startsAt }) => isNear(startsAt, theirs[0]!.startsAt)));
+  const { sent, expected } = await replay("am-500", ALERT, { status: 500 });
+  assert.ok(sent.filter(({ at }) => at < expected[1]!.at).length > 2);
+  assert.ok(sent.every(({ startsAt }) => isNear(startsAt, expected[0]!.startsAt)));
 });
 
-test("rw-500: the same samples again, after Loki's pauses", async () => {
-  const { world, writes } = await replay("rw-500", RECORD, { status: 500 });
-  const tries = world.to("prometheus.test");
+test("rw-500: the same samples are retried with Loki's backoff", async () => {
+  const { world: harness, writes } = await replay("rw-500", RECORD, { status: 500 });
+  const attempts = harness.postsTo("prometheus.test");
   writes.slice(0, 10).forEach(({ at }, index) => {
-    assert.ok(isNear(tries[index]!.at - tries[0]!.at, at - writes[0]!.at));
-    assert.deepEqual(tries[index]!.body, tries[0]!.body);
+    assert.ok(isNear(attempts[index]!.at - attempts[0]!.at, at - writes[0]!.at));
+    assert.deepEqual(attempts[index]!.body, attempts[0]!.body);
   });
 });
 
 for (const status of [400, 429]) {
   test(`rw-${status}: each sample is sent once`, async () => {
-    const { world } = await replay("rw-400", RECORD, { status });
-    const times = world
-      .to("prometheus.test")
-      .flatMap(samplesOf)
+    const { world: harness } = await replay("rw-400", RECORD, { status });
+    const times = harness
+      .postsTo("prometheus.test")
+      .flatMap(decodeSamples)
       .map(({ at }) => at);
     assert.deepEqual(
-      [times.length, new Set(times).size, world.counted("samples_failed_total")],
+      [times.length, new Set(times).size, harness.sumMetric("samples_failed_total")],
       [27, 27, 27],
     );
   });

@@ -1,15 +1,18 @@
-/** The rules and lines that Loki had, at the moments at which Loki evaluated them. Differences: fixtures/ruler/README.md. */
+/**
+ * Evaluates recorded rule files over the same lines and timestamps as Loki.
+ * fixtures/ruler/README.md lists the differences.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { lineAt, RulerHarness } from "../../fixtures/ruler/harness.ts";
 import { ZERO_MS } from "../../fixtures/ruler/receivers.ts";
 import {
   isNear,
-  type RecordedAnswer,
-  recorded,
+  loadRecording,
+  type RecordedResponse,
   withEscapedLinks,
-  withTokens,
+  withPlaceholders,
 } from "../../fixtures/ruler/recorded.ts";
-import { lineAt, World } from "../../fixtures/ruler/world.ts";
 import { corpus } from "../../scripts/bench/corpus.ts";
 import { fromUtf8 } from "../bytes/text.ts";
 import { labelsOf } from "../labels/labels.ts";
@@ -26,14 +29,14 @@ interface Recorded {
     values: [string, number][];
   }[];
   readonly api: Record<string, { rules: string; alerts: string }>;
-  readonly loki_api: RecordedAnswer;
+  readonly loki_api: RecordedResponse;
   readonly log?: string[];
 }
 
-/** When Loki read the rules, when it got the corpus, and until when all was recorded. */
+/** The seconds at which Loki loaded the rules, received the corpus, and the recording ended. */
 const [BEGAN, CORPUS, END] = [-24.5, -9.2, 45.5];
-/** Before this Loki knew no Alertmanager. */
-const DEAF_UNTIL = BEGAN + 5;
+/** Loki had not discovered an Alertmanager before this time. */
+const DISCOVERED_AT = BEGAN + 5;
 
 const LINES = [
   ...[...corpus({ seed: 41, lines: 300, pods: 1, span: 240 })].map((entry) => ({
@@ -48,87 +51,89 @@ const LINES = [
   ),
 ];
 
-const SENT = /\{"labels":.*?%5D%7D"\}/g;
-const SHOWN = /\{"labels":\{"alertname".*?"value":"[^"]*"\}/g;
+const SENT_ALERT = /\{"labels":.*?%5D%7D"\}/g;
+const API_ALERT = /\{"labels":\{"alertname".*?"value":"[^"]*"\}/g;
 
-for (const record of recorded<Recorded[]>("files")) {
-  test(`as Loki: ${record.name}`, async () => {
-    const world = new World({ from: BEGAN });
-    for (const [name, text] of Object.entries(record.files)) world.files.set(`t/${name}`, text);
-    const { ask, stop } = await world.start({
+for (const record of loadRecording<Recorded[]>("files")) {
+  test(`evaluation matches Loki: ${record.name}`, async () => {
+    const harness = new RulerHarness({ from: BEGAN });
+    for (const [name, text] of Object.entries(record.files)) harness.files.set(`t/${name}`, text);
+    const { request, stop } = await harness.start({
       ruler: { evaluation_interval: "2s", poll_interval: "1m", resend_delay: "10s" },
-      offsetOf: ({ group }) => Math.round(momentOf(record, group.name) * 1000),
+      offsetOf: ({ group }) => Math.round(findEvaluationTime(record, group.name) * 1000),
     });
-    await world.until(CORPUS);
-    world.lines(LINES);
-    for (const [at, answers] of Object.entries(record.api)) {
-      // Loki was asked somewhat after the second that the answer is filed under.
-      const seen = answers.rules.match(/(?<="lastEvaluation":"\{\{)[^}]+/g) ?? [at];
-      await world.until(Math.max(...seen.map(Number)) + 0.015);
-      for (const [path, theirs] of Object.entries(answers)) {
-        const { body } = await ask("GET", `/prometheus/api/v1/${path}`);
-        if (/^\{\{\d+ bytes/.test(theirs))
-          assert.equal(body.match(SHOWN)!.length * 2, record.remote_write_series);
+    await harness.advanceTo(CORPUS);
+    harness.setLines(LINES);
+    for (const [at, responses] of Object.entries(record.api)) {
+      // Loki was queried slightly after the second under which its response is recorded.
+      const seen = responses.rules.match(/(?<="lastEvaluation":"\{\{)[^}]+/g) ?? [at];
+      await harness.advanceTo(Math.max(...seen.map(Number)) + 0.015);
+      for (const [path, expected] of Object.entries(responses)) {
+        const { body } = await request("GET", `/prometheus/api/v1/${path}`);
+        if (/^\{\{\d+ bytes/.test(expected))
+          assert.equal(body.match(API_ALERT)!.length * 2, record.remote_write_series);
         else
           assert.equal(
-            withTokens(inOrder(body), inOrder(theirs)),
-            inOrder(theirs),
+            withPlaceholders(sortAlerts(body), sortAlerts(expected)),
+            sortAlerts(expected),
             `${path} at ${at}`,
           );
       }
     }
     const { status, type, body } = record.loki_api;
     for (const path of ["/loki/api/v1/rules", "/api/prom/rules"])
-      assert.deepEqual(await ask("GET", path), { status, type, body });
-    await world.until(51);
+      assert.deepEqual(await request("GET", path), { status, type, body });
+    await harness.advanceTo(51);
     await stop();
-    sameAlerts(world, record);
-    sameSeries(world, record);
+    assertSameAlerts(harness, record);
+    assertSameSeries(harness, record);
     const failures = (record.log ?? []).flatMap(
       (line) => /Evaluating rule failed.* err="(.*)"$/.exec(line)?.[1] ?? [],
     );
-    assert.deepEqual(world.log.flatMap(({ err }) => err ?? []).sort(), failures.sort());
+    assert.deepEqual(harness.log.flatMap(({ err }) => err ?? []).sort(), failures.sort());
   });
 }
 
-/** One at which the group was evaluated. */
-function momentOf({ api, remote_write }: Recorded, group: string): number {
-  const [, about = ""] = api["+11"]!.rules.split(`{"name":${JSON.stringify(group)},"file"`);
+/** Returns a time at which Loki evaluated the group. */
+function findEvaluationTime({ api, remote_write }: Recorded, group: string): number {
+  const [, groupJson = ""] = api["+11"]!.rules.split(`{"name":${JSON.stringify(group)},"file"`);
   return Number(
-    /"limit":\d+,"lastEvaluation":"\{\{(.*?)\}\}/.exec(about)?.[1] ?? remote_write[0]!.from,
+    /"limit":\d+,"lastEvaluation":"\{\{(.*?)\}\}/.exec(groupJson)?.[1] ?? remote_write[0]!.from,
   );
 }
 
 /** Loki lists the alerts of a rule in any order. */
-function inOrder(json: string): string {
-  const sorted = (json.match(SHOWN) ?? []).toSorted();
-  return json.replace(SHOWN, () => sorted.shift()!);
+function sortAlerts(json: string): string {
+  const sorted = (json.match(API_ALERT) ?? []).toSorted();
+  return json.replace(API_ALERT, () => sorted.shift()!);
 }
 
-function sameAlerts(world: World, { alertmanager }: Recorded): void {
-  const ours = world.to("am.test").filter(({ at }) => at > DEAF_UNTIL && at < END);
-  const theirs = alertmanager.filter(({ at }) => Number(at) < END);
-  const alerts = ours.flatMap(({ at, url, body }) =>
+function assertSameAlerts(harness: RulerHarness, { alertmanager }: Recorded): void {
+  const actual = harness.postsTo("am.test").filter(({ at }) => at > DISCOVERED_AT && at < END);
+  const expected = alertmanager.filter(({ at }) => Number(at) < END);
+  const alerts = actual.flatMap(({ at, url, body }) =>
     fromUtf8(body)
-      .match(SENT)!
+      .match(SENT_ALERT)!
       .map((text) => ({ at, url, text })),
   );
   let count = 0;
-  for (const { at, path, body_as, body: raw = alertmanager[body_as!]!.body! } of theirs) {
+  for (const { at, path, body_as, body: raw = alertmanager[body_as!]!.body! } of expected) {
     const body = withEscapedLinks(raw);
-    count += Number(/(\d+) alerts in all/.exec(body)?.[1] ?? body.match(SENT)!.length);
-    const then = alerts.filter((alert) => isNear(alert.at, Number(at)) && alert.url.endsWith(path));
-    for (const text of body.match(SENT)!) {
-      const sent = then.map((alert) => withTokens(alert.text, text));
+    count += Number(/(\d+) alerts in all/.exec(body)?.[1] ?? body.match(SENT_ALERT)!.length);
+    const candidates = alerts.filter(
+      (alert) => isNear(alert.at, Number(at)) && alert.url.endsWith(path),
+    );
+    for (const text of body.match(SENT_ALERT)!) {
+      const sent = candidates.map((alert) => withPlaceholders(alert.text, text));
       assert.ok(sent.includes(text), `at ${at} ${text} is not among ${sent.slice(0, 3)}`);
     }
   }
   assert.equal(alerts.length, count);
-  assert.ok(ours.every(({ body }) => fromUtf8(body).match(SENT)!.length <= 64));
+  assert.ok(actual.every(({ body }) => fromUtf8(body).match(SENT_ALERT)!.length <= 64));
 }
 
-function sameSeries(world: World, record: Recorded): void {
-  const samples = world
+function assertSameSeries(harness: RulerHarness, record: Recorded): void {
+  const samples = harness
     .samples()
     .map((sample) => ({ ...sample, key: JSON.stringify(sample.labels) }));
   assert.equal(new Set(samples.map(({ key }) => key)).size, record.remote_write_series);
@@ -136,18 +141,18 @@ function sameSeries(world: World, record: Recorded): void {
     const key = JSON.stringify(labels);
     // Loki writes no series of alerts for its first two evaluations.
     const first =
-      Number(from) < DEAF_UNTIL + 2 && "alertname" in labels ? Number(from) - 0.1 : BEGAN;
+      Number(from) < DISCOVERED_AT + 2 && "alertname" in labels ? Number(from) - 0.1 : BEGAN;
     const last = values.at(-1)![0] === "stale" ? END : Number(to) + 0.1;
-    const ours = samples.filter(
+    const actual = samples.filter(
       (sample) => sample.key === key && sample.at > first && sample.at < last,
     );
-    const theirs = values.flatMap(([value, times]) => Array<string>(times).fill(value));
-    // Its second 0 was no whole second.
-    const shown = ours.map(({ value }, at) => {
-      const unix = /unix (\S+)\}\}/.exec(theirs[at] ?? "")?.[1];
-      return Math.abs(Number(value) - ZERO_MS / 1000 - Number(unix)) <= 1 ? theirs[at] : value;
+    const expected = values.flatMap(([value, times]) => Array<string>(times).fill(value));
+    // The recording's time 0 was not on a whole second.
+    const shown = actual.map(({ value }, at) => {
+      const unix = /unix (\S+)\}\}/.exec(expected[at] ?? "")?.[1];
+      return Math.abs(Number(value) - ZERO_MS / 1000 - Number(unix)) <= 1 ? expected[at] : value;
     });
-    assert.deepEqual(shown, theirs, key);
-    assert.ok(isNear(ours[0]!.at, Number(from)), key);
+    assert.deepEqual(shown, expected, key);
+    assert.ok(isNear(actual[0]!.at, Number(from)), key);
   }
 }

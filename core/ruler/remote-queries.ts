@@ -1,4 +1,7 @@
-/** `evaluation.mode: remote`: rules ask a frontend, by `httpgrpc.HTTP/Handle` with a form. */
+/**
+ * Implements `evaluation.mode: remote`: sends rule queries to a frontend through
+ * `httpgrpc.HTTP/Handle`.
+ */
 import { utf8 } from "../bytes/text.ts";
 import { headerMessages } from "../frontend/http-messages.ts";
 import { QuerierApi } from "../frontend/querier-api.ts";
@@ -10,24 +13,24 @@ import { asTenant } from "../roles/caller.ts";
 import { ask } from "../rpc/call.ts";
 import { HTTP } from "../rpc/methods.ts";
 import type { PeerPool } from "../rpc/peer-pool.ts";
-import type { TenantRuling } from "./settings.ts";
+import type { TenantRulerSettings } from "./settings.ts";
 
-export interface RemoteQueriesParts {
+export interface RemoteQueryDeps {
   readonly peers: Pick<PeerPool, "at">;
   readonly signal: AbortSignal;
   frontends(): Promise<readonly string[]>;
-  tenantOf(tenant: Tenant): TenantRuling;
+  tenantOf(tenant: Tenant): TenantRulerSettings;
 }
 
-/** Frontends are asked in turn, and the next one where one does not answer. */
-export function remoteQueries({
+/** Uses the frontends round-robin, and fails over to the next if one is unavailable. */
+export function createRemoteQuerier({
   peers,
   frontends,
   tenantOf,
   signal,
-}: RemoteQueriesParts): (tenant: Tenant, request: QueryRequest) => Promise<QueryAnswer> {
-  let turn = 0;
-  const askOne: Queriers["ask"] = async (tenant, { url = "" }) => {
+}: RemoteQueryDeps): (tenant: Tenant, request: QueryRequest) => Promise<QueryAnswer> {
+  let nextIndex = 0;
+  const send: Queriers["ask"] = async (tenant, { url = "" }) => {
     const { remoteTimeoutMs: timeoutMs, remoteBytesMax } = tenantOf(tenant as Tenant);
     const [path = "", form = ""] = url.split("?");
     const headers = headerMessages({
@@ -36,24 +39,24 @@ export function remoteQueries({
       "X-Scope-Orgid": tenant,
     });
     const request = { method: "POST", url: path, headers, body: utf8(form) };
-    const all = await frontends();
-    const first = turn++ % all.length;
+    const addresses = await frontends();
+    const first = nextIndex++ % addresses.length;
     let failure: unknown = new Unavailable(
       "ruler.evaluation.query_frontend.address stands for no frontend",
     );
-    for (const address of [...all.slice(first), ...all.slice(0, first)]) {
+    for (const address of [...addresses.slice(first), ...addresses.slice(0, first)]) {
       try {
-        const answer = await ask(
+        const response = await ask(
           peers.at(address),
           HTTP.handle,
           request,
           asTenant(tenant, { signal, timeoutMs }),
         );
-        if (remoteBytesMax <= 0 || answer.body.length <= remoteBytesMax) return answer;
+        if (remoteBytesMax <= 0 || response.body.length <= remoteBytesMax) return response;
         const limit = "ruler_remote_evaluation_max_response_size";
         throw new LimitExceeded(
           limit,
-          `${answer.body.length} bytes exceeds response size limit of ${remoteBytesMax} (defined by ${limit})`,
+          `${response.body.length} bytes exceeds response size limit of ${remoteBytesMax} (defined by ${limit})`,
         );
       } catch (error) {
         if (error instanceof BadRequest) throw error;
@@ -62,6 +65,6 @@ export function remoteQueries({
     }
     throw failure;
   };
-  const api = new QuerierApi({ queriers: { ask: askOne }, triesMax: 1 });
+  const api = new QuerierApi({ queriers: { ask: send }, triesMax: 1 });
   return (tenant, request) => api.query(request, { tenants: [tenant], signal });
 }

@@ -1,43 +1,45 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { lineAt, World } from "../../fixtures/ruler/world.ts";
+import { lineAt, RulerHarness } from "../../fixtures/ruler/harness.ts";
 import { Unavailable } from "../model/errors.ts";
 
 const ALWAYS = { alert: "A", expr: "vector(1)" };
 const COUNT = 'sum(count_over_time({app="x"}[1h]))';
 
-test("a group that is slower than its interval leaves evaluations out, counts them, and holds up no other", async () => {
-  const world = new World().rules({ record: "slow", expr: "vector(2)" });
-  world.files.set("t/other", "groups: [{name: o, rules: [{record: quick, expr: vector(1)}]}]");
-  const { ask } = world;
-  world.ask = (tenant, request) =>
-    world.clock.sleep(request.query === "vector(2)" ? 2600 : 0).then(() => ask(tenant, request));
-  const { stop } = await world.start();
-  await world.until(9.5);
+test("a group slower than its interval skips and counts evaluations, and blocks no other", async () => {
+  const harness = new RulerHarness().setRules({ record: "slow", expr: "vector(2)" });
+  harness.files.set("t/other", "groups: [{name: o, rules: [{record: quick, expr: vector(1)}]}]");
+  const { runQuery } = harness;
+  harness.runQuery = (tenant, request) =>
+    harness.clock
+      .sleep(request.query === "vector(2)" ? 2600 : 0)
+      .then(() => runQuery(tenant, request));
+  const { stop } = await harness.start();
+  await harness.advanceTo(9.5);
   await stop();
   const times = (name: string) =>
-    world
+    harness
       .samples()
       .filter(({ labels }) => labels["__name__"] === name)
       .map(({ at }) => at);
   assert.deepEqual([times("slow"), times("quick").length], [[1, 3, 6], 9]);
-  assert.equal(world.counted("iterations_missed_total"), 3);
+  assert.equal(harness.sumMetric("iterations_missed_total"), 3);
 });
 
-test("a file that breaks keeps its rules at work, is told once with its place, and stops no other tenant", async () => {
-  const world = new World().rules(ALWAYS);
-  await world.start();
-  world.files.set(
+test("a broken file keeps its old rules running, is logged once with its position, and affects no other tenant", async () => {
+  const harness = new RulerHarness().setRules(ALWAYS);
+  await harness.start();
+  harness.files.set(
     "t/r.yaml",
     "groups:\n- name: g\n  rules:\n  - alert: A\n    expr: vector(1) >> 2\n",
   );
-  world.files.set("u/r.yaml", "groups: [{name: g, rules: [{alert: B, expr: vector(1)}]}]");
-  await world.until(8.5);
+  harness.files.set("u/r.yaml", "groups: [{name: g, rules: [{alert: B, expr: vector(1)}]}]");
+  await harness.advanceTo(8.5);
   assert.deepEqual(
-    world.alerts().map(({ labels }) => labels["alertname"]),
+    harness.alerts().map(({ labels }) => labels["alertname"]),
     ["A", "B", "A", "B"],
   );
-  const errors = world.log.filter(({ level }) => level === "error");
+  const errors = harness.log.filter(({ level }) => level === "error");
   assert.deepEqual(
     errors.map(({ group, rule, line, column }) => [group, rule, line, column]),
     [["g", "A", 5, 22]],
@@ -45,40 +47,40 @@ test("a file that breaks keeps its rules at work, is told once with its place, a
 });
 
 test("a query that fails neither resolves an alert nor ends a series", async () => {
-  const world = new World().rules(ALWAYS);
-  const { ask } = world;
-  await world.start();
-  await world.until(1.5);
-  world.ask = () => Promise.reject(new Unavailable("away"));
-  await world.until(4.5);
-  world.ask = ask;
-  await world.until(7.5);
+  const harness = new RulerHarness().setRules(ALWAYS);
+  const { runQuery } = harness;
+  await harness.start();
+  await harness.advanceTo(1.5);
+  harness.runQuery = () => Promise.reject(new Unavailable("away"));
+  await harness.advanceTo(4.5);
+  harness.runQuery = runQuery;
+  await harness.advanceTo(7.5);
   assert.deepEqual(
-    world.alerts().map(({ startsAt, endsAt }) => [startsAt, endsAt]),
+    harness.alerts().map(({ startsAt, endsAt }) => [startsAt, endsAt]),
     [
       [1, 21],
       [1, 27],
     ],
   );
-  assert.ok(world.samples().every(({ value }) => value !== "stale"));
-  assert.equal(world.counted("evaluation_failures_total"), 3);
+  assert.ok(harness.samples().every(({ value }) => value !== "stale"));
+  assert.equal(harness.sumMetric("evaluation_failures_total"), 3);
 });
 
 test("the offset is the same after a restart, and for groups over the same streams", async () => {
-  const world = new World();
+  const harness = new RulerHarness();
   const groups = ["x", "x", "y"].map((app, at) => ({
     name: `g${at}`,
     rules: [{ record: `r${at}`, expr: `absent_over_time({app="${app}"}[1m])` }],
   }));
-  world.files.set("t/r", JSON.stringify({ groups }));
+  harness.files.set("t/r", JSON.stringify({ groups }));
   for (const end of [2.2, 5]) {
-    const { stop } = await world.start({ offsetOf: undefined });
-    await world.until(end);
+    const { stop } = await harness.start({ offsetOf: undefined });
+    await harness.advanceTo(end);
     await stop();
   }
   const offsets = (name: string) => [
     ...new Set(
-      world
+      harness
         .samples()
         .filter(({ labels }) => labels["__name__"] === name)
         .map(({ at }) => (at % 1).toFixed(3)),
@@ -89,23 +91,23 @@ test("the offset is the same after a restart, and for groups over the same strea
   assert.notDeepEqual(offsets("r0"), offsets("r2"));
 });
 
-test("a tenant's delay moves what is asked, and ruler.sample_lines gives lines to all that do not decline", async () => {
-  const world = new World().rules(
+test("a tenant's delay shifts the query time, and ruler.sample_lines applies unless a rule opts out", async () => {
+  const harness = new RulerHarness().setRules(
     { alert: "A", expr: COUNT },
     { alert: "B", expr: COUNT, annotations: { lokits_sample_lines: 0 } },
   );
-  world.lines([
+  harness.setLines([
     lineAt(0.4, { app: "x" }, "old"),
     lineAt(0.5, { app: "x" }, "😀".repeat(600)),
     lineAt(2, { app: "x" }, "late"),
   ]);
-  await world.start({
+  await harness.start({
     ruler: { sample_lines: 1 },
     overrides: { ruler_evaluation_delay_duration: "2s" },
   });
-  await world.until(4);
+  await harness.advanceTo(4);
   assert.deepEqual(
-    world.alerts().map(({ startsAt, annotations }) => [startsAt, annotations]),
+    harness.alerts().map(({ startsAt, annotations }) => [startsAt, annotations]),
     [
       [3, { lokits_sample_lines: `${"😀".repeat(499)}…` }],
       [3, {}],
@@ -113,26 +115,26 @@ test("a tenant's delay moves what is asked, and ruler.sample_lines gives lines t
   );
 });
 
-test("a rule that is new waits its whole time, whatever the lines before it say", async () => {
-  const world = new World();
-  await world.start({ ruler: { for_grace_period: "1s" } });
-  world.rules({ ...ALWAYS, for: "4s" });
-  await world.until(7);
+test("a new rule waits its full `for` duration regardless of earlier data", async () => {
+  const harness = new RulerHarness();
+  await harness.start({ ruler: { for_grace_period: "1s" } });
+  harness.setRules({ ...ALWAYS, for: "4s" });
+  await harness.advanceTo(7);
   assert.deepEqual(
-    world.alerts().map(({ startsAt }) => startsAt),
+    harness.alerts().map(({ startsAt }) => startsAt),
     [6],
   );
 });
 
-test("tenants that are not enabled have no rules at work", async () => {
+test("the rules of disabled tenants are not evaluated", async () => {
   for (const [ruler, count] of [
     [{ enabled_tenants: "u, t" }, 1],
     [{ enabled_tenants: "u" }, 0],
     [{ disabled_tenants: "t" }, 0],
   ] as const) {
-    const world = new World().rules(ALWAYS);
-    await world.start({ ruler });
-    await world.until(2);
-    assert.equal(world.alerts().length, count);
+    const harness = new RulerHarness().setRules(ALWAYS);
+    await harness.start({ ruler });
+    await harness.advanceTo(2);
+    assert.equal(harness.alerts().length, count);
   }
 });

@@ -1,73 +1,75 @@
-/** The ruler: reads the store of rules again and again, and keeps those groups at work that the ring gives it. */
+/** The ruler polls the rule store and schedules the groups that the ring assigns to it. */
 
 import { Semaphore } from "../concurrency/semaphore.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
-import { Catalogue } from "./catalogue.ts";
-import type { AskQuery } from "./evaluation/queries.ts";
+import type { RunQuery } from "./evaluation/queries.ts";
 import { SharedScans } from "./evaluation/shared-scans.ts";
 import { TextBudget } from "./evaluation/text-budget.ts";
-import { soundExpression } from "./rules/expression.ts";
-import { ScheduledGroup, type ScheduleParts } from "./scheduled-group.ts";
-import { Outlets, type OutletsParts } from "./send/outlets.ts";
-import type { RulerSettings, TenantRuling } from "./settings.ts";
-import { ownShares, type Sharding, sharesOf } from "./shares.ts";
-import { type GroupStatus, statusOf } from "./status.ts";
+import { RuleCache } from "./rule-cache.ts";
+import { tryParseExpression } from "./rules/expression.ts";
+import { type ScheduleDeps, ScheduledGroup } from "./scheduled-group.ts";
+import { Senders, type SendersDeps } from "./send/senders.ts";
+import type { RulerSettings, TenantRulerSettings } from "./settings.ts";
+import { type Sharding, selectOwnedShards, splitIntoShards } from "./sharding.ts";
+import { type GroupStatus, getGroupStatus } from "./status.ts";
 import type { RuleStore } from "./store/store.ts";
-import { within } from "./within.ts";
+import { withTimeout } from "./timeout.ts";
 
-export interface RulerParts extends OutletsParts, Pick<ScheduleParts, "offsetOf" | "deletes"> {
+export interface RulerDeps extends SendersDeps, Pick<ScheduleDeps, "offsetOf" | "deletes"> {
   readonly store: RuleStore;
   /** Where alerts are saved. */
   readonly objects: ObjectStore;
-  readonly ask: AskQuery;
+  readonly ask: RunQuery;
   readonly settings: RulerSettings;
-  /** Without it all groups are this ruler's. */
+  /** Without sharding, this ruler owns all groups. */
   readonly sharding?: Sharding | undefined;
-  tenantOf(tenant: Tenant): TenantRuling;
+  tenantOf(tenant: Tenant): TenantRulerSettings;
 }
 
-/** A member that falls silent changes nothing in the ring, so it is looked at by the clock. */
+/** A missed heartbeat raises no ring event, so the ring is polled. */
 const RING_CHECK_MS = 1000;
-/** Between two readings that changes through the API ask for. */
-const REST_MS = 1000;
-const OBJECTS_AT_ONCE = 16;
+/** The minimum interval between reloads triggered by the API. */
+const RELOAD_INTERVAL_MIN_MS = 1000;
+const OBJECT_CONCURRENCY = 16;
 
 export class Ruler {
-  readonly #parts: RulerParts;
-  readonly #schedule: ScheduleParts;
-  readonly #catalogue: Catalogue;
-  readonly #outlets: Outlets;
-  readonly #working = new Map<string, ScheduledGroup>();
-  readonly #ending = new AbortController();
-  #waking = new AbortController();
-  /** Ids of all shares, whoever has them; undefined while it is not known what was there before the start. */
-  #known: ReadonlySet<string> | undefined;
+  readonly #deps: RulerDeps;
+  readonly #scheduleDeps: ScheduleDeps;
+  readonly #ruleCache: RuleCache;
+  readonly #senders: Senders;
+  readonly #scheduled = new Map<string, ScheduledGroup>();
+  readonly #controller = new AbortController();
+  #wakeup = new AbortController();
+  /**
+   * The IDs of all shards on any ruler. Undefined until it is known which existed before startup.
+   */
+  #knownIds: ReadonlySet<string> | undefined;
 
-  constructor(parts: RulerParts) {
-    const { settings, clock, objects, tenantOf } = parts;
+  constructor(deps: RulerDeps) {
+    const { settings, clock, objects, tenantOf } = deps;
     const [queries, calls] = [
-      new Semaphore(settings.queriesAtOnce),
-      new Semaphore(OBJECTS_AT_ONCE),
+      new Semaphore(settings.queryConcurrency),
+      new Semaphore(OBJECT_CONCURRENCY),
     ];
-    const ask: AskQuery = (tenant, request) =>
+    const runQuery: RunQuery = (tenant, request) =>
       queries.through(async () => {
-        // Queries over memory never wait, and thousands in a row would keep requests waiting.
+        // Yield first: in-memory queries never block, and thousands in a row would starve requests.
         await clock.sleep(0);
-        this.#ending.signal.throwIfAborted();
-        return await parts.ask(tenant, request);
+        this.#controller.signal.throwIfAborted();
+        return await deps.ask(tenant, request);
       });
-    const scans = new SharedScans(ask, clock);
-    this.#parts = parts;
-    this.#catalogue = new Catalogue(parts);
-    this.#outlets = new Outlets(parts);
-    this.#schedule = {
-      ...parts,
-      ask,
-      measure: (tenant, ...asked) =>
+    const scans = new SharedScans(runQuery, clock);
+    this.#deps = deps;
+    this.#ruleCache = new RuleCache(deps);
+    this.#senders = new Senders(deps);
+    this.#scheduleDeps = {
+      ...deps,
+      ask: runQuery,
+      measure: (tenant, ...args) =>
         tenantOf(tenant).sharesScans
-          ? scans.measure(tenant, ...asked)
-          : scans.alone(tenant, ...asked),
+          ? scans.evaluate(tenant, ...args)
+          : scans.evaluateSeparately(tenant, ...args),
       objects: {
         get: (key) => calls.through(() => objects.get(key, { impatient: true })),
         put: (key, bytes) => calls.through(() => objects.put(key, bytes, { impatient: true })),
@@ -75,112 +77,117 @@ export class Ruler {
       },
       budget: new TextBudget(settings),
       jitterMaxMs: settings.jitterMaxMs,
-      namesGroups: settings.namesGroups,
-      isShared: parts.sharding !== undefined,
-      delayMsOf: (tenant) => tenantOf(tenant).delayMs,
-      hand: (tenant, outcome) => this.#outlets.hand(tenant, outcome),
+      hasGroupLabel: settings.hasGroupLabel,
+      isShared: deps.sharding !== undefined,
+      getDelayMs: (tenant) => tenantOf(tenant).delayMs,
+      dispatch: (tenant, outcome) => this.#senders.dispatch(tenant, outcome),
     };
   }
 
-  /** Resolves after the first reading. `wasEmpty` says that the store had no rules a moment ago. */
+  /** Resolves after the first load. `wasEmpty` means that the store had no rules just before. */
   async start({ wasEmpty = false } = {}): Promise<void> {
-    if (wasEmpty) this.#known = new Set();
-    await this.#outlets.resume();
-    await this.#read();
+    if (wasEmpty) this.#knownIds = new Set();
+    await this.#senders.resume();
+    await this.#reload();
     void this.#poll();
-    if (this.#parts.sharding !== undefined) void this.#followRing(this.#parts.sharding);
+    if (this.#deps.sharding !== undefined) void this.#watchRing(this.#deps.sharding);
   }
 
-  /** The store is read without waiting for the next poll. */
+  /** Reloads the rules without waiting for the next poll. */
   changed(): void {
-    this.#waking.abort();
+    this.#wakeup.abort();
   }
 
-  /** Of the groups that this ruler evaluates. */
+  /** Returns the status of the groups that this ruler evaluates. */
   status(tenant: Tenant): GroupStatus[] {
-    return [...this.#working.values()]
+    return [...this.#scheduled.values()]
       .filter(({ state }) => state.group.tenant === tenant)
-      .map(({ state }) => statusOf(state));
+      .map(({ state }) => getGroupStatus(state));
   }
 
-  /** What waits is sent, and alerts are saved, as far as that goes in the time. */
+  /** Flushes the queues and saves alerts, as far as `waitMs` allows. */
   async stop(waitMs: number): Promise<void> {
-    this.#ending.abort();
-    this.#waking.abort();
-    const groups = [...this.#working.values()];
+    this.#controller.abort();
+    this.#wakeup.abort();
+    const groups = [...this.#scheduled.values()];
     for (const group of groups) group.halt();
-    await this.#outlets.close(waitMs / 2);
-    const { clock, journal } = this.#parts;
-    await within({ clock, ms: waitMs / 2 }, () =>
+    await this.#senders.close(waitMs / 2);
+    const { clock, journal } = this.#deps;
+    await withTimeout({ clock, ms: waitMs / 2 }, () =>
       Promise.all(groups.map((group) => group.save())),
     ).catch((err) => journal.log("warn", "not all alerts are saved", { err }));
   }
 
   async #poll(): Promise<void> {
-    const { clock, settings } = this.#parts;
-    const { signal } = this.#ending;
+    const { clock, settings } = this.#deps;
+    const { signal } = this.#controller;
     while (!signal.aborted) {
-      await clock.sleep(settings.pollMs, this.#waking.signal);
+      await clock.sleep(settings.pollMs, this.#wakeup.signal);
       if (signal.aborted) return;
-      const wasWoken = this.#waking.signal.aborted;
-      this.#waking = new AbortController();
-      await this.#read();
-      if (wasWoken) await clock.sleep(REST_MS, signal);
+      const wasWoken = this.#wakeup.signal.aborted;
+      this.#wakeup = new AbortController();
+      await this.#reload();
+      if (wasWoken) await clock.sleep(RELOAD_INTERVAL_MIN_MS, signal);
     }
   }
 
-  async #followRing({ ring }: Sharding): Promise<void> {
-    for (let before = ""; !this.#ending.signal.aborted; ) {
+  async #watchRing({ ring }: Sharding): Promise<void> {
+    for (let before = ""; !this.#controller.signal.aborted; ) {
       const now = `${ring.instances().length} ${ring.healthy("write").map(({ id, tokens }) => `${id} ${tokens[0]}`)}`;
-      if (now !== before && this.#known !== undefined) this.#assign();
+      if (now !== before && this.#knownIds !== undefined) this.#assign();
       before = now;
-      await this.#parts.clock.sleep(RING_CHECK_MS, this.#ending.signal);
+      await this.#deps.clock.sleep(RING_CHECK_MS, this.#controller.signal);
     }
   }
 
-  async #read(): Promise<void> {
-    if (!(await this.#catalogue.read())) return;
-    // Thousands of expressions take seconds, in which pushes are to be answered. What is parsed is remembered.
-    for (const { rules } of this.#known === undefined ? this.#catalogue.groups : []) {
-      for (const { expr } of rules) soundExpression(expr);
-      await this.#parts.clock.sleep(0);
+  async #reload(): Promise<void> {
+    if (!(await this.#ruleCache.refresh())) return;
+    // Fill the parse cache in steps. Thousands of expressions take seconds, which must not block
+    // pushes.
+    for (const { rules } of this.#knownIds === undefined ? this.#ruleCache.groups : []) {
+      for (const { expr } of rules) tryParseExpression(expr);
+      await this.#deps.clock.sleep(0);
     }
-    if (!this.#ending.signal.aborted) this.#assign();
+    if (!this.#controller.signal.aborted) this.#assign();
   }
 
   #assign(): void {
-    const { settings, sharding, meter, journal } = this.#parts;
-    const shares = this.#catalogue.groups
+    const { settings, sharding, meter, journal } = this.#deps;
+    const shards = this.#ruleCache.groups
       .filter(({ tenant }) => settings.isEnabled(tenant))
-      .flatMap((group) => sharesOf(group, sharding?.isByRule ?? false));
-    const all = new Set(shares.map(({ id }) => id));
-    const own = new Map(
-      (sharding === undefined ? shares : ownShares(shares, sharding)).map((share) => [
-        share.id,
-        share,
+      .flatMap((group) => splitIntoShards(group, sharding?.isByRule ?? false));
+    const allIds = new Set(shards.map(({ id }) => id));
+    const owned = new Map(
+      (sharding === undefined ? shards : selectOwnedShards(shards, sharding)).map((shard) => [
+        shard.id,
+        shard,
       ]),
     );
-    if (own.size !== this.#working.size)
-      journal.log("info", "rule groups at work", { groups: own.size, of: all.size });
-    for (const [id, group] of this.#working) {
-      if (own.has(id)) continue;
-      this.#working.delete(id);
+    if (owned.size !== this.#scheduled.size)
+      journal.log("info", "rule groups at work", { groups: owned.size, of: allIds.size });
+    for (const [id, group] of this.#scheduled) {
+      if (owned.has(id)) continue;
+      this.#scheduled.delete(id);
       group.halt();
-      void (all.has(id) ? group.save() : group.forget());
+      void (allIds.has(id) ? group.save() : group.remove());
     }
-    for (const [id, share] of own) {
-      const working = this.#working.get(id);
-      if (working !== undefined) working.change(share.group);
+    for (const [id, shard] of owned) {
+      const scheduled = this.#scheduled.get(id);
+      if (scheduled !== undefined) scheduled.update(shard.group);
       else
-        this.#working.set(
+        this.#scheduled.set(
           id,
-          new ScheduledGroup(share, { isNew: this.#known?.has(id) === false }, this.#schedule),
+          new ScheduledGroup(
+            shard,
+            { isNew: this.#knownIds?.has(id) === false },
+            this.#scheduleDeps,
+          ),
         );
     }
-    this.#known = all;
+    this.#knownIds = allIds;
     meter.gauge(
       "loki_ruler_managers_total",
-      new Set([...own.values()].map(({ group }) => group.tenant)).size,
+      new Set([...owned.values()].map(({ group }) => group.tenant)).size,
     );
   }
 }

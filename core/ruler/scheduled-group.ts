@@ -1,50 +1,52 @@
-/** A group at work: it wakes at its moments, evaluates, saves its alerts, and hands on what is to be sent. */
+/** Runs one group on its schedule: evaluates it, saves its alerts and dispatches the results. */
 import type { Tenant } from "../model/tenant.ts";
 import type { Meter } from "../ports/meter.ts";
+import type { EvaluationDeps, EvaluationResult } from "./evaluation/context.ts";
 import { GroupState } from "./evaluation/group-state.ts";
-import type { EvaluationParts, Outcome } from "./evaluation/moment.ts";
 import type { StoredGroup } from "./rules/group.ts";
-import { offsetOf, type Share } from "./shares.ts";
-import { SavedAlerts, type SavedAlertsParts } from "./store/saved-alerts.ts";
-import { within } from "./within.ts";
+import { computeOffsetMs, type RuleShard } from "./sharding.ts";
+import { SavedAlerts, type SavedAlertsDeps } from "./store/saved-alerts.ts";
+import { withTimeout } from "./timeout.ts";
 
-export interface ScheduleParts extends EvaluationParts {
-  readonly objects: SavedAlertsParts["objects"];
+export interface ScheduleDeps extends EvaluationDeps {
+  readonly objects: SavedAlertsDeps["objects"];
   readonly meter: Meter;
   readonly jitterMaxMs: number;
-  /** Whether metrics name the group. */
-  readonly namesGroups: boolean;
+  /** Whether metrics have a `rule_group` label. */
+  readonly hasGroupLabel: boolean;
   /** Another ruler may still write the alerts of a group that was just taken over. */
   readonly isShared: boolean;
   readonly offsetOf?: ((state: GroupState) => number) | undefined;
-  delayMsOf(tenant: Tenant): number;
-  hand(tenant: Tenant, outcome: Outcome): void;
+  getDelayMs(tenant: Tenant): number;
+  dispatch(tenant: Tenant, result: EvaluationResult): void;
 }
 
-/** So long alerts wait for the bucket. */
-const SAVE_MS = 2000;
-const LOAD_MS = 30_000;
-/** The clock is looked at again after so long: it may have been set, or the machine may have slept. */
+/** How long notifications wait for alerts to be saved. */
+const SAVE_TIMEOUT_MS = 2000;
+const LOAD_TIMEOUT_MS = 30_000;
+/** Recheck the clock this often, since it may have been set or the machine suspended. */
 const SLEEP_MAX_MS = 60_000;
 
 export class ScheduledGroup {
   readonly state: GroupState;
-  readonly #parts: ScheduleParts;
+  readonly #deps: ScheduleDeps;
   readonly #saved: SavedAlerts;
-  readonly #ending = new AbortController();
-  #waking = new AbortController();
+  readonly #controller = new AbortController();
+  #wakeup = new AbortController();
   #next: StoredGroup | undefined;
 
-  /** A new group was not there before this ruler heard of it: its alerts wait their whole time. */
-  constructor({ id, group }: Share, { isNew }: { isNew: boolean }, parts: ScheduleParts) {
-    this.state = new GroupState(group, parts);
-    this.#parts = parts;
+  /**
+   * `isNew` means that the group was just created, so its alerts wait their full `for` duration.
+   */
+  constructor({ id, group }: RuleShard, { isNew }: { isNew: boolean }, deps: ScheduleDeps) {
+    this.state = new GroupState(group, deps);
+    this.#deps = deps;
     this.#saved = new SavedAlerts(group.tenant, id, {
-      ...parts,
-      renewMs: parts.settings.outageToleranceMs / 6,
+      ...deps,
+      renewMs: deps.settings.outageToleranceMs / 6,
     });
     this.#run(isNew).catch((err) =>
-      parts.journal.log("error", "a rule group has stopped", {
+      deps.journal.log("error", "a rule group has stopped", {
         user: group.tenant,
         group: group.name,
         err,
@@ -52,54 +54,57 @@ export class ScheduledGroup {
     );
   }
 
-  change(group: StoredGroup): void {
-    const known = this.#next ?? this.state.group;
-    if (group === known || JSON.stringify(group) === JSON.stringify(known)) return;
+  update(group: StoredGroup): void {
+    const current = this.#next ?? this.state.group;
+    if (group === current || JSON.stringify(group) === JSON.stringify(current)) return;
     this.#next = group;
-    this.#waking.abort();
+    this.#wakeup.abort();
   }
 
-  /** Nothing comes of an evaluation that is under way. */
+  /** Discards any evaluation in progress. */
   halt(): void {
     for (const { account } of this.state.rules) account?.close();
-    this.#ending.abort();
-    this.#waking.abort();
-    for (const name of RULE_COUNTS) this.#parts.meter.gauge(name, 0, this.#labels());
+    this.#controller.abort();
+    this.#wakeup.abort();
+    for (const name of RULE_COUNTS) this.#deps.meter.gauge(name, 0, this.#labels());
   }
 
-  /** For whoever goes on with it. */
+  /** Saves the alerts for a restart or the group's next owner. */
   async save(): Promise<void> {
-    if (this.state.evaluatedAtMs !== undefined) await this.#saved.save(this.state.saved());
+    if (this.state.evaluatedAtMs !== undefined) await this.#saved.save(this.state.snapshot());
   }
 
-  /** The group is no more. Its alerts end by themselves in the Alertmanager, unless another group takes them up. */
-  async forget(): Promise<void> {
-    const { clock, hand, delayMsOf } = this.#parts;
+  /**
+   * Cleans up a deleted group. Its alerts expire in Alertmanager unless another group continues
+   * them.
+   */
+  async remove(): Promise<void> {
+    const { clock, dispatch, getDelayMs } = this.#deps;
     const { tenant } = this.state.group;
-    hand(tenant, this.state.ended(Math.floor(clock.nowMs()), { delayMs: delayMsOf(tenant) }));
+    dispatch(tenant, this.state.finish(Math.floor(clock.nowMs()), { delayMs: getDelayMs(tenant) }));
     await this.#saved.save(undefined);
   }
 
   async #run(isNew: boolean): Promise<void> {
-    const { clock, jitterMaxMs, isShared } = this.#parts;
+    const { clock, jitterMaxMs, isShared } = this.#deps;
     const { state } = this;
     let afterMs = clock.nowMs();
     if (!isNew) state.restore(undefined, afterMs);
     const isRestored = await this.#restore(isNew);
-    while (!this.#ending.signal.aborted) {
+    while (!this.#controller.signal.aborted) {
       if (this.#next !== undefined) {
-        state.change(this.#next);
-        [this.#next, this.#waking] = [undefined, new AbortController()];
+        state.update(this.#next);
+        [this.#next, this.#wakeup] = [undefined, new AbortController()];
         afterMs = Math.max(afterMs, clock.nowMs() - state.intervalMs);
       }
       const { intervalMs } = state;
-      const offsetMs = (this.#parts.offsetOf ?? offsetOf)(state);
+      const offsetMs = (this.#deps.offsetOf ?? computeOffsetMs)(state);
       const dueMs = (Math.floor((afterMs - offsetMs) / intervalMs) + 1) * intervalMs + offsetMs;
       const lateMs = clock.nowMs() - dueMs - (jitterMaxMs > 0 ? offsetMs % jitterMaxMs : 0);
       if (lateMs < 0) {
-        // A clock that was set back is followed, not waited for.
+        // If the clock was set back, follow it instead of waiting for it to catch up.
         if (afterMs > clock.nowMs() + intervalMs) afterMs = clock.nowMs();
-        else await clock.sleep(Math.min(-lateMs, SLEEP_MAX_MS), this.#waking.signal);
+        else await clock.sleep(Math.min(-lateMs, SLEEP_MAX_MS), this.#wakeup.signal);
         continue;
       }
       if ((isShared || !isRestored) && state.evaluatedAtMs === undefined)
@@ -107,16 +112,17 @@ export class ScheduledGroup {
       const missed = Math.floor(lateMs / intervalMs);
       afterMs = dueMs + missed * intervalMs;
       await this.#evaluate(afterMs, missed);
-      // A group that is always late leaves others their turn.
+      // Yield, so that a group that is always late does not starve others.
       await clock.sleep(0);
     }
   }
 
-  /** False when the bucket does not answer: what is known stays. */
+  /** Returns false, and keeps the current state, if the bucket is unavailable. */
   async #restore(isNew: boolean): Promise<boolean> {
-    const { clock } = this.#parts;
-    const saved = await within({ clock, ms: LOAD_MS, signal: this.#ending.signal }, () =>
-      this.#saved.load(),
+    const { clock } = this.#deps;
+    const saved = await withTimeout(
+      { clock, ms: LOAD_TIMEOUT_MS, signal: this.#controller.signal },
+      () => this.#saved.load(),
     ).catch(() => "unknown" as const);
     if (saved === "unknown") return false;
     if (saved !== undefined || !isNew) this.state.restore(saved, clock.nowMs());
@@ -124,8 +130,8 @@ export class ScheduledGroup {
   }
 
   async #evaluate(timeMs: number, missed: number): Promise<void> {
-    const { clock, journal, hand, delayMsOf } = this.#parts;
-    const { signal } = this.#ending;
+    const { clock, journal, dispatch, getDelayMs } = this.#deps;
+    const { signal } = this.#controller;
     const { group, tookMs, intervalMs } = this.state;
     if (missed > 0) {
       const times = {
@@ -140,23 +146,23 @@ export class ScheduledGroup {
         ...times,
       });
     }
-    const outcome = await this.state.evaluate(timeMs, { delayMs: delayMsOf(group.tenant), signal });
+    const result = await this.state.evaluate(timeMs, { delayMs: getDelayMs(group.tenant), signal });
     if (signal.aborted) return;
-    this.#count(timeMs, missed);
+    this.#recordMetrics(timeMs, missed);
     const saving = this.save();
-    // After a crash nobody has heard of a start that the bucket does not know.
-    if (outcome.notices.length > 0)
-      await within({ clock, ms: SAVE_MS, signal }, () => saving).catch(() => {});
-    // Once the group is another ruler's, its object is too.
-    const told = () => void (signal.aborted || this.save());
-    hand(group.tenant, {
-      ...outcome,
-      notices: outcome.notices.map((notice) => ({ ...notice, told })),
+    // Save first, so that after a crash no receiver knows a start time that the bucket lacks.
+    if (result.notifications.length > 0)
+      await withTimeout({ clock, ms: SAVE_TIMEOUT_MS, signal }, () => saving).catch(() => {});
+    // Once the group has moved to another ruler, this one must not write its state.
+    const onDelivered = () => void (signal.aborted || this.save());
+    dispatch(group.tenant, {
+      ...result,
+      notifications: result.notifications.map((notification) => ({ ...notification, onDelivered })),
     });
   }
 
-  #count(timeMs: number, missed: number): void {
-    const { meter } = this.#parts;
+  #recordMetrics(timeMs: number, missed: number): void {
+    const { meter } = this.#deps;
     const { rules, tookMs, intervalMs } = this.state;
     const labels = this.#labels();
     meter.count("loki_prometheus_rule_evaluations_total", rules.length, labels);
@@ -179,7 +185,10 @@ export class ScheduledGroup {
 
   #labels(): Record<string, string> {
     const { tenant, namespace, name } = this.state.group;
-    return { ...(this.#parts.namesGroups && { rule_group: `${namespace};${name}` }), user: tenant };
+    return {
+      ...(this.#deps.hasGroupLabel && { rule_group: `${namespace};${name}` }),
+      user: tenant,
+    };
   }
 }
 

@@ -1,4 +1,7 @@
-/** The block `ruler` and the limits that begin with `ruler_`, as settings. What cannot be is a BadRequest that names its key. */
+/**
+ * Reads the `ruler` block and the `ruler_*` limits. An invalid value throws a BadRequest that names
+ * its key.
+ */
 
 import type { Config } from "../config/config.ts";
 import type { LoadedConfig } from "../config/load.ts";
@@ -7,24 +10,24 @@ import { labelsOf } from "../labels/labels.ts";
 import { BadRequest } from "../model/errors.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type { Journal } from "../ports/journal.ts";
-import type { EvaluationSettings } from "./evaluation/moment.ts";
+import type { EvaluationSettings } from "./evaluation/context.ts";
 import type { TextLimits } from "./evaluation/text-budget.ts";
 import { LABEL_NAME } from "./rules/group.ts";
-import { type AlertTarget, alertTargets } from "./send/alert-targets.ts";
-import { confined } from "./send/confined.ts";
-import { FreeBlock } from "./send/free-block.ts";
-import { type WriteTarget, writeTargets } from "./send/write-targets.ts";
+import { type AlertTarget, readAlertTargets } from "./send/alert-targets.ts";
+import { restrictTarget } from "./send/allow-list.ts";
+import { readWriteTargets, type WriteTarget } from "./send/remote-write-targets.ts";
+import { UntypedBlock } from "./send/untyped-block.ts";
 
 export interface RulerSettings extends TextLimits, EvaluationSettings {
   readonly pollMs: number;
   readonly jitterMaxMs: number;
-  readonly queriesAtOnce: number;
-  readonly namesGroups: boolean;
+  readonly queryConcurrency: number;
+  readonly hasGroupLabel: boolean;
   isEnabled(tenant: Tenant): boolean;
 }
 
-/** What may differ from tenant to tenant. Limits of 0 are none. */
-export interface TenantRuling {
+/** The per-tenant settings. A limit of 0 is unlimited. */
+export interface TenantRulerSettings {
   readonly delayMs: number;
   readonly rulesMax: number;
   readonly groupsMax: number;
@@ -45,11 +48,11 @@ export function rulerSettings(config: Config): RulerSettings {
       .filter((name) => name !== "");
   const [enabled, disabled] = [tenants("ruler.enabled_tenants"), tenants("ruler.disabled_tenants")];
   const externalLabels = labelsOf(
-    new FreeBlock("ruler.external_labels", config.value("ruler.external_labels")).texts(),
+    new UntypedBlock("ruler.external_labels", config.value("ruler.external_labels")).texts(),
   );
-  const wrong = externalLabels.find(([name]) => !LABEL_NAME.test(name));
-  if (wrong !== undefined)
-    throw new BadRequest(`ruler.external_labels: invalid label name: ${wrong[0]}`);
+  const invalid = externalLabels.find(([name]) => !LABEL_NAME.test(name));
+  if (invalid !== undefined)
+    throw new BadRequest(`ruler.external_labels: invalid label name: ${invalid[0]}`);
   const period = (key: string) => {
     if (config.ms(key) < 1)
       throw new BadRequest(`${key} is ${config.ms(key)}ms, want at least 1ms`);
@@ -62,7 +65,7 @@ export function rulerSettings(config: Config): RulerSettings {
     outageToleranceMs: config.ms("ruler.for_outage_tolerance"),
     gracePeriodMs: config.ms("ruler.for_grace_period"),
     jitterMaxMs: config.ms("ruler.evaluation.max_jitter"),
-    queriesAtOnce: Math.max(1, config.number("ruler.evaluation.max_concurrent")),
+    queryConcurrency: Math.max(1, config.number("ruler.evaluation.max_concurrent")),
     externalLabels,
     externalUrl: String(config.value("ruler.external_url") ?? ""),
     datasourceUid: config.text("ruler.datasource_uid"),
@@ -70,35 +73,38 @@ export function rulerSettings(config: Config): RulerSettings {
     tenantTextMax: config.number("ruler.max_text_per_tenant"),
     textMax: config.number("ruler.max_text"),
     sampleLines: config.number("ruler.sample_lines"),
-    namesGroups: !config.bool("ruler.disable_rule_group_label"),
+    hasGroupLabel: !config.bool("ruler.disable_rule_group_label"),
     isEnabled: (tenant) =>
       (enabled.length === 0 || enabled.includes(tenant)) && !disabled.includes(tenant),
   };
 }
 
-export function tenantRuling(config: Config): TenantRuling {
+export function readTenantSettings(config: Config): TenantRulerSettings {
   return {
-    ...limitsOf(config),
-    alertTargets: alertTargets(config),
-    writeTargets: writeTargets(config),
+    ...readLimits(config),
+    alertTargets: readAlertTargets(config),
+    writeTargets: readWriteTargets(config),
   };
 }
 
 /**
- * The same object for a tenant until its overrides change. Targets of its own that are wrong, or not allowed, get
- * nothing; and what was meant for them does not go to everybody's either.
+ * Caches each tenant's settings until its overrides change. Invalid or disallowed targets receive
+ * nothing, and their data does not fall back to the default targets.
  */
-export function tenantRulings(
+export function createTenantSettingsLookup(
   loaded: Pick<LoadedConfig, "config" | "withOverrides">,
   { overridesOf, journal }: { overridesOf(tenant: Tenant): Layer | undefined; journal: Journal },
-): (tenant: Tenant) => TenantRuling {
-  const base = tenantRuling(loaded.config);
+): (tenant: Tenant) => TenantRulerSettings {
+  const base = readTenantSettings(loaded.config);
   const allowed = loaded.config.list("ruler.allowed_targets");
   const operators = [...base.alertTargets, ...base.writeTargets];
-  const known = new WeakMap<Layer, TenantRuling>();
-  const own = <T extends AlertTarget | WriteTarget>(user: Tenant, read: () => T[]): T[] => {
+  const cache = new WeakMap<Layer, TenantRulerSettings>();
+  const readRestricted = <T extends AlertTarget | WriteTarget>(
+    user: Tenant,
+    read: () => T[],
+  ): T[] => {
     try {
-      return read().map((target) => confined(target, { operators, allowed }));
+      return read().map((target) => restrictTarget(target, { operators, allowed }));
     } catch (err) {
       journal.log("error", "a tenant's own targets are not used", { user, err });
       return [];
@@ -107,19 +113,19 @@ export function tenantRulings(
   return (tenant) => {
     const layer = overridesOf(tenant);
     if (layer === undefined) return base;
-    if (!known.has(layer)) {
+    if (!cache.has(layer)) {
       const config = loaded.withOverrides(layer);
-      known.set(layer, {
-        ...limitsOf(config),
-        alertTargets: own(tenant, () => alertTargets(config)),
-        writeTargets: own(tenant, () => writeTargets(config)),
+      cache.set(layer, {
+        ...readLimits(config),
+        alertTargets: readRestricted(tenant, () => readAlertTargets(config)),
+        writeTargets: readRestricted(tenant, () => readWriteTargets(config)),
       });
     }
-    return known.get(layer)!;
+    return cache.get(layer)!;
   };
 }
 
-function limitsOf(config: Config): Omit<TenantRuling, "alertTargets" | "writeTargets"> {
+function readLimits(config: Config): Omit<TenantRulerSettings, "alertTargets" | "writeTargets"> {
   const number = (key: string) => Number(config.value(`limits_config.${key}`) ?? 0);
   const ms = (key: string) => Math.round(number(key) / 1e6);
   return {
@@ -128,7 +134,7 @@ function limitsOf(config: Config): Omit<TenantRuling, "alertTargets" | "writeTar
     groupsMax: number("ruler_max_rule_groups_per_tenant"),
     shardSize:
       config.text("ruler.sharding_strategy") === "default" ? 0 : number("ruler_tenant_shard_size"),
-    // Queries are blocked by their text, and a frontend takes a joined query apart again.
+    // Blocked queries are matched by their text, and a frontend would split a combined query again.
     sharesScans:
       config.text("ruler.evaluation.mode") === "local" &&
       config.items("limits_config.blocked_queries").length === 0,

@@ -1,34 +1,37 @@
-/** How groups are, and that as the JSON of Prometheus' `rules` and `alerts`, in the order of Loki's fields. */
+/**
+ * Formats the status of groups as the JSON of Prometheus' `rules` and `alerts` APIs, in Loki's
+ * field order.
+ */
 import { compareText } from "../bytes/text.ts";
 import { formatV } from "../golang/float.ts";
 import { escapeHtmlInJson } from "../golang/json-text.ts";
 import { nsOf, printNanos } from "../model/time.ts";
 import type { RuleFilter } from "../ports/rules.ts";
-import { type Alert, isActive, stateOf } from "./evaluation/alerts.ts";
-import type { Evaluated, GroupState } from "./evaluation/group-state.ts";
-import { nameOf, type Rule, type StoredGroup } from "./rules/group.ts";
+import { type Alert, getAlertState, isActive } from "./evaluation/alert-state.ts";
+import type { EvaluationTiming, GroupState } from "./evaluation/group-state.ts";
+import { getRuleName, type Rule, type StoredGroup } from "./rules/group.ts";
 
 export interface GroupStatus
-  extends Evaluated,
+  extends EvaluationTiming,
     Pick<StoredGroup, "name" | "namespace" | "intervalMs" | "limit"> {
   readonly rules: readonly RuleStatus[];
 }
 
-export interface RuleStatus extends Evaluated {
-  /** Its expression as Loki prints it. */
+export interface RuleStatus extends EvaluationTiming {
+  /** The rule, with its expression in canonical form. */
   readonly rule: Rule;
   readonly error: string;
-  /** Pending and firing ones. */
+  /** The pending and firing alerts. */
   readonly alerts: readonly Alert[];
 }
 
 export interface TenantStatus {
   readonly groups: readonly GroupStatus[];
-  /** Of rulers that did not answer. */
+  /** One warning per ruler that did not respond. */
   readonly warnings: readonly string[];
 }
 
-export function statusOf({
+export function getGroupStatus({
   group: { name, namespace, limit },
   intervalMs,
   evaluatedAtMs,
@@ -45,14 +48,14 @@ export function statusOf({
   };
 }
 
-export function filtered(groups: readonly GroupStatus[], filter: RuleFilter): GroupStatus[] {
+export function filterGroups(groups: readonly GroupStatus[], filter: RuleFilter): GroupStatus[] {
   const { type, names } = filter;
   const passes = (list: readonly string[], name: string) =>
     list.length === 0 || list.includes(name);
   return groups.flatMap((group) => {
     if (!passes(filter.files, group.namespace) || !passes(filter.groups, group.name)) return [];
     const rules = group.rules.filter(
-      ({ rule }) => (type === undefined || rule[type] !== "") && passes(names, nameOf(rule)),
+      ({ rule }) => (type === undefined || rule[type] !== "") && passes(names, getRuleName(rule)),
     );
     return rules.length === 0 && (type !== undefined || names.length > 0)
       ? []
@@ -60,20 +63,20 @@ export function filtered(groups: readonly GroupStatus[], filter: RuleFilter): Gr
   });
 }
 
-export function healthOf({ error, evaluatedAtMs }: RuleStatus): string {
+export function getRuleHealth({ error, evaluatedAtMs }: RuleStatus): string {
   return error !== "" ? "err" : evaluatedAtMs === undefined ? "unknown" : "ok";
 }
 
-export function ruleStateOf({ alerts }: RuleStatus): string {
+export function getRuleState({ alerts }: RuleStatus): string {
   return alerts.length === 0
     ? "inactive"
-    : alerts.some((alert) => stateOf(alert) === "firing")
+    : alerts.some((alert) => getAlertState(alert) === "firing")
       ? "firing"
       : "pending";
 }
 
 export function rulesJson({ groups, warnings }: TenantStatus, filter: RuleFilter): string {
-  const shown = inOrder(filtered(groups, filter)).map((group) => ({
+  const shown = sortGroups(filterGroups(groups, filter)).map((group) => ({
     ...{
       name: group.name,
       file: group.namespace,
@@ -81,21 +84,21 @@ export function rulesJson({ groups, warnings }: TenantStatus, filter: RuleFilter
     },
     ...{ interval: group.intervalMs / 1000, limit: group.limit, ...timesJson(group) },
   }));
-  return success({ groups: shown }, warnings);
+  return formatSuccess({ groups: shown }, warnings);
 }
 
 export function alertsJson({ groups, warnings }: TenantStatus): string {
-  const alerts = inOrder(groups).flatMap(({ rules }) => rules.flatMap((rule) => rule.alerts));
-  return success({ alerts: alerts.map(alertJson) }, warnings);
+  const alerts = sortGroups(groups).flatMap(({ rules }) => rules.flatMap((rule) => rule.alerts));
+  return formatSuccess({ alerts: alerts.map(alertJson) }, warnings);
 }
 
-function inOrder(groups: readonly GroupStatus[]): GroupStatus[] {
+function sortGroups(groups: readonly GroupStatus[]): GroupStatus[] {
   return groups.toSorted(
     (a, b) => compareText(a.namespace, b.namespace) || compareText(a.name, b.name),
   );
 }
 
-function success(data: object, warnings: readonly string[]): string {
+function formatSuccess(data: object, warnings: readonly string[]): string {
   return escapeHtmlInJson(
     JSON.stringify({
       status: "success",
@@ -109,13 +112,13 @@ function success(data: object, warnings: readonly string[]): string {
 
 function ruleJson(status: RuleStatus, { withoutAlerts }: RuleFilter): object {
   const { rule } = status;
-  const named = { name: nameOf(rule), query: rule.expr };
+  const named = { name: getRuleName(rule), query: rule.expr };
   const labels = Object.fromEntries(rule.labels);
-  const health = { health: healthOf(status), lastError: status.error };
+  const health = { health: getRuleHealth(status), lastError: status.error };
   if (rule.alert === "")
     return { ...named, labels, ...health, type: "recording", ...timesJson(status) };
   return {
-    ...{ state: ruleStateOf(status), ...named, duration: rule.forMs / 1000 },
+    ...{ state: getRuleState(status), ...named, duration: rule.forMs / 1000 },
     ...(rule.keepFiringForMs > 0 && { keepFiringFor: rule.keepFiringForMs / 1000 }),
     ...{ labels, annotations: Object.fromEntries(rule.annotations) },
     alerts: withoutAlerts ? [] : status.alerts.map(alertJson),
@@ -128,7 +131,7 @@ function alertJson(alert: Alert): object {
   return {
     labels: Object.fromEntries(alert.labels),
     annotations: Object.fromEntries(alert.annotations),
-    state: stateOf(alert),
+    state: getAlertState(alert),
     activeAt: timeJson(alert.activeAtMs),
     ...(missedAtMs !== undefined && { keepFiringSince: timeJson(missedAtMs) }),
     value: Number.isFinite(value)
@@ -137,7 +140,7 @@ function alertJson(alert: Alert): object {
   };
 }
 
-function timesJson({ evaluatedAtMs, tookMs }: Evaluated): object {
+function timesJson({ evaluatedAtMs, tookMs }: EvaluationTiming): object {
   return {
     lastEvaluation: timeJson(evaluatedAtMs),
     evaluationTime: Math.round(tookMs * 1000) / 1e6,

@@ -1,10 +1,12 @@
-/** Restarts, and rulers that come and go: what is sent is held against a ruler that nothing happened to. */
+/**
+ * Tests restarts and ring changes by comparing notifications with those of an undisturbed ruler.
+ */
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { lineAt, RulerHarness, type RunningRuler } from "../../fixtures/ruler/harness.ts";
 import { ZERO_MS } from "../../fixtures/ruler/receivers.ts";
-import { lineAt, type Started, World } from "../../fixtures/ruler/world.ts";
 import { fromUtf8, utf8 } from "../bytes/text.ts";
 import { checkTenant } from "../model/tenant.ts";
 import { MemoryRingStore } from "../ring/memory-store.ts";
@@ -14,9 +16,9 @@ import { Random } from "../sim/random.ts";
 const ruler = { webhook_url: "http://hook.test/secret" };
 const EXPR = 'sum(count_over_time({app="x"}[2s]))';
 
-/** Rulers in a ring in which nobody has heartbeats but the one at joining. */
-function cluster(seed: number, { isByRule = false, size = 0, heartbeatTimeoutMs = 0 } = {}) {
-  const [world, store, random] = [new World(), new MemoryRingStore(), new Random(seed)];
+/** Creates a ring of rulers that send a heartbeat only when they join. */
+function createCluster(seed: number, { isByRule = false, size = 0, heartbeatTimeoutMs = 0 } = {}) {
+  const [harness, store, random] = [new RulerHarness(), new MemoryRingStore(), new Random(seed)];
   const groups = [0, 1, 2, 3].map((at) => ({
     name: `${at} group`,
     rules: [
@@ -24,15 +26,17 @@ function cluster(seed: number, { isByRule = false, size = 0, heartbeatTimeoutMs 
       { alert: `Kept${at}`, expr: EXPR, keep_firing_for: `${at}s` },
     ],
   }));
-  world.files.set("t/r", JSON.stringify({ groups }));
-  world.lines([1, 2, 3, 4, 5, 9, 10, 11, 12].map((second) => lineAt(second, { app: "x" }, "boom")));
+  harness.files.set("t/r", JSON.stringify({ groups }));
+  harness.setLines(
+    [1, 2, 3, 4, 5, 9, 10, 11, 12].map((second) => lineAt(second, { app: "x" }, "boom")),
+  );
   const ring = new StoredRing({
     store,
     key: "r",
-    clock: world.clock,
+    clock: harness.clock,
     settings: { ...DEFAULT_RING, heartbeatTimeoutMs },
   });
-  const rulers = new Map<string, Started>();
+  const rulers = new Map<string, RunningRuler>();
   const join = async (id: string) => {
     const tokens = Array.from({ length: 32 }, () => random.int(0, 2 ** 31) * 2).sort(
       (a, b) => a - b,
@@ -43,13 +47,13 @@ function cluster(seed: number, { isByRule = false, size = 0, heartbeatTimeoutMs 
       zone: "",
       state: "ACTIVE",
       tokens,
-      heartbeatSeconds: Math.floor(world.clock.nowMs() / 1000),
+      heartbeatSeconds: Math.floor(harness.clock.nowMs() / 1000),
       registeredSeconds: 0,
     } as const;
     await store.update("r", (all) => new Map(all).set(id, member));
     rulers.set(
       id,
-      await world.start({ ruler, sharding: { ring, self: id, isByRule, sizeOf: () => size } }),
+      await harness.start({ ruler, sharding: { ring, self: id, isByRule, sizeOf: () => size } }),
     );
   };
   const leave = async (id: string, how: "stop" | "kill") => {
@@ -57,12 +61,12 @@ function cluster(seed: number, { isByRule = false, size = 0, heartbeatTimeoutMs 
     await rulers.get(id)![how]();
     rulers.delete(id);
   };
-  return { world, random, rulers, join, leave };
+  return { world: harness, random, rulers, join, leave };
 }
 
 /** Each alert with its start, and its end once it has one. */
-function episodes(world: World, host: string): string[] {
-  return world
+function episodes(harness: RulerHarness, host: string): string[] {
+  return harness
     .alerts(host)
     .map(
       ({ labels, startsAt, endsAt, at }) =>
@@ -71,57 +75,64 @@ function episodes(world: World, host: string): string[] {
     .sort();
 }
 
-test("whoever is stopped, killed or added, alerts begin and end as if nothing had happened", async () => {
-  const calm = cluster(0);
-  await calm.join("only");
-  await calm.world.until(19);
-  const wanted = episodes(calm.world, "hook.test");
-  assert.equal(wanted.length, 28);
+test("alerts start and end at the same times when rulers are stopped, killed or added", async () => {
+  const baseline = createCluster(0);
+  await baseline.join("only");
+  await baseline.world.advanceTo(19);
+  const expected = episodes(baseline.world, "hook.test");
+  assert.equal(expected.length, 28);
   for (const seed of [1, 2, 3, 4]) {
-    const { world, random, rulers, join, leave } = cluster(seed, { isByRule: seed > 2 });
-    // Rulers look at the ring once a second: each change comes after an evaluation and before they look.
-    await world.until(0.9);
+    const {
+      world: harness,
+      random,
+      rulers,
+      join,
+      leave,
+    } = createCluster(seed, { isByRule: seed > 2 });
+    // Rulers poll the ring once a second. Each change falls after an evaluation and before the
+    // poll.
+    await harness.advanceTo(0.9);
     await join("first");
     for (let second = 1; second < 18; second++) {
-      await world.until(second + 0.2);
+      await harness.advanceTo(second + 0.2);
       if (random.chance(0.5))
         await leave(random.pick([...rulers.keys()]), random.pick(["stop", "kill"]));
-      await world.until(second + 0.9 - second / 100);
+      await harness.advanceTo(second + 0.9 - second / 100);
       if (rulers.size === 0 || random.chance(0.4)) await join(`r${second}`);
     }
-    await world.until(19);
-    assert.deepEqual([...new Set(episodes(world, "am.test"))], wanted, `seed ${seed}`);
+    await harness.advanceTo(19);
+    assert.deepEqual([...new Set(episodes(harness, "am.test"))], expected, `seed ${seed}`);
     assert.deepEqual(
-      episodes(world, "hook.test"),
-      wanted,
+      episodes(harness, "hook.test"),
+      expected,
       `seed ${seed}: the webhook hears nothing twice`,
     );
   }
 });
 
-test("each group is with one ruler, and a tenant with as many rulers as its shard has", async () => {
+test("each group runs on one ruler, and a tenant uses only the rulers of its shard", async () => {
   for (const size of [0, 1]) {
-    const { world, rulers, join } = cluster(5, { size });
+    const { world: harness, rulers, join } = createCluster(5, { size });
     for (const id of ["a", "b", "c"]) await join(id);
-    await world.until(1.5);
-    const held = [...rulers.values()].map((each) =>
-      each.ruler.status(checkTenant("t")).map(({ name }) => name[0]),
+    await harness.advanceTo(1.5);
+    const owned = [...rulers.values()].map((running) =>
+      running.ruler.status(checkTenant("t")).map(({ name }) => name[0]),
     );
-    assert.equal(held.flat().sort().join(""), "0123");
-    assert.equal(held.filter((names) => names.length > 0).length === 1, size === 1);
+    assert.equal(owned.flat().sort().join(""), "0123");
+    assert.equal(owned.filter((names) => names.length > 0).length === 1, size === 1);
   }
 });
 
-test("the groups of a ruler that falls silent are taken while it is still in the ring", async () => {
-  const { world, rulers, join } = cluster(5, { heartbeatTimeoutMs: 4000 });
+test("a dead ruler's groups are taken over while it is still in the ring", async () => {
+  const { world: harness, rulers, join } = createCluster(5, { heartbeatTimeoutMs: 4000 });
   await join("a");
-  await world.until(3.5);
+  await harness.advanceTo(3.5);
   rulers.get("a")!.kill();
   await join("b");
-  const held = () => rulers.get("b")!.ruler.status(checkTenant("t"));
-  assert.ok(held().length < 4);
-  await world.until(6.5);
-  const since = held().flatMap(({ rules }) =>
+  const owned = () => rulers.get("b")!.ruler.status(checkTenant("t"));
+  assert.ok(owned().length < 4);
+  await harness.advanceTo(6.5);
+  const since = owned().flatMap(({ rules }) =>
     rules.flatMap(({ alerts }) => alerts.map(({ activeAtMs }) => activeAtMs - ZERO_MS)),
   );
   assert.deepEqual(since, Array(8).fill(1000));
@@ -136,34 +147,34 @@ for (const [name, text, startsAt] of [
   ["of a later version are told of, and left alone", '{"version":2}', 11],
 ] as const) {
   test(`saved alerts ${name}`, async () => {
-    const world = new World({ from: 10 }).rules({ alert: "A", expr: "vector(1)" });
-    await world.objects.put(KEY, utf8(text));
-    await world.start();
-    await world.until(12);
+    const harness = new RulerHarness({ from: 10 }).setRules({ alert: "A", expr: "vector(1)" });
+    await harness.objects.put(KEY, utf8(text));
+    await harness.start();
+    await harness.advanceTo(12);
     assert.deepEqual(
-      world.alerts().map((alert) => alert.startsAt),
+      harness.alerts().map((alert) => alert.startsAt),
       [startsAt],
     );
     assert.equal(
-      world.log.some(({ level }) => level === "warn"),
+      harness.log.some(({ level }) => level === "warn"),
       text !== SAVED,
     );
-    assert.equal(fromUtf8((await world.objects.get(KEY))!) !== text, name.includes("damaged"));
+    assert.equal(fromUtf8((await harness.objects.get(KEY))!) !== text, name.includes("damaged"));
   });
 }
 
-test("alerts are sent while the bucket hangs, and their object goes with their group", async () => {
-  const world = new World().rules({ alert: "A", expr: "vector(1)" });
-  const put = world.objects.put.bind(world.objects);
-  world.objects.put = (key, bytes) => world.clock.sleep(5000).then(() => put(key, bytes));
-  await world.start();
-  await world.until(6.5);
+test("alerts are sent while the bucket hangs, and their saved state is deleted with the group", async () => {
+  const harness = new RulerHarness().setRules({ alert: "A", expr: "vector(1)" });
+  const put = harness.objects.put.bind(harness.objects);
+  harness.objects.put = (key, bytes) => harness.clock.sleep(5000).then(() => put(key, bytes));
+  await harness.start();
+  await harness.advanceTo(6.5);
   assert.deepEqual(
-    world.alerts().map(({ at }) => at),
+    harness.alerts().map(({ at }) => at),
     [3],
   );
-  assert.ok(await world.objects.get(KEY));
-  world.files.clear();
-  await world.until(9);
-  assert.equal(await world.objects.get(KEY), undefined);
+  assert.ok(await harness.objects.get(KEY));
+  harness.files.clear();
+  await harness.advanceTo(9);
+  assert.equal(await harness.objects.get(KEY), undefined);
 });

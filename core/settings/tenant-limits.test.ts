@@ -9,7 +9,7 @@ import { keysBelow } from "../config/keys.ts";
 import { loadConfig } from "../config/load.ts";
 import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import { checkTenant } from "../model/tenant.ts";
-import { tenantRuling } from "../ruler/settings.ts";
+import { readTenantSettings } from "../ruler/settings.ts";
 import { limitsFrom, TenantLimits } from "./tenant-limits.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");
@@ -40,7 +40,7 @@ test("each key is read, or setting it gives a warning that says why not", async 
     ),
   ]);
   limitsFrom(config);
-  tenantRuling(config);
+  readTenantSettings(config);
   const problems: string[] = [];
   for (const { path, note } of keysBelow("limits_config")) {
     const key = path.slice("limits_config.".length);

@@ -4,8 +4,8 @@ import { ClusterSecret, MEMBER_HEADER } from "../../../core/auth/cluster-secret.
 import { toHex } from "../../../core/bytes/text.ts";
 import type { Config } from "../../../core/config/config.ts";
 import { hasClusterSecret, signsIn } from "../../../core/config/validate-auth.ts";
+import type { EncryptionMode, EnvelopeSettings } from "../../../core/gossip/envelope.ts";
 import { Keyring } from "../../../core/gossip/keyring.ts";
-import type { EncryptionMode, SealSettings } from "../../../core/gossip/seal.ts";
 import { runtime } from "../runtime.ts";
 import { withKeysInError } from "../telemetry/error-keys.ts";
 
@@ -15,7 +15,7 @@ export interface ClusterAuth {
   verify(token: string | null | undefined): boolean;
   /** Whether the gRPC port refuses calls without a valid token. */
   requiresToken(): boolean;
-  readonly gossip: Pick<SealSettings, "keyring" | "mode">;
+  readonly gossip: Pick<EnvelopeSettings, "keyring" | "mode">;
   /** Opens the ports of a process that turns out not to be single. Returns whether that changed anything. */
   peersFound(): boolean;
 }

@@ -3,16 +3,16 @@
 import { hostname, networkInterfaces } from "node:os";
 import { openTcpTransport } from "../../../adapters/memberlist/tcp.ts";
 import type { Config } from "../../../core/config/config.ts";
+import { Envelope } from "../../../core/gossip/envelope.ts";
 import {
-  type JoinParts,
-  joinAtLast,
+  type JoinDeps,
   joinOnce,
-  keepJoined,
-} from "../../../core/gossip/keep-joined.ts";
+  joinWithRetry,
+  rejoinPeriodically,
+} from "../../../core/gossip/join.ts";
 import { KeyValueStore } from "../../../core/gossip/key-value-store.ts";
 import { GossipMember } from "../../../core/gossip/member.ts";
-import { normalPeerAddress } from "../../../core/gossip/peer-address.ts";
-import { Seal } from "../../../core/gossip/seal.ts";
+import { normalizePeerAddress } from "../../../core/gossip/peer-address.ts";
 import { DSKIT_GOSSIP, type GossipSettings } from "../../../core/gossip/settings.ts";
 import type { Journal } from "../../../core/ports/journal.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
@@ -59,11 +59,11 @@ export async function openGossip(config: Config, told: GossipTold): Promise<Goss
   const member = new GossipMember({
     self: {
       name: nodeName(config),
-      address: normalPeerAddress(transport.address),
+      address: normalizePeerAddress(transport.address),
       ...{ meta: new Uint8Array(), versions: VERSIONS },
     },
     settings: gossipSettings(config),
-    seal: new Seal({
+    seal: new Envelope({
       ...auth.gossip,
       label: config.text("memberlist.cluster_label"),
       anyLabel: config.bool("memberlist.cluster_label_verification_disabled"),
@@ -72,12 +72,12 @@ export async function openGossip(config: Config, told: GossipTold): Promise<Goss
     streamTimeoutMs: ms("stream_timeout"),
     ...{ transport, application: store, clock, random, journal, meter },
   });
-  store.tellBy((broadcast) => member.broadcast(broadcast));
-  await join(config, member, { ...told, own: normalPeerAddress(transport.address) });
+  store.setBroadcaster((broadcast) => member.broadcast(broadcast));
+  await join(config, member, { ...told, own: normalizePeerAddress(transport.address) });
   return {
     ...{ member, store, rings: new GossipRingStore(store, codec, clock) },
     close: async () => {
-      await member.told(ms("broadcast_timeout_for_local_updates_on_shutdown"));
+      await member.flushBroadcasts(ms("broadcast_timeout_for_local_updates_on_shutdown"));
       await member.leave(ms("leave_timeout"));
       await member.stop();
     },
@@ -148,7 +148,7 @@ async function join(
 ): Promise<void> {
   const seeds = config.list("memberlist.join_members");
   if (seeds.length === 0) return;
-  const parts: JoinParts = {
+  const parts: JoinDeps = {
     find: async () => {
       const { addresses, failures } = await resolveSeeds(config);
       if (addresses.length === 0 && failures.length > 0) throw failures[0];
@@ -156,7 +156,7 @@ async function join(
       return addresses.filter((address) => address !== own);
     },
     join: (addresses) => member.join(addresses),
-    isMember: (address) => member.knows(address),
+    isMember: (address) => member.hasAliveMember(address),
     settings: {
       pauseMinMs: config.ms("memberlist.min_join_backoff"),
       pauseMaxMs: config.ms("memberlist.max_join_backoff"),
@@ -166,10 +166,10 @@ async function join(
     ...{ clock: runtime.clock, journal, signal },
   };
   const isNeeded = config.bool("memberlist.abort_if_cluster_join_fails");
-  void keepJoined(parts);
+  void rejoinPeriodically(parts);
   if ((await joinOnce(parts)) > 0) return;
   const { promise, reject } = Promise.withResolvers<void>();
-  const found = joinAtLast(parts, reject);
+  const found = joinWithRetry(parts, reject);
   // Where the cluster is needed for a start, the start waits for it.
   if (isNeeded) await Promise.race([found, promise]);
   else promise.catch(() => {});

@@ -5,9 +5,9 @@ import { Signer } from "../../../adapters/fetch/s3/sign.ts";
 import type { TokenSource } from "../../../adapters/fetch/token.ts";
 import type { Item } from "../../../core/config/value.ts";
 import type { AwsCredentials } from "../../../core/remote/s3-credentials.ts";
-import type { Posted } from "../../../core/ruler/send/endpoint.ts";
-import { hasBlock } from "../../../core/ruler/send/free-block.ts";
-import { AZURE_CLOUDS } from "../../../core/ruler/send/write-keys.ts";
+import type { PostRequest } from "../../../core/ruler/send/endpoint.ts";
+import { AZURE_CLOUDS } from "../../../core/ruler/send/remote-write-keys.ts";
+import { hasBlock } from "../../../core/ruler/send/untyped-block.ts";
 import { awsCredentials, azureCredentials } from "../../common/cloud-identity.ts";
 import { HttpClient } from "../../common/http-client.ts";
 import { runtime } from "../runtime.ts";
@@ -37,7 +37,7 @@ export class ReceiverClient {
   async send(
     method: "GET" | "POST",
     url: string,
-    { headers: given, body, signal }: Posted,
+    { headers: given, body, signal }: PostRequest,
   ): Promise<Response> {
     let headers = { ...extraHeaders(this.#http), ...given };
     const token = await this.#azure?.token(signal);

@@ -28,10 +28,10 @@ export async function checkRuler(config: Config): Promise<string[]> {
       : [];
   }
   if (!says([...RECEIVERS, ...OTHERS])) return [];
-  const { rulerSettings, tenantRuling } = await import("../../../core/ruler/settings.ts");
+  const { rulerSettings, readTenantSettings } = await import("../../../core/ruler/settings.ts");
   try {
     rulerSettings(config);
-    const { writeTargets } = tenantRuling(config);
+    const { writeTargets } = readTenantSettings(config);
     if (
       config.text("ruler.evaluation.mode") === "remote" &&
       config.text("ruler.evaluation.query_frontend.address") === ""
@@ -40,7 +40,7 @@ export async function checkRuler(config: Config): Promise<string[]> {
         "ruler.evaluation.mode is remote, and ruler.evaluation.query_frontend.address is not set",
       );
     }
-    const { keysWithoutEffect } = await import("../../../core/ruler/send/write-keys.ts");
+    const { keysWithoutEffect } = await import("../../../core/ruler/send/remote-write-keys.ts");
     return writeTargets.flatMap(({ name, endpoint }) =>
       keysWithoutEffect(endpoint.http).map(
         (key) => `ruler.remote_write.clients.${name}.${key} has no effect`,

@@ -8,8 +8,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { TestCertificates, WITHOUT_OPENSSL } from "../../../adapters/bun/testing/certificates.ts";
 import { deliver } from "../../../core/ruler/send/endpoint.ts";
-import { tenantRuling } from "../../../core/ruler/settings.ts";
-import { configOf } from "../../../fixtures/ruler/world.ts";
+import { readTenantSettings } from "../../../core/ruler/settings.ts";
+import { loadRulerConfig } from "../../../fixtures/ruler/harness.ts";
 import { isolateAwsEnvironment } from "../../../scripts/services/aws-environment.ts";
 import { startTokenServer, stsResponse } from "../../../scripts/services/token-server.ts";
 import { HttpClient } from "../../common/http-client.ts";
@@ -20,9 +20,9 @@ import { rulerNetwork } from "./ruler-network.ts";
 
 /** To the one target that the block names. */
 async function post(ruler: object) {
-  const { alertTargets, writeTargets } = tenantRuling(
+  const { alertTargets, writeTargets } = readTenantSettings(
     (
-      await configOf({
+      await loadRulerConfig({
         alertmanager_url: "",
         remote_write: {},
         notification_timeout: "1m",
@@ -210,7 +210,7 @@ test("a setting of a client that would not be honoured is reported at start", ()
     const check = async (client: object) => {
       const remote_write = { enabled: true, client: { url: "http://127.0.0.1:1", ...client } };
       const storage = { type: "local", local: { directory } };
-      return await checkRuler((await configOf({ remote_write, storage })).config);
+      return await checkRuler((await loadRulerConfig({ remote_write, storage })).config);
     };
     await assert.rejects(
       check({ basic_aut: { username: "u" } }),

@@ -9,14 +9,18 @@ import type { Meter } from "../../../core/ports/meter.ts";
 import type { QueryService } from "../../../core/ports/query-service.ts";
 import type { RuleApi } from "../../../core/ports/rules.ts";
 import { PeerPool, POOL_CHECKS } from "../../../core/rpc/peer-pool.ts";
-import { ruleApi } from "../../../core/ruler/api.ts";
-import type { AskQuery } from "../../../core/ruler/evaluation/queries.ts";
-import { rulesAnswer, statusOfAll } from "../../../core/ruler/peers.ts";
-import { remoteQueries } from "../../../core/ruler/remote-queries.ts";
-import { Ruler, type RulerParts } from "../../../core/ruler/ruler.ts";
-import { rulerSettings, type TenantRuling, tenantRulings } from "../../../core/ruler/settings.ts";
-import { BucketRules } from "../../../core/ruler/store/bucket.ts";
-import { FolderRules } from "../../../core/ruler/store/folder.ts";
+import { createRuleApi } from "../../../core/ruler/api.ts";
+import type { RunQuery } from "../../../core/ruler/evaluation/queries.ts";
+import { buildRulesResponse, collectStatus } from "../../../core/ruler/peer-status.ts";
+import { createRemoteQuerier } from "../../../core/ruler/remote-queries.ts";
+import { Ruler, type RulerDeps } from "../../../core/ruler/ruler.ts";
+import {
+  createTenantSettingsLookup,
+  rulerSettings,
+  type TenantRulerSettings,
+} from "../../../core/ruler/settings.ts";
+import { BucketRuleStore } from "../../../core/ruler/store/bucket.ts";
+import { FolderRuleStore } from "../../../core/ruler/store/folder.ts";
 import { grpcDialer } from "../cluster/grpc.ts";
 import type { Rings } from "../cluster/rings.ts";
 import type { AppSettings } from "../config.ts";
@@ -28,7 +32,7 @@ import { rulerNetwork } from "./ruler-network.ts";
 export interface RulerWorld {
   /** Undefined where a frontend is asked. */
   readonly querier: QueryService | undefined;
-  readonly deletes?: RulerParts["deletes"];
+  readonly deletes?: RulerDeps["deletes"];
   readonly rings: Rings;
   readonly journal: Journal;
   readonly meter: Meter;
@@ -39,7 +43,10 @@ export interface RulerWorld {
 export interface RunningRuler {
   readonly ruler: Ruler;
   readonly api: RuleApi;
-  answer(tenant: Tenant, asked: Parameters<typeof rulesAnswer>[2]): ReturnType<typeof rulesAnswer>;
+  answer(
+    tenant: Tenant,
+    asked: Parameters<typeof buildRulesResponse>[2],
+  ): ReturnType<typeof buildRulesResponse>;
 }
 
 export async function makeRuler(
@@ -50,8 +57,8 @@ export async function makeRuler(
   const { config } = loaded;
   const { journal, rings } = world;
   const store =
-    "files" in place ? new FolderRules(place.files, place) : new BucketRules(place.objects);
-  const tenantOf = tenantRulings(loaded, {
+    "files" in place ? new FolderRuleStore(place.files, place) : new BucketRuleStore(place.objects);
+  const tenantOf = createTenantSettingsLookup(loaded, {
     overridesOf: (tenant) => limits.overrides.limits.get(tenant),
     journal,
   });
@@ -77,26 +84,26 @@ export async function makeRuler(
     const groups = ruler.status(tenant);
     return sharding === undefined
       ? { groups, warnings: [] }
-      : await statusOfAll(tenant, groups, { ...sharding, signal });
+      : await collectStatus(tenant, groups, { ...sharding, signal });
   };
   return {
     ruler,
-    api: ruleApi({ store, tenantOf, status, changed: () => ruler.changed() }),
-    answer: (tenant, asked) => rulesAnswer(tenant, ruler.status(tenant), asked),
+    api: createRuleApi({ store, tenantOf, status, changed: () => ruler.changed() }),
+    answer: (tenant, asked) => buildRulesResponse(tenant, ruler.status(tenant), asked),
   };
 }
 
 async function queriesOf(
   config: Config,
-  tenantOf: (tenant: Tenant) => TenantRuling,
+  tenantOf: (tenant: Tenant) => TenantRulerSettings,
   world: RulerWorld,
-): Promise<AskQuery> {
+): Promise<RunQuery> {
   const { querier, journal, signal } = world;
-  const ask: ReturnType<typeof remoteQueries> =
+  const ask: ReturnType<typeof createRemoteQuerier> =
     querier !== undefined
       ? // A signal of its own makes each evaluation a separate job for the scheduler.
         (tenant, request) => querier.prepare([tenant], request).run(AbortSignal.any([signal]))
-      : remoteQueries({
+      : createRemoteQuerier({
           ...{
             tenantOf,
             signal,

@@ -1,5 +1,5 @@
 /** Builds a container's discovery labels, named as in Prometheus' `docker_sd_config`. */
-import { labelName } from "../target.ts";
+import { sanitizeLabelName } from "../target.ts";
 
 type StringMap = Readonly<Record<string, string>> | null;
 
@@ -37,7 +37,8 @@ export function containerLabels(
   const labels = new Map<string, string>();
   const set = (prefix: string, values: object | null | undefined) => {
     for (const [name, value] of Object.entries(values ?? {}))
-      if (value !== undefined) labels.set(`__meta_docker_${prefix}_${labelName(name)}`, `${value}`);
+      if (value !== undefined)
+        labels.set(`__meta_docker_${prefix}_${sanitizeLabelName(name)}`, `${value}`);
   };
   const mode = container.HostConfig?.NetworkMode;
   const [name, endpoint] = Object.entries(container.NetworkSettings?.Networks ?? {})[0] ?? [];

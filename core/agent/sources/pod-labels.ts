@@ -1,6 +1,6 @@
 /** Builds a pod's discovery labels, named as in Prometheus' `kubernetes_sd_config`. */
 import type { Label } from "../../model/labels.ts";
-import { labelName } from "../target.ts";
+import { sanitizeLabelName } from "../target.ts";
 
 export interface KubernetesObject {
   readonly metadata: {
@@ -94,6 +94,8 @@ function objectLabels(prefix: string, { metadata }: KubernetesObject): Label[] {
 
 function metaLabels(prefix: string, values: object | undefined): Label[] {
   return Object.entries(values ?? {}).flatMap(([name, value]): Label[] =>
-    value === undefined ? [] : [[`__meta_kubernetes_${prefix}${labelName(name)}`, `${value}`]],
+    value === undefined
+      ? []
+      : [[`__meta_kubernetes_${prefix}${sanitizeLabelName(name)}`, `${value}`]],
   );
 }

@@ -29,7 +29,7 @@ import type { ScrapeConfig } from "../config/config.ts";
 import { asMillis } from "../config/values.ts";
 import { Entry } from "../entry.ts";
 import type { EntryProcessor, Job } from "../processor.ts";
-import { relabelled } from "../target.ts";
+import { relabelEntry } from "../target.ts";
 
 export interface ReceiverOptions {
   readonly job: Job;
@@ -104,7 +104,7 @@ function processStream(
   { job, scrape, processor }: ReceiverOptions,
 ): void {
   const { labels: staticLabels, settings } = scrape.pushApi!;
-  const labels = relabelled(new Map([...streamLabels, ...staticLabels]), scrape.relabel);
+  const labels = relabelEntry(new Map([...streamLabels, ...staticLabels]), scrape.relabel);
   if (labels === undefined) return;
   const times = settings["use_incoming_timestamp"] === true ? rows.times : [];
   const now = processor.nextTimestamp(rows.rows);

@@ -6,7 +6,7 @@
  */
 import { parseRfc3339 } from "../../golang/rfc3339.ts";
 import type { Label } from "../../model/labels.ts";
-import { labelName } from "../target.ts";
+import { sanitizeLabelName } from "../target.ts";
 
 export interface SyslogMessage {
   /** The `__syslog_message_…` labels of the fields that are present. */
@@ -85,7 +85,7 @@ function parseStructuredData(
   else {
     for (let element = next(ELEMENT); element !== null; element = next(ELEMENT)) {
       for (let pair = next(PARAMETER); pair !== null; pair = next(PARAMETER)) {
-        const name = labelName(`__syslog_message_sd_${element[1]}_${pair[1]}`);
+        const name = sanitizeLabelName(`__syslog_message_sd_${element[1]}_${pair[1]}`);
         data.push([name, pair[2]!.replace(/\\(["\\\]])/g, "$1")]);
       }
       if (text[at++] !== "]") return undefined;

@@ -1,4 +1,4 @@
-/** `cri`: what container runtimes write around a line. */
+/** The `cri` stage: unwraps the log format of container runtimes. */
 import { rawBytes, rawText } from "../../bytes/raw-text.ts";
 import type { Entry } from "../entry.ts";
 import type { BufferingStage, Next, SimpleStage, StageDeps } from "../stage.ts";
@@ -12,25 +12,28 @@ export const CRI_SHAPE = {
 } as const;
 
 const PARTIAL_LINES_MAX = 100;
-/** A line without an end goes in pieces of this. */
+/** A line that never ends is emitted in parts of this size. */
 const JOINED_CHARS_MAX = 4 << 20;
 
-/** `2023-11-02T04:36:20.161238895Z stderr F text`; parts of long lines have P in place of F and are joined. */
+/**
+ * Parses `2023-11-02T04:36:20.161238895Z stderr F text`. Partial lines have P in place of F and are
+ * joined.
+ */
 export class CriStage implements BufferingStage {
   readonly #timestamp: SimpleStage;
   readonly #deps: StageDeps;
   readonly #linesMax: number;
-  /** Bytes that a joined line is cut to. */
+  /** A joined line is truncated to this many bytes. */
   readonly #sizeMax: number;
-  /** The last part of each stream, with the text of all. */
+  /** Each stream's latest partial entry, holding the text joined so far. */
   readonly #partial = new Map<string, Entry>();
   readonly #first = new Map<string, Entry>();
 
   constructor(config: YamlValue, deps: StageDeps) {
     const settings = decodeStage(config, CRI_SHAPE);
     this.#linesMax = settings.max_partial_lines || PARTIAL_LINES_MAX;
-    const { max_partial_line_size: size = 0, max_partial_line_size_truncate: cuts } = settings;
-    this.#sizeMax = cuts && size > 0 ? size : Number.POSITIVE_INFINITY;
+    const { max_partial_line_size: size = 0, max_partial_line_size_truncate: truncates } = settings;
+    this.#sizeMax = truncates && size > 0 ? size : Number.POSITIVE_INFINITY;
     this.#timestamp = timestampStage({ source: "time", format: "RFC3339Nano" }, deps);
     this.#deps = deps;
   }
@@ -43,21 +46,21 @@ export class CriStage implements BufferingStage {
     }
     this.#timestamp(entry);
     const key = entry.labels.text;
-    const before = this.#partial.get(key);
-    if (flags === "P" && (before?.line.length ?? 0) < JOINED_CHARS_MAX) {
+    const previous = this.#partial.get(key);
+    if (flags === "P" && (previous?.line.length ?? 0) < JOINED_CHARS_MAX) {
       if (this.#partial.size >= this.#linesMax) {
         const warning = "cri stage: partial lines upperbound exceeded. merging it to single line";
         this.#deps.journal.log("warn", warning, { threshold: this.#linesMax });
-        const all = [...this.#partial.values()];
+        const partials = [...this.#partial.values()];
         this.#clear();
-        for (const each of all) next(each);
-      } else if (before !== undefined) entry.line = this.#joined(before.line, entry.line);
+        for (const partial of partials) next(partial);
+      } else if (previous !== undefined) entry.line = this.#join(previous.line, entry.line);
       if (!this.#first.has(key)) this.#first.set(key, entry);
       this.#partial.set(key, entry);
       return;
     }
-    if (before !== undefined) {
-      entry.line = this.#joined(before.line, entry.line);
+    if (previous !== undefined) {
+      entry.line = this.#join(previous.line, entry.line);
       this.#partial.delete(key);
       this.#first.delete(key);
     }
@@ -73,8 +76,8 @@ export class CriStage implements BufferingStage {
     this.#first.clear();
   }
 
-  #joined(before: string, line: string): string {
-    const text = before + line;
+  #join(previous: string, line: string): string {
+    const text = previous + line;
     if (text.length * 3 <= this.#sizeMax) return text;
     const bytes = rawBytes(text);
     return bytes.length <= this.#sizeMax ? text : rawText(bytes.subarray(0, this.#sizeMax));
@@ -83,7 +86,7 @@ export class CriStage implements BufferingStage {
 
 const SPACE = /[\t\n\f\r]/;
 
-/** Takes the line apart. Gives its flags, undefined when it is of another kind. */
+/** Extracts the CRI fields and returns the flags, or undefined if the line has another format. */
 function unwrap(entry: Entry): string | undefined {
   const { line } = entry;
   const timeEnd = line.indexOf(" ");

@@ -1,4 +1,4 @@
-/** `drop`: lines that nobody wants. All conditions that are given must hold. */
+/** The `drop` stage: drops a line if all configured conditions hold. */
 import { utf8Size } from "../../bytes/text.ts";
 import { parseByteSize } from "../../golang/bytes-size.ts";
 import { parseGoDuration } from "../../golang/duration.ts";
@@ -9,7 +9,7 @@ import { byteSize } from "../../golang/template/byte-text.ts";
 import { type Entry, formatExtracted } from "../entry.ts";
 import { countDropped, type SimpleStage, type StageDeps } from "../stage.ts";
 import { decodeStage, type YamlValue } from "../stage-config.ts";
-import { stageRegex } from "./source.ts";
+import { compileStageRegex } from "./source.ts";
 
 export const DROP_SHAPE = {
   source: "any",
@@ -26,7 +26,7 @@ type Condition = (entry: Entry) => boolean;
 export function dropStage(config: YamlValue, deps: StageDeps): SimpleStage {
   const settings = decodeStage(config, DROP_SHAPE);
   const { expression, value, older_than: age, longer_than: size } = settings;
-  const source = sourceOf(settings.source);
+  const source = parseSource(settings.source);
   if (source === undefined && !expression && age === undefined && size === undefined) {
     throw new GoError(
       "drop stage config must contain at least one of `source`, `expression`, `older_than` or `longer_than`",
@@ -39,27 +39,27 @@ export function dropStage(config: YamlValue, deps: StageDeps): SimpleStage {
     throw new GoError("drop stage config cannot contain both `expression` and `value`");
   }
   if (expression !== undefined) {
-    const regex = stageRegex(expression, "drop stage regex compilation error");
-    conditions.push(onText(source, (text) => regex.test(text)));
-  } else if (value !== undefined) conditions.push(onText(source, (text) => text === value));
+    const regex = compileStageRegex(expression, "drop stage regex compilation error");
+    conditions.push(textCondition(source, (text) => regex.test(text)));
+  } else if (value !== undefined) conditions.push(textCondition(source, (text) => text === value));
   else if (source !== undefined)
     conditions.push((entry) => entry.getExtracted(source) !== undefined);
   const reason = settings.drop_counter_reason || "drop_stage";
   return (entry) => {
-    if (!conditions.every((holds) => holds(entry))) return true;
+    if (!conditions.every((condition) => condition(entry))) return true;
     countDropped(deps, reason);
     return false;
   };
 }
 
-/** Promtail speaks of lists here and takes none. */
-function sourceOf(source: YamlValue | undefined): string | undefined {
+/** Promtail's error message mentions lists, but it accepts only a string. */
+function parseSource(source: YamlValue | undefined): string | undefined {
   if (source === undefined || source === null) return undefined;
   if (typeof source === "string") return source;
   throw new GoError("drop stage source invalid type should be string or list of strings");
 }
 
-function onText(source: string | undefined, test: (text: string) => boolean): Condition {
+function textCondition(source: string | undefined, test: (text: string) => boolean): Condition {
   if (source === undefined) return (entry) => test(entry.line);
   return (entry) => {
     const text = formatExtracted(entry.getExtracted(source));
@@ -76,7 +76,7 @@ function longerThan(text: string): Condition {
     );
   }
   return ({ line }) => {
-    // Three bytes are the most that a unit of text can stand for.
+    // A UTF-16 code unit encodes to between one and three bytes.
     if (line.length > size) return true;
     return line.length * 3 > size && (line.isWellFormed() ? utf8Size(line) : byteSize(line)) > size;
   };

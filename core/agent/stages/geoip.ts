@@ -1,4 +1,4 @@
-/** `geoip`: where an address is, as labels. */
+/** The `geoip` stage: adds labels with the location of an IP address. */
 import { GoError } from "../../golang/go-error.ts";
 import { formatExtracted } from "../entry.ts";
 import type { GeoLookup, SimpleStage, StageDeps } from "../stage.ts";
@@ -6,7 +6,7 @@ import { decodeStage, type YamlValue } from "../stage-config.ts";
 
 export const GEOIP_SHAPE = { db: "string", source: "string", db_type: "string" } as const;
 
-/** Labels, and where their values stand in a record. */
+/** For each database type, the labels and their paths in a record. */
 const FIELDS: Readonly<Record<string, readonly (readonly [label: string, path: string])[]>> = {
   city: [
     ["geoip_city_name", "city.names.en"],
@@ -49,14 +49,14 @@ export function geoipStage(config: YamlValue, { openGeoIpDatabase }: StageDeps):
     const record = address === undefined ? undefined : lookup(address);
     if (record === undefined || record === null) return true;
     for (const [label, path] of fields) {
-      const value = at(record, path);
+      const value = readField(record, path);
       if (value !== "") entry.labels = entry.labels.with(label, value);
     }
     return true;
   };
 }
 
-function at(record: unknown, path: string): string {
+function readField(record: unknown, path: string): string {
   let value = record;
   for (const name of path.split(".")) {
     if (typeof value !== "object" || value === null) return "";

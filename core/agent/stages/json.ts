@@ -1,11 +1,11 @@
-/** `json`: values of an object, found by JMESPath. */
+/** The `json` stage: extracts values with JMESPath expressions. */
 import { GoError } from "../../golang/go-error.ts";
 import { escapeHtmlInJson } from "../../golang/json-text.ts";
 import type { ExtractedValue } from "../entry.ts";
 import { countDropped, type SimpleStage, type StageDeps } from "../stage.ts";
 import { decodeStage, type YamlValue } from "../stage-config.ts";
 import { compileSearch, type JsonObject } from "./jmespath.ts";
-import { checkSource, textFrom } from "./source.ts";
+import { checkSource, getSourceText } from "./source.ts";
 
 export const JSON_SHAPE = {
   expressions: "texts",
@@ -25,21 +25,22 @@ export function jsonStage(config: YamlValue, deps: StageDeps): SimpleStage {
     search: compileSearch(expression || name),
   }));
   return (entry) => {
-    const text = textFrom(entry, source);
+    const text = getSourceText(entry, source);
     if (text === undefined) return true;
-    const object = objectIn(text);
+    const object = parseObject(text);
     if (object === undefined) {
       if (drops) countDropped(deps, "json_error");
       return !drops;
     }
-    for (const { name, search } of searches) entry.setExtracted(name, foundOf(search(object)));
+    for (const { name, search } of searches)
+      entry.setExtracted(name, toExtractedValue(search(object)));
     return true;
   };
 }
 
-/** undefined when the text is no JSON object. */
-function objectIn(text: string): JsonObject | undefined {
-  // Fast path: an exception costs as much as reading a long line.
+/** Returns undefined if the text is not a JSON object. */
+function parseObject(text: string): JsonObject | undefined {
+  // Check the first character, because an exception costs as much as parsing a long line.
   if (!/^[ \t\r\n]*[{n]/.test(text)) return undefined;
   try {
     const value = JSON.parse(text) as JsonObject | readonly unknown[] | null;
@@ -50,11 +51,11 @@ function objectIn(text: string): JsonObject | undefined {
   }
 }
 
-/** Numbers, texts and booleans stay what they are; lists and objects become JSON. */
-function foundOf(value: unknown): ExtractedValue {
+/** Scalars are kept; arrays and objects are serialised as JSON. */
+function toExtractedValue(value: unknown): ExtractedValue {
   switch (typeof value) {
     case "string":
-      // Half of a surrogate pair is no character.
+      // Replace lone surrogates.
       return value.toWellFormed();
     case "number":
     case "boolean":

@@ -1,4 +1,4 @@
-/** Stages that set and take away labels, and the one that adds structured metadata. */
+/** The stages that set or remove labels, and the one that adds structured metadata. */
 import { GoError } from "../../golang/go-error.ts";
 import { type Entry, formatExtracted } from "../entry.ts";
 import type { SimpleStage } from "../stage.ts";
@@ -6,12 +6,12 @@ import { decodeNames, decodeStringMap, type YamlValue } from "../stage-config.ts
 
 const NAME = /^[a-zA-Z_][a-zA-Z0-9_]*$/;
 
-/** `labels`: a label of what was found. */
+/** `labels`: sets labels from extracted values. */
 export function labelsStage(config: YamlValue): SimpleStage {
-  const pairs = pairsOf(config);
+  const pairs = parseMapping(config);
   return (entry) => {
     for (const [name, source] of pairs) {
-      const value = validText(entry, source);
+      const value = getValidText(entry, source);
       if (value !== undefined) entry.labels = entry.labels.with(name, value);
     }
     return true;
@@ -20,30 +20,29 @@ export function labelsStage(config: YamlValue): SimpleStage {
 
 /** `structured_metadata`, formerly `non_indexed_labels`. */
 export function metadataStage(config: YamlValue): SimpleStage {
-  const pairs = pairsOf(config);
+  const pairs = parseMapping(config);
   return (entry) => {
     for (const [name, source] of pairs) {
-      const value = validText(entry, source);
+      const value = getValidText(entry, source);
       if (value !== undefined) (entry.metadata ??= []).push([name, value]);
     }
     return true;
   };
 }
 
-/** Bytes that are no UTF-8 make no value. */
-function validText(entry: Entry, source: string): string | undefined {
+/** Returns undefined for a missing value or invalid UTF-8. */
+function getValidText(entry: Entry, source: string): string | undefined {
   const text = formatExtracted(entry.getExtracted(source));
   return text?.isWellFormed() ? text : undefined;
 }
 
-function pairsOf(config: YamlValue): [name: string, source: string][] {
+function parseMapping(config: YamlValue): [name: string, source: string][] {
   return [...decodeStringMap(config)].map(([name, source]) => {
     if (!NAME.test(name)) throw new GoError(`invalid label name: ${name}`);
     return [name, source || name];
   });
 }
 
-/** `labeldrop` */
 export function labelDropStage(config: YamlValue): SimpleStage {
   const names = decodeNames(config);
   if (names.length === 0) throw new GoError("labeldrop stage config cannot be empty");
@@ -53,7 +52,6 @@ export function labelDropStage(config: YamlValue): SimpleStage {
   };
 }
 
-/** `labelallow` */
 export function labelAllowStage(config: YamlValue): SimpleStage {
   const names = new Set(decodeNames(config));
   if (names.size === 0) throw new GoError("labelallow stage config cannot be empty");
@@ -64,7 +62,7 @@ export function labelAllowStage(config: YamlValue): SimpleStage {
   };
 }
 
-/** `static_labels`: empty ones are left out, and take nothing away. */
+/** `static_labels`: an empty value is ignored and does not remove the label. */
 export function staticLabelsStage(config: YamlValue): SimpleStage {
   const pairs = [...decodeStringMap(config)].filter(([, value]) => value) as [string, string][];
   for (const [name] of pairs)

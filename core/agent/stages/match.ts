@@ -1,4 +1,4 @@
-/** `match`: stages for some lines only, or the end of them. */
+/** The `match` stage: runs nested stages on the lines that match a selector, or drops them. */
 import { GoError } from "../../golang/go-error.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Entry } from "../entry.ts";
@@ -25,7 +25,7 @@ export const MATCH_SHAPE = {
 export function matchStage(
   config: YamlValue,
   deps: StageDeps,
-  make: CompileStages,
+  compileStages: CompileStages,
 ): SimpleStage | BufferingStage {
   const settings = decodeStage(config, MATCH_SHAPE);
   const { selector = "", action = "keep", stages } = settings;
@@ -43,7 +43,7 @@ export function matchStage(
     throw new GoError("match stage configured to drop entries cannot contains stages");
   }
   const selects = catchStageErrors(
-    selectorOf(selector, deps),
+    parseSelector(selector, deps),
     { stage: "match", otherwise: false },
     deps,
   );
@@ -56,7 +56,7 @@ export function matchStage(
     };
   }
   try {
-    return new Nested(selects, make(stages!));
+    return new ConditionalPipeline(selects, compileStages(stages!));
   } catch (error) {
     if (!(error instanceof BadRequest)) throw error;
     const text = formatGoValue(config);
@@ -66,7 +66,7 @@ export function matchStage(
   }
 }
 
-function selectorOf(text: string, { search }: StageDeps): EntryPredicate {
+function parseSelector(text: string, { search }: StageDeps): EntryPredicate {
   try {
     return compileSelector(text, search);
   } catch (error) {
@@ -75,7 +75,7 @@ function selectorOf(text: string, { search }: StageDeps): EntryPredicate {
   }
 }
 
-class Nested implements BufferingStage {
+class ConditionalPipeline implements BufferingStage {
   readonly #selects: EntryPredicate;
   readonly #pipeline: Required<BufferingStage>;
 

@@ -1,4 +1,4 @@
-/** `metrics`: counters, gauges and histograms of what lines say. */
+/** The `metrics` stage: updates counters, gauges and histograms from log lines. */
 import { goDurationSeconds, parseGoDuration } from "../../golang/duration.ts";
 import { parseGoFloat } from "../../golang/float.ts";
 import { GoError } from "../../golang/go-error.ts";
@@ -34,7 +34,7 @@ const BUCKETS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 export function metricsStage(config: YamlValue, deps: StageDeps): SimpleStage {
   if (config !== null && !isMap(config)) decodeStage(config, {});
   const steps = Object.entries((config ?? {}) as Record<string, YamlValue>).map(([name, metric]) =>
-    metricStep(name, metric, deps),
+    compileMetric(name, metric, deps),
   );
   return (entry) => {
     for (const step of steps) step(entry);
@@ -42,8 +42,12 @@ export function metricsStage(config: YamlValue, deps: StageDeps): SimpleStage {
   };
 }
 
-function metricStep(name: string, given: YamlValue, deps: StageDeps): (entry: Entry) => void {
-  const settings = decodeStage(given, METRIC_SHAPE);
+function compileMetric(
+  name: string,
+  configured: YamlValue,
+  deps: StageDeps,
+): (entry: Entry) => void {
+  const settings = decodeStage(configured, METRIC_SHAPE);
   const kind = (settings.type ?? "").toLowerCase() as PipelineMetric["kind"];
   if (!KINDS.includes(kind)) {
     throw new GoError(
@@ -51,62 +55,62 @@ function metricStep(name: string, given: YamlValue, deps: StageDeps): (entry: En
     );
   }
   const { source = name, prefix, description: help = "" } = settings;
-  const own = decodeStage(settings.config ?? null, CONFIG_SHAPE);
-  const buckets = bucketsOf(own.buckets);
-  const full = (prefix || "promtail_custom_") + name;
-  if (!VALID_NAME.test(full)) {
-    const fields = { metric: full };
+  const metricConfig = decodeStage(settings.config ?? null, CONFIG_SHAPE);
+  const buckets = parseBuckets(metricConfig.buckets);
+  const fullName = (prefix || "promtail_custom_") + name;
+  if (!VALID_NAME.test(fullName)) {
+    const fields = { metric: fullName };
     deps.journal.log("warn", "a metric is left out of /metrics: its name is none", fields);
   }
-  const idleMs = idleOf(settings.max_idle_duration);
+  const idleMs = parseIdleMs(settings.max_idle_duration);
   const { metrics } = deps;
-  const step = STEPS[kind](full, source, own, metrics);
-  metrics.add({ name: full, kind, help, idleMs, buckets });
+  const step = UPDATERS[kind](fullName, source, metricConfig, metrics);
+  metrics.add({ name: fullName, kind, help, idleMs, buckets });
   return step;
 }
 
-type MakeStep = (
+type CreateUpdater = (
   name: string,
   source: string,
   config: Config,
   metrics: PipelineMetrics,
 ) => (entry: Entry) => void;
 
-const STEPS: Readonly<Record<PipelineMetric["kind"], MakeStep>> = {
+const UPDATERS: Readonly<Record<PipelineMetric["kind"], CreateUpdater>> = {
   counter(name, source, config, metrics) {
-    const { match_all: all = false, count_entry_bytes: bytes = false, value } = config;
-    const action = actionOf(config.action, ["inc", "add"], "counter");
-    if (all && value !== undefined) {
+    const { match_all: matchAll = false, count_entry_bytes: bytes = false, value } = config;
+    const action = parseAction(config.action, ["inc", "add"], "counter");
+    if (matchAll && value !== undefined) {
       throw new GoError(
         "`match_all: true` cannot be combined with `value`, please remove `match_all` or `value`",
       );
     }
-    if (bytes && !all) {
+    if (bytes && !matchAll) {
       throw new GoError("`count_entry_bytes: true` can only be set with `match_all: true`");
     }
     if (bytes && action !== "add") {
       throw new GoError("`count_entry_bytes: true` can only be used with `action: add`");
     }
-    const add = (entry: Entry, by: number) => {
-      // A counter that went down would be taken for one that began anew.
-      if (by >= 0) metrics.change(name, entry.labels, (sum) => sum + by);
+    const add = (entry: Entry, amount: number) => {
+      // A decrease would look like a counter reset.
+      if (amount >= 0) metrics.change(name, entry.labels, (sum) => sum + amount);
     };
-    if (all) return (entry) => add(entry, bytes ? byteSize(entry.line) : 1);
+    if (matchAll) return (entry) => add(entry, bytes ? byteSize(entry.line) : 1);
     return (entry) => {
-      const found = entry.getExtracted(source);
-      if (found === undefined || !isWanted(found, value)) return;
-      const by = action === "inc" ? 1 : numberOf(found);
-      if (by !== undefined) add(entry, by);
+      const extracted = entry.getExtracted(source);
+      if (extracted === undefined || !matchesValue(extracted, value)) return;
+      const amount = action === "inc" ? 1 : toNumber(extracted);
+      if (amount !== undefined) add(entry, amount);
     };
   },
 
   gauge(name, source, config, metrics) {
     const { value } = config;
-    const action = actionOf(config.action, ["set", "inc", "dec", "add", "sub"], "gauge");
+    const action = parseAction(config.action, ["set", "inc", "dec", "add", "sub"], "gauge");
     return (entry) => {
-      const found = entry.getExtracted(source);
-      if (found === undefined || !isWanted(found, value)) return;
-      const number = action === "inc" || action === "dec" ? 1 : numberOf(found);
+      const extracted = entry.getExtracted(source);
+      if (extracted === undefined || !matchesValue(extracted, value)) return;
+      const number = action === "inc" || action === "dec" ? 1 : toNumber(extracted);
       if (number === undefined) return;
       metrics.change(name, entry.labels, (old) => {
         if (action === "set") return number;
@@ -117,43 +121,47 @@ const STEPS: Readonly<Record<PipelineMetric["kind"], MakeStep>> = {
 
   histogram(name, source, { value }, metrics) {
     return (entry) => {
-      const found = entry.getExtracted(source);
-      if (found === undefined || !isWanted(found, value)) return;
-      const number = numberOf(found);
+      const extracted = entry.getExtracted(source);
+      if (extracted === undefined || !matchesValue(extracted, value)) return;
+      const number = toNumber(extracted);
       if (number !== undefined) metrics.observe(name, entry.labels, number);
     };
   },
 };
 
-function actionOf(given: string | undefined, known: readonly string[], kind: string): string {
-  const action = (given ?? "").toLowerCase();
-  if (given === undefined || given === "") {
+function parseAction(
+  configured: string | undefined,
+  allowed: readonly string[],
+  kind: string,
+): string {
+  const action = (configured ?? "").toLowerCase();
+  if (configured === undefined || configured === "") {
     throw new GoError(`action must be defined in \`${kind}\` metric config`);
   }
-  if (known.includes(action)) return action;
-  const names = known.map((name) => `\`${name}\``);
+  if (allowed.includes(action)) return action;
+  const names = allowed.map((name) => `\`${name}\``);
   const last = names.pop();
   const list = names.length > 1 ? `${names.join(", ")}, or ${last}` : `${names[0]} or ${last}`;
-  throw new GoError(`action ${given} is not valid, action must be ${list}`);
+  throw new GoError(`action ${configured} is not valid, action must be ${list}`);
 }
 
-function isWanted(found: ExtractedValue, value: string | undefined): boolean {
-  return value === undefined || formatExtracted(found) === value;
+function matchesValue(extracted: ExtractedValue, value: string | undefined): boolean {
+  return value === undefined || formatExtracted(extracted) === value;
 }
 
-/** Also `250ms` in seconds, and true as 1. */
-function numberOf(found: ExtractedValue): number | undefined {
-  if (found === null) return undefined;
-  if (typeof found !== "string") return Number(found);
-  return parseGoFloat(found) ?? goDurationSeconds(found);
+/** Also converts durations such as `250ms` to seconds, and true to 1. */
+function toNumber(extracted: ExtractedValue): number | undefined {
+  if (extracted === null) return undefined;
+  if (typeof extracted !== "string") return Number(extracted);
+  return parseGoFloat(extracted) ?? goDurationSeconds(extracted);
 }
 
-function bucketsOf(given: YamlValue | undefined): readonly number[] {
-  if (!Array.isArray(given) || given.length === 0) return BUCKETS;
-  return given.map(Number).filter((bound) => !Number.isNaN(bound));
+function parseBuckets(configured: YamlValue | undefined): readonly number[] {
+  if (!Array.isArray(configured) || configured.length === 0) return BUCKETS;
+  return configured.map(Number).filter((bound) => !Number.isNaN(bound));
 }
 
-function idleOf(text: string | undefined): number {
+function parseIdleMs(text: string | undefined): number {
   if (text === undefined) return IDLE_MS;
   let ms: number;
   try {

@@ -1,4 +1,7 @@
-/** `multiline`: lines that belong together as one, each block from the line that begins it. */
+/**
+ * The `multiline` stage: merges lines into one entry, starting at each line that matches
+ * `firstline`.
+ */
 
 import { parseGoDuration } from "../../golang/duration.ts";
 import { GoError } from "../../golang/go-error.ts";
@@ -6,7 +9,7 @@ import type { Regex } from "../../regex/regex.ts";
 import type { Entry } from "../entry.ts";
 import type { BufferingStage, Next, StageDeps } from "../stage.ts";
 import { decodeStage, type YamlValue } from "../stage-config.ts";
-import { stageRegex } from "./source.ts";
+import { compileStageRegex } from "./source.ts";
 
 export const MULTILINE_SHAPE = {
   firstline: "string",
@@ -17,8 +20,8 @@ export const MULTILINE_SHAPE = {
 const LINES_MAX = 128;
 const WAIT_MS = 3000;
 
-interface Open {
-  /** The first line's, whose labels and time the block has. */
+interface OpenBlock {
+  /** The first line's entry, which supplies the block's labels and timestamp. */
   readonly entry: Entry;
   readonly lines: string[];
   lastMs: number;
@@ -29,8 +32,11 @@ export class MultilineStage implements BufferingStage {
   readonly #firstLine: Regex;
   readonly #linesMax: number;
   readonly #waitMs: number;
-  /** By labels. Undefined where a block was full, and goes on with whatever comes. */
-  readonly #open = new Map<string, Open | undefined>();
+  /**
+   * Open blocks by stream. Undefined marks a block that reached `max_lines`, so any next line
+   * starts a new one.
+   */
+  readonly #open = new Map<string, OpenBlock | undefined>();
 
   constructor(config: YamlValue, deps: StageDeps) {
     const settings = decodeStage(config, MULTILINE_SHAPE);
@@ -38,10 +44,10 @@ export class MultilineStage implements BufferingStage {
     if (firstline === "") {
       throw new GoError("multiline stage config must contain at least a `firstline` regex");
     }
-    const words = "multiline stage first line regex compilation error";
-    this.#firstLine = stageRegex(firstline, words);
+    const errorPrefix = "multiline stage first line regex compilation error";
+    this.#firstLine = compileStageRegex(firstline, errorPrefix);
     this.#linesMax = linesMax === undefined || linesMax <= 0 ? LINES_MAX : linesMax;
-    this.#waitMs = wait === undefined ? WAIT_MS : waitOf(wait);
+    this.#waitMs = wait === undefined ? WAIT_MS : parseWaitMs(wait);
     this.#deps = deps;
   }
 
@@ -61,9 +67,9 @@ export class MultilineStage implements BufferingStage {
       open.lines.push(entry.line);
       open.lastMs = lastMs;
     }
-    const now = this.#open.get(key)!;
-    if (now.lines.length >= this.#linesMax) {
-      this.#close(key, now, next);
+    const block = this.#open.get(key)!;
+    if (block.lines.length >= this.#linesMax) {
+      this.#close(key, block, next);
       this.#open.set(key, undefined);
     }
   }
@@ -83,14 +89,14 @@ export class MultilineStage implements BufferingStage {
     for (const open of this.#open.values()) if (open !== undefined) yield open.entry;
   }
 
-  #close(key: string, { entry, lines }: Open, next: Next): void {
+  #close(key: string, { entry, lines }: OpenBlock, next: Next): void {
     this.#open.delete(key);
     entry.line = lines.join("\n");
     next(entry);
   }
 }
 
-function waitOf(text: string): number {
+function parseWaitMs(text: string): number {
   try {
     return Number(parseGoDuration(text) / 1_000_000n);
   } catch (error) {

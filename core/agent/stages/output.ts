@@ -1,4 +1,4 @@
-/** Stages that make the line that is sent: `output`, `pack`, `decolorize`. */
+/** The stages that rewrite the line: `output`, `pack` and `decolorize`. */
 
 import { rawBytes, rawText } from "../../bytes/raw-text.ts";
 import { compareText } from "../../bytes/text.ts";
@@ -23,7 +23,7 @@ export function outputStage(config: YamlValue): SimpleStage {
 
 export const PACK_SHAPE = { labels: "any", ingest_timestamp: "bool" } as const;
 
-/** Line and labels as one object, for `| unpack`. Labels that are packed are no longer labels. */
+/** Moves labels and the line into one JSON object, for `| unpack`. */
 export function packStage(config: YamlValue, { clock }: StageDeps): SimpleStage {
   const { labels = null, ingest_timestamp: isNow = true } = decodeStage(config, PACK_SHAPE);
   const names = [...new Set(decodeNames(labels))].sort(compareText);

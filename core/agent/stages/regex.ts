@@ -1,8 +1,8 @@
-/** `regex`: named groups of the first match become found values. */
+/** The `regex` stage: extracts the named groups of the first match. */
 import { GoError } from "../../golang/go-error.ts";
 import type { SimpleStage } from "../stage.ts";
 import { decodeStage, type YamlValue } from "../stage-config.ts";
-import { checkSource, stageRegex, textFrom } from "./source.ts";
+import { checkSource, compileStageRegex, getSourceText } from "./source.ts";
 
 export const REGEX_SHAPE = { expression: "string", source: "string" } as const;
 
@@ -10,10 +10,10 @@ export function regexStage(config: YamlValue): SimpleStage {
   const { expression = "", source } = decodeStage(config, REGEX_SHAPE);
   if (expression === "") throw new GoError("expression is required");
   checkSource(source);
-  const regex = stageRegex(expression, "could not compile regular expression");
+  const regex = compileStageRegex(expression, "could not compile regular expression");
   const names = regex.groupNames.map((name, index) => ({ name, index })).filter((g) => g.name);
   return (entry) => {
-    const text = textFrom(entry, source);
+    const text = getSourceText(entry, source);
     const groups = text === undefined ? undefined : regex.exec(text);
     if (groups !== undefined)
       for (const { name, index } of names) entry.setExtracted(name, groups[index] ?? "");

@@ -1,10 +1,10 @@
-/** `replace`: what the groups of a pattern caught, made into something else. */
+/** The `replace` stage: replaces each capture group with the result of a template. */
 import { GoError } from "../../golang/go-error.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { SimpleStage, StageDeps } from "../stage.ts";
 import { decodeStage, type YamlValue } from "../stage-config.ts";
-import { compileFill, type Fill } from "../template.ts";
-import { checkSource, stageRegex, textFrom } from "./source.ts";
+import { compileStageTemplate, type RenderTemplate } from "../template.ts";
+import { checkSource, compileStageRegex, getSourceText } from "./source.ts";
 
 export const REPLACE_SHAPE = { expression: "string", source: "string", replace: "string" } as const;
 
@@ -12,11 +12,11 @@ export function replaceStage(config: YamlValue, deps: StageDeps): SimpleStage {
   const { expression = "", source, replace = "" } = decodeStage(config, REPLACE_SHAPE);
   if (expression === "") throw new GoError("expression is required");
   checkSource(source);
-  const regex = stageRegex(expression, "could not compile regular expression");
-  const fill = fillOf(replace, deps);
-  if (fill === undefined) return () => true;
+  const regex = compileStageRegex(expression, "could not compile regular expression");
+  const render = tryCompileTemplate(replace, deps);
+  if (render === undefined) return () => true;
   return (entry) => {
-    const text = textFrom(entry, source);
+    const text = getSourceText(entry, source);
     if (text === undefined) return true;
     const data = entry.extractedStrings();
     const named = new Map<string, string>();
@@ -25,14 +25,14 @@ export function replaceStage(config: YamlValue, deps: StageDeps): SimpleStage {
     for (const bounds of regex.matchBounds(text)) {
       for (let group = 1; 2 * group < bounds.length; group++) {
         const [start, end] = [bounds[2 * group]!, bounds[2 * group + 1]!];
-        // One that took no part, or lies within one that is replaced already.
+        // Skip a group that did not match or lies inside one already replaced.
         if (start < 0 || end < 0 || start < at) continue;
-        const made = fill({ ...data, Value: text.slice(start, end) });
-        if (made === undefined) return true;
-        out += text.slice(at, start) + made;
+        const replacement = render({ ...data, Value: text.slice(start, end) });
+        if (replacement === undefined) return true;
+        out += text.slice(at, start) + replacement;
         at = end;
         const name = regex.groupNames[group]!;
-        if (name !== "" && !named.has(name)) named.set(name, made);
+        if (name !== "" && !named.has(name)) named.set(name, replacement);
       }
     }
     for (const [name, value] of named) entry.setExtracted(name, value);
@@ -44,10 +44,10 @@ export function replaceStage(config: YamlValue, deps: StageDeps): SimpleStage {
   };
 }
 
-/** Promtail takes a template that is none, and then does nothing. */
-function fillOf(replace: string, deps: StageDeps): Fill | undefined {
+/** Promtail accepts an invalid template, and the stage then does nothing. */
+function tryCompileTemplate(replace: string, deps: StageDeps): RenderTemplate | undefined {
   try {
-    return compileFill(replace, deps);
+    return compileStageTemplate(replace, deps);
   } catch (error) {
     if (!(error instanceof BadRequest)) throw error;
     deps.journal.log("warn", "a replace stage does nothing: its template has a mistake", {

@@ -1,22 +1,22 @@
-/** `template`: a found value made of others. */
+/** The `template` stage: sets an extracted value from a Go template. */
 import { GoError } from "../../golang/go-error.ts";
 import type { SimpleStage, StageDeps } from "../stage.ts";
 import { decodeStage, type YamlValue } from "../stage-config.ts";
-import { compileFill } from "../template.ts";
+import { compileStageTemplate } from "../template.ts";
 
 export const TEMPLATE_SHAPE = { source: "string", template: "string" } as const;
 
 export function templateStage(config: YamlValue, deps: StageDeps): SimpleStage {
   const { source = "", template = "" } = decodeStage(config, TEMPLATE_SHAPE);
   if (source === "") throw new GoError("template source value is required");
-  const fill = compileFill(template, deps);
+  const render = compileStageTemplate(template, deps);
   return (entry) => {
     const data: Record<string, string> = entry.extractedStrings();
     if (data[source] !== undefined) data["Value"] = data[source];
     data["Entry"] = entry.line;
-    const made = fill(data);
-    if (made === "") entry.deleteExtracted(source);
-    else if (made !== undefined) entry.setExtracted(source, made);
+    const result = render(data);
+    if (result === "") entry.deleteExtracted(source);
+    else if (result !== undefined) entry.setExtracted(source, result);
     return true;
   };
 }

@@ -1,19 +1,19 @@
-/** `tenant`: whose the line is. */
+/** The `tenant` stage: sets the tenant of a line. */
 import { GoError } from "../../golang/go-error.ts";
 import { formatExtracted } from "../entry.ts";
 import type { SimpleStage } from "../stage.ts";
 import { decodeStage, type YamlValue } from "../stage-config.ts";
 
-/** The label that says it until the line is sent. */
+/** The internal label that carries the tenant until the line is batched. */
 export const TENANT_LABEL = "__tenant_id__";
 
 export const TENANT_SHAPE = { label: "string", source: "string", value: "string" } as const;
 
 export function tenantStage(config: YamlValue): SimpleStage {
   const { label = "", source = "", value = "" } = decodeStage(config, TENANT_SHAPE);
-  const given = [label, source, value].filter((text) => text !== "");
-  if (given.length === 0) throw new GoError("label, source or value config are required");
-  if (given.length > 1) {
+  const configured = [label, source, value].filter((text) => text !== "");
+  if (configured.length === 0) throw new GoError("label, source or value config are required");
+  if (configured.length > 1) {
     throw new GoError(
       "label, source and value are mutually exclusive: you should set source, value or label but not all",
     );

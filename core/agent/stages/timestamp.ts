@@ -1,4 +1,4 @@
-/** `timestamp`: the time that the line itself tells. */
+/** The `timestamp` stage: parses an entry's timestamp from an extracted value. */
 import { civilOf } from "../../golang/civil.ts";
 import { GoError } from "../../golang/go-error.ts";
 import { parseTime } from "../../golang/time-parse.ts";
@@ -18,8 +18,8 @@ export const TIMESTAMP_SHAPE = {
 
 const ACTIONS = ["skip", "fudge"];
 
-/** Label sets whose last time is remembered. */
-const LAST_MAX = 10_000;
+/** The limit on streams whose last timestamp is remembered. */
+const CACHE_SIZE_MAX = 10_000;
 
 export function timestampStage(config: YamlValue, { clock }: StageDeps): SimpleStage {
   const settings = decodeStage(config, TIMESTAMP_SHAPE);
@@ -35,7 +35,7 @@ export function timestampStage(config: YamlValue, { clock }: StageDeps): SimpleS
     throw new GoError(`invalid action on failure (supported values are [${ACTIONS.join(" ")}])`);
   }
   const formats = [format, ...decodeNames(settings.fallback_formats ?? null)];
-  const readers = formats.map((each) => timeReader(each, zone, clock));
+  const readers = formats.map((name) => createTimeParser(name, zone, clock));
   const read = (entry: Entry) => {
     const text = formatExtracted(entry.getExtracted(source));
     if (text === undefined) return undefined;
@@ -54,18 +54,19 @@ export function timestampStage(config: YamlValue, { clock }: StageDeps): SimpleS
   const last = new Map<string, bigint>();
   return (entry) => {
     const key = entry.labels.text;
-    const before = last.get(key);
-    // Right behind the line before, so that both keep their order.
-    const time = read(entry) ?? (before === undefined ? undefined : before + 1n);
+    const previous = last.get(key);
+    // On failure, use the previous timestamp plus one nanosecond, which preserves the order.
+    const time = read(entry) ?? (previous === undefined ? undefined : previous + 1n);
     if (time === undefined) return true;
     entry.time = time;
-    if (before === undefined && last.size >= LAST_MAX) last.delete(last.keys().next().value!);
+    if (previous === undefined && last.size >= CACHE_SIZE_MAX)
+      last.delete(last.keys().next().value!);
     last.set(key, time);
     return true;
   };
 }
 
-type ReadTime = (text: string) => bigint | undefined;
+type TimeParser = (text: string) => bigint | undefined;
 
 const LAYOUTS: Readonly<Record<string, string>> = {
   ANSIC: "Mon Jan _2 15:04:05 2006",
@@ -82,8 +83,8 @@ const LAYOUTS: Readonly<Record<string, string>> = {
 
 const UNITS: Readonly<Record<string, bigint>> = { UnixMs: 1_000_000n, UnixUs: 1_000n, UnixNs: 1n };
 
-export function timeReader(format: string, zone: Zone, clock: Clock): ReadTime {
-  if (format === "Unix") return unixSeconds;
+export function createTimeParser(format: string, zone: Zone, clock: Clock): TimeParser {
+  if (format === "Unix") return parseUnixSeconds;
   const unit = UNITS[format];
   if (unit !== undefined) {
     return (text) => (/^[+-]?\d+$/.test(text) ? asInt64(BigInt(text) * unit) : undefined);
@@ -91,26 +92,26 @@ export function timeReader(format: string, zone: Zone, clock: Clock): ReadTime {
   const layout = LAYOUTS[format] ?? format;
   if (/2006|06/.test(layout)) {
     if (layout === LAYOUTS["RFC3339Nano"] || layout === LAYOUTS["RFC3339"]) {
-      return (text) => utcTime(text) ?? parseTime(layout, text, zone)?.ns;
+      return (text) => parseUtcFast(text) ?? parseTime(layout, text, zone)?.ns;
     }
     return (text) => parseTime(layout, text, zone)?.ns;
   }
-  return (text) => yearless(layout, text, zone, clock);
+  return (text) => parseWithoutYear(layout, text, zone, clock);
 }
 
-/** Fast path: containers write `2023-11-02T04:36:20.161238895Z` on each line. */
-const DAYS = new Map<string, bigint>();
+/** A cache for the fast path: containers write `2023-11-02T04:36:20.161238895Z` on every line. */
+const MINUTE_STARTS = new Map<string, bigint>();
 
-function utcTime(text: string): bigint | undefined {
+function parseUtcFast(text: string): bigint | undefined {
   if (text.length < 20 || text.charCodeAt(text.length - 1) !== 90) return undefined;
-  // Up to the minute lines are alike.
+  // Consecutive lines share the prefix up to the minute.
   const minute = text.slice(0, 17);
-  let start = DAYS.get(minute);
+  let start = MINUTE_STARTS.get(minute);
   if (start === undefined) {
     start = parseTime(LAYOUTS["RFC3339"]!, `${minute}00Z`, UTC)?.ns;
     if (start === undefined) return undefined;
-    if (DAYS.size >= LAST_MAX) DAYS.clear();
-    DAYS.set(minute, start);
+    if (MINUTE_STARTS.size >= CACHE_SIZE_MAX) MINUTE_STARTS.clear();
+    MINUTE_STARTS.set(minute, start);
   }
   let nanos = 0;
   for (let at = 17, digits = 0; at < text.length - 1; at++) {
@@ -127,7 +128,7 @@ function utcTime(text: string): bigint | undefined {
   return start + BigInt(nanos * 10 ** (9 - places));
 }
 
-function unixSeconds(text: string): bigint | undefined {
+function parseUnixSeconds(text: string): bigint | undefined {
   const [, seconds, fraction = ""] = /^([+-]?\d+)(?:\.(\d+))?$/.exec(text) ?? [];
   if (seconds === undefined) return undefined;
   return asInt64(BigInt(seconds) * 1_000_000_000n + BigInt(fraction.slice(0, 9).padEnd(9, "0")));
@@ -137,21 +138,28 @@ function asInt64(nanoseconds: bigint): bigint | undefined {
   return BigInt.asIntN(64, nanoseconds) === nanoseconds ? nanoseconds : undefined;
 }
 
-/** A year in which there is a 29 February. */
-const LEAP = 2024;
+const LEAP_YEAR = 2024;
 
-/** What has no year is of this one, but for what is seen over New Year. */
-function yearless(layout: string, text: string, zone: Zone, clock: Clock): bigint | undefined {
+/** Assumes the current year, or the adjacent one for December and January around New Year. */
+function parseWithoutYear(
+  layout: string,
+  text: string,
+  zone: Zone,
+  clock: Clock,
+): bigint | undefined {
   const inYear = (year: number) => parseTime(`2006 ${layout}`, `${year} ${text}`, zone)?.ns;
   const now = civilOf(clock.now(), zone);
-  const first = inYear(LEAP);
+  const first = inYear(LEAP_YEAR);
   if (first === undefined) return undefined;
   const { month } = civilOf(first, zone);
   const year =
     now.year + (month === 12 && now.month === 1 ? -1 : month === 1 && now.month === 12 ? 1 : 0);
   const found = inYear(year);
   if (found !== undefined) return found;
-  // The day after 28 February.
-  const [leap, march] = [inYear(LEAP)!, parseTime("2006-01-02", `${LEAP}-02-29`, zone)!.ns];
-  return parseTime("2006-01-02", `${year}-03-01`, zone)!.ns + leap - march;
+  // In a non-leap year, 29 February becomes 1 March.
+  const [leap, leapDayStart] = [
+    inYear(LEAP_YEAR)!,
+    parseTime("2006-01-02", `${LEAP_YEAR}-02-29`, zone)!.ns,
+  ];
+  return parseTime("2006-01-02", `${year}-03-01`, zone)!.ns + leap - leapDayStart;
 }

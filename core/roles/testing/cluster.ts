@@ -5,10 +5,10 @@
 import { portableSearch } from "../../bytes/search.ts";
 import { portableCodecs } from "../../compress/table.ts";
 import { RingPusher } from "../../distributor/ring-pusher.ts";
-import { joinAtLast, joinOnce, keepJoined } from "../../gossip/keep-joined.ts";
+import { Envelope } from "../../gossip/envelope.ts";
+import { joinOnce, joinWithRetry, rejoinPeriodically } from "../../gossip/join.ts";
 import { KeyValueStore } from "../../gossip/key-value-store.ts";
 import { GossipMember } from "../../gossip/member.ts";
-import { Seal } from "../../gossip/seal.ts";
 import { DSKIT_GOSSIP } from "../../gossip/settings.ts";
 import { Ingester } from "../../ingester/ingester.ts";
 import { IngesterLife } from "../../ingester/lifecycle.ts";
@@ -153,24 +153,25 @@ export class SimCluster {
       },
       ...{
         settings: { ...DSKIT_GOSSIP, gossipIntervalMs: 1000 },
-        seal: new Seal({ label: "" }),
+        seal: new Envelope({ label: "" }),
         compress: false,
       },
       ...{ streamTimeoutMs: 10_000, transport: this.#gossip.transport(address) },
       ...{ application: store, ...told },
     });
-    store.tellBy((broadcast) => gossip.broadcast(broadcast));
+    store.setBroadcaster((broadcast) => gossip.broadcast(broadcast));
     const joining = {
       find: async () => SEEDS.filter((to) => to !== address),
       join: (addresses: readonly string[]) => gossip.join(addresses),
-      isMember: (to: string) => mistake === "nobody looks for lost members" || gossip.knows(to),
+      isMember: (to: string) =>
+        mistake === "nobody looks for lost members" || gossip.hasAliveMember(to),
       settings: { pauseMinMs: 1000, pauseMaxMs: 60_000, triesMax: 10, rejoinMs: 0 },
       ...{ clock, journal: SILENT, signal: ending.signal },
     };
     void joinOnce(joining).then(async (reached) => {
-      if (reached === 0) await joinAtLast(joining, () => {});
+      if (reached === 0) await joinWithRetry(joining, () => {});
     });
-    void keepJoined(joining);
+    void rejoinPeriodically(joining);
 
     const rings = new GossipRingStore(store, codec, clock);
     const settings = { ...DEFAULT_RING, heartbeatTimeoutMs: HEARTBEAT_TIMEOUT_MS };

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { QueryResult } from "../../model/result.ts";
 import { grafanaLink } from "./links.ts";
-import { sampleLines } from "./sample-lines.ts";
+import { fetchSampleLines } from "./sample-lines.ts";
 
 test("the link to Grafana is fully escaped", () => {
   assert.equal(
@@ -17,7 +17,7 @@ test("sample lines cannot reverse the text around them", async () => {
     streams: [{ entries: [{ time: 0n, line: "a\u202eb\u2066" }] }],
   } as unknown as QueryResult;
   assert.equal(
-    await sampleLines([{ query: "", start: 0n, end: 1n }], 1, async () => result),
+    await fetchSampleLines([{ query: "", start: 0n, end: 1n }], 1, async () => result),
     "a\ufffdb\ufffd",
   );
 });

@@ -1,110 +1,127 @@
-/** A group with what its evaluations have found so far. It keeps no time: the schedule, or a test, says when. */
+/**
+ * Evaluates a rule group and holds its state between evaluations. The scheduler, or a test, decides
+ * when.
+ */
 
 import { labelsKey } from "../../labels/labels.ts";
-import { reasonOf } from "../reason.ts";
-import { type Expression, expressionOf, soundExpression } from "../rules/expression.ts";
-import { identityOf, nameOf, type Rule, rulesOf, type StoredGroup } from "../rules/group.ts";
-import { Alerting } from "./alerting.ts";
-import type { Alert, Alerts } from "./alerts.ts";
-import type { EvaluationParts, Moment, Notice, Outcome } from "./moment.ts";
+import { publicErrorMessage } from "../error-message.ts";
+import { type Expression, parseExpression, tryParseExpression } from "../rules/expression.ts";
+import {
+  getRuleIdentity,
+  getRuleName,
+  type Rule,
+  resolveRules,
+  type StoredGroup,
+} from "../rules/group.ts";
+import type { Alert, Alerts } from "./alert-state.ts";
+import { AlertEvaluator } from "./alerting-rule.ts";
+import type {
+  AlertNotification,
+  EvaluationContext,
+  EvaluationDeps,
+  EvaluationResult,
+} from "./context.ts";
 import type { Sample } from "./queries.ts";
 import { dropSampleLines } from "./sample-lines.ts";
-import { alertSeries, pointsOf, recordedSeries } from "./series.ts";
+import { alertSeries, buildPoints, recordedSeries } from "./series.ts";
 import { alertSize, type TextAccount, textSize } from "./text-budget.ts";
 
-export interface Evaluated {
-  /** Undefined before the first time. */
+export interface EvaluationTiming {
+  /** Undefined before the first evaluation. */
   evaluatedAtMs?: number | undefined;
   tookMs: number;
 }
 
-export interface RuleState extends Evaluated {
+export interface RuleState extends EvaluationTiming {
   readonly rule: Rule;
-  /** Undefined where it does not parse: a bucket may have rules of another release. */
+  /** Undefined if it does not parse, which can happen with rules stored by another release. */
   readonly expression: Expression | undefined;
   readonly alerts: Alerts;
   readonly account: TextAccount | undefined;
   series: readonly Sample[];
-  /** Of the last evaluation; "" when it went well. */
+  /** The error of the last evaluation, or "" on success. */
   error: string;
   unseenSinceMs?: number | undefined;
 }
 
-/** What outlives the process. */
+/** The state that is persisted across restarts. */
 export interface SavedGroup {
   readonly atMs: number;
-  /** In the order of the group, since two rules may have one identity. */
+  /** In group order, since two rules may have the same identity. */
   readonly rules: readonly { readonly identity: string; readonly alerts: readonly Alert[] }[];
 }
 
-export class GroupState implements Evaluated {
+export class GroupState implements EvaluationTiming {
   group: StoredGroup;
   rules: readonly RuleState[] = [];
   evaluatedAtMs: number | undefined;
   tookMs = 0;
-  readonly #parts: EvaluationParts;
-  /** Series of rules that are no more. */
-  #left: readonly Sample[] = [];
-  /** Alerts that no rule has any more. */
+  readonly #deps: EvaluationDeps;
+  /** The series of removed rules, which still need stale markers. */
+  #removedSeries: readonly Sample[] = [];
+  /** Fired alerts that no longer belong to a rule. */
   #abandoned: readonly Alert[] = [];
 
-  constructor(group: StoredGroup, parts: EvaluationParts) {
+  constructor(group: StoredGroup, deps: EvaluationDeps) {
     this.group = group;
-    this.#parts = parts;
-    this.change(group);
+    this.#deps = deps;
+    this.update(group);
   }
 
   get intervalMs(): number {
-    return this.group.intervalMs > 0 ? this.group.intervalMs : this.#parts.settings.intervalMs;
+    return this.group.intervalMs > 0 ? this.group.intervalMs : this.#deps.settings.intervalMs;
   }
 
-  /** Not during an evaluation. */
-  change(group: StoredGroup): void {
-    const before = this.rules.map((state) => ({ identity: identityOf(state.rule), state }));
+  /** Must not be called during an evaluation. */
+  update(group: StoredGroup): void {
+    const before = this.rules.map((state) => ({ identity: getRuleIdentity(state.rule), state }));
     this.group = group;
-    const rules = rulesOf(group);
-    // Of rules with one identity, those that have not changed choose first.
-    const kept = rules.map((rule) =>
-      takeSame(before, rule, ({ state }) => state.rule.expr === rule.expr),
+    const rules = resolveRules(group);
+    // Among rules with the same identity, those with an unchanged expression are matched first.
+    const unchanged = rules.map((rule) =>
+      takeByIdentity(before, rule, ({ state }) => state.rule.expr === rule.expr),
     );
     this.rules = rules.map((rule, at) => ({
-      ...((kept[at] ?? takeSame(before, rule))?.state ?? {
+      ...((unchanged[at] ?? takeByIdentity(before, rule))?.state ?? {
         alerts: new Map(),
-        account: this.#parts.budget?.open(group.tenant),
+        account: this.#deps.budget?.open(group.tenant),
         series: [],
         error: "",
         tookMs: 0,
       }),
       rule,
-      expression: soundExpression(rule.expr),
+      expression: tryParseExpression(rule.expr),
     }));
     for (const { state } of before) state.account?.close();
-    this.#left = [...this.#left, ...before.flatMap(({ state }) => state.series)];
-    this.#abandoned = [...this.#abandoned, ...before.flatMap(({ state }) => firedOf(state))];
+    this.#removedSeries = [...this.#removedSeries, ...before.flatMap(({ state }) => state.series)];
+    this.#abandoned = [...this.#abandoned, ...before.flatMap(({ state }) => listFired(state))];
   }
 
-  /** Goes on where this ruler or another one has stopped. */
+  /** Resumes from the state saved by this or another ruler. */
   restore(saved: SavedGroup | undefined, nowMs: number): void {
-    const oldestMs = nowMs - this.#parts.settings.outageToleranceMs - this.intervalMs;
-    const known =
+    const oldestMs = nowMs - this.#deps.settings.outageToleranceMs - this.intervalMs;
+    const usable =
       saved !== undefined && saved.atMs >= oldestMs ? saved : { atMs: oldestMs, rules: [] };
-    const rules = [...known.rules];
+    const rules = [...usable.rules];
     for (const state of this.rules) {
       state.alerts.clear();
-      for (const alert of takeSame(rules, state.rule)?.alerts ?? [])
+      for (const alert of takeByIdentity(rules, state.rule)?.alerts ?? [])
         state.alerts.set(labelsKey(alert.labels), { ...alert });
       state.series = alertSeries(state.alerts);
-      state.unseenSinceMs = known.atMs;
+      state.unseenSinceMs = usable.atMs;
     }
-    this.#abandoned = (known === saved ? rules : (saved?.rules ?? [])).flatMap(firedOf);
+    this.#abandoned = (usable === saved ? rules : (saved?.rules ?? [])).flatMap(listFired);
   }
 
-  /** Undefined without alerts. When they were sent is left out: what was on its way is sent again by whoever goes on. */
-  saved(): SavedGroup | undefined {
+  /**
+   * Returns undefined if there are no alerts. Send times are omitted, so the next owner resends
+   * whatever was in flight.
+   */
+  snapshot(): SavedGroup | undefined {
     if (this.evaluatedAtMs === undefined || this.rules.every(({ alerts }) => alerts.size === 0))
       return undefined;
     const rules = this.rules.map(({ rule, alerts }) => ({
-      identity: identityOf(rule),
+      identity: getRuleIdentity(rule),
       alerts: [...alerts.values()].map((alert) => ({
         ...alert,
         sentAtMs: undefined,
@@ -114,47 +131,61 @@ export class GroupState implements Evaluated {
     return { atMs: this.evaluatedAtMs, rules };
   }
 
-  /** No rule of LogQL reads what another one records, so all are asked at once. Never rejects. */
+  /**
+   * Evaluates all rules concurrently, since no LogQL rule reads another's output. Never rejects.
+   */
   async evaluate(
     timeMs: number,
     { delayMs = 0, signal }: { delayMs?: number; signal?: AbortSignal } = {},
-  ): Promise<Outcome> {
+  ): Promise<EvaluationResult> {
     const { group, intervalMs } = this;
-    const { clock } = this.#parts;
-    const moment = {
-      ...this.#parts,
+    const { clock } = this.#deps;
+    const context = {
+      ...this.#deps,
       group,
       intervalMs,
       timeMs,
       delayMs: group.queryOffsetMs || delayMs,
     };
-    const beganMs = clock.ticksMs();
+    const startMs = clock.ticksMs();
     const before = this.#series();
-    const generation = this.#parts.deletes && (await this.#dropDeletedLines());
+    const generation = this.#deps.deletes && (await this.#dropDeletedLines());
     const outcomes = await Promise.all(
-      this.rules.map((state) => this.#rule(state, moment, signal)),
+      this.rules.map((state) => this.#evaluateRule(state, context, signal)),
     );
     for (const { alerts } of generation ? this.rules : []) {
       for (const alert of alerts.values()) alert.deleteGeneration = generation;
     }
-    [this.evaluatedAtMs, this.tookMs, this.#left] = [timeMs, clock.ticksMs() - beganMs, []];
-    // The series of a rule that fails neither go on nor end.
-    const unknown = new Set(
+    [this.evaluatedAtMs, this.tookMs, this.#removedSeries] = [
+      timeMs,
+      clock.ticksMs() - startMs,
+      [],
+    ];
+    // A failed rule's series get neither samples nor stale markers.
+    const failedSeries = new Set(
       this.rules.flatMap(({ series }, index) => (outcomes[index] ? [] : series)),
     );
-    const known = (series: readonly Sample[]) => series.filter((each) => !unknown.has(each));
+    const withoutFailed = (series: readonly Sample[]) =>
+      series.filter((item) => !failedSeries.has(item));
     return {
-      notices: [...this.#abandon(timeMs), ...outcomes.flatMap((notices) => notices ?? [])],
-      points: pointsOf(known(this.#series()), known(before), timeMs - moment.delayMs),
+      notifications: [
+        ...this.#resolveAbandoned(timeMs),
+        ...outcomes.flatMap((notifications) => notifications ?? []),
+      ],
+      points: buildPoints(
+        withoutFailed(this.#series()),
+        withoutFailed(before),
+        timeMs - context.delayMs,
+      ),
     };
   }
 
-  /** Stale markers for all its series, and ends for its alerts. */
-  ended(timeMs: number, { delayMs }: { delayMs: number }): Outcome {
-    this.#abandoned = [...this.#abandoned, ...this.rules.flatMap(firedOf)];
+  /** Returns stale markers for all series and resolutions for all fired alerts. */
+  finish(timeMs: number, { delayMs }: { delayMs: number }): EvaluationResult {
+    this.#abandoned = [...this.#abandoned, ...this.rules.flatMap(listFired)];
     return {
-      notices: this.#abandon(timeMs),
-      points: pointsOf([], this.#series(), timeMs - (this.group.queryOffsetMs || delayMs)),
+      notifications: this.#resolveAbandoned(timeMs),
+      points: buildPoints([], this.#series(), timeMs - (this.group.queryOffsetMs || delayMs)),
     };
   }
 
@@ -163,7 +194,7 @@ export class GroupState implements Evaluated {
    * fetch new ones. Returns the generation, or nothing if it is unknown: then the next evaluation does it.
    */
   async #dropDeletedLines(): Promise<string | undefined> {
-    const generation = await this.#parts.deletes?.generation([this.group.tenant]).catch(() => "");
+    const generation = await this.#deps.deletes?.generation([this.group.tenant]).catch(() => "");
     if (!generation) return undefined;
     for (const { rule, alerts } of [...this.rules, { rule: undefined, alerts: this.#abandoned }]) {
       for (const alert of alerts.values()) {
@@ -173,7 +204,7 @@ export class GroupState implements Evaluated {
     return generation;
   }
 
-  #abandon(timeMs: number): Notice[] {
+  #resolveAbandoned(timeMs: number): AlertNotification[] {
     const alerts = this.#abandoned;
     this.#abandoned = [];
     return alerts.map((alert) => ({
@@ -189,47 +220,47 @@ export class GroupState implements Evaluated {
   }
 
   #series(): Sample[] {
-    return [...this.#left, ...this.rules.flatMap(({ series }) => series)];
+    return [...this.#removedSeries, ...this.rules.flatMap(({ series }) => series)];
   }
 
-  async #rule(
+  async #evaluateRule(
     state: RuleState,
-    moment: Moment,
+    context: EvaluationContext,
     signal?: AbortSignal,
-  ): Promise<Outcome["notices"] | undefined> {
-    const { group, timeMs, delayMs, measure, clock, journal } = moment;
+  ): Promise<EvaluationResult["notifications"] | undefined> {
+    const { group, timeMs, delayMs, measure, clock, journal } = context;
     const { rule, alerts, account } = state;
-    const fired = firedOf(state);
+    const fired = listFired(state);
     const recordedSize = rule.alert === "" ? rule.record.length + textSize(rule.labels) : 0;
-    const beganMs = clock.ticksMs();
+    const startMs = clock.ticksMs();
     try {
-      const expression = state.expression ?? expressionOf(rule.expr);
+      const expression = state.expression ?? parseExpression(rule.expr);
       const samples = await measure(group.tenant, expression, timeMs - delayMs);
       account?.charge(samples.length * recordedSize);
       const isQuiet = rule.alert === "" || (samples.length === 0 && alerts.size === 0);
-      const notices = isQuiet
+      const notifications = isQuiet
         ? []
-        : await new Alerting({ rule, expression, alerts, account }, moment).evaluate(
+        : await new AlertEvaluator({ rule, expression, alerts, account }, context).evaluate(
             samples,
             state.unseenSinceMs,
           );
       state.series =
         rule.alert === "" ? recordedSeries(rule, samples, group.limit) : alertSeries(alerts);
       [state.error, state.unseenSinceMs] = ["", undefined];
-      return notices;
+      return notifications;
     } catch (error) {
       // A rule over its limit loses its alerts.
       if (alerts.size === 0) this.#abandoned = [...this.#abandoned, ...fired];
-      const err = reasonOf(error);
-      const about = {
+      const err = publicErrorMessage(error);
+      const fields = {
         user: group.tenant,
         file: group.namespace,
         group: group.name,
-        name: nameOf(rule),
+        name: getRuleName(rule),
         err,
       };
       if (err !== state.error && !signal?.aborted)
-        journal.log("warn", "Evaluating rule failed", about);
+        journal.log("warn", "Evaluating rule failed", fields);
       state.error = err;
       return undefined;
     } finally {
@@ -239,21 +270,21 @@ export class GroupState implements Evaluated {
           state.series.length * recordedSize,
         ),
       );
-      [state.evaluatedAtMs, state.tookMs] = [timeMs, clock.ticksMs() - beganMs];
+      [state.evaluatedAtMs, state.tookMs] = [timeMs, clock.ticksMs() - startMs];
     }
   }
 }
 
-function firedOf({ alerts }: { readonly alerts: Alerts | readonly Alert[] }): Alert[] {
+function listFired({ alerts }: { readonly alerts: Alerts | readonly Alert[] }): Alert[] {
   return [...alerts.values()].filter(({ firedAtMs }) => firedAtMs !== undefined);
 }
 
-function takeSame<T extends { readonly identity: string }>(
+function takeByIdentity<T extends { readonly identity: string }>(
   list: T[],
   rule: Rule,
-  fits: (each: T) => boolean = () => true,
+  predicate: (item: T) => boolean = () => true,
 ): T | undefined {
-  const wanted = identityOf(rule);
-  const at = list.findIndex((each) => each.identity === wanted && fits(each));
+  const identity = getRuleIdentity(rule);
+  const at = list.findIndex((item) => item.identity === identity && predicate(item));
   return at < 0 ? undefined : list.splice(at, 1)[0];
 }

@@ -1,22 +1,22 @@
-/** Addresses that open the query of an alert. */
+/** Builds the URLs that open an alert's query in Grafana or the web UI. */
 import { jsonText } from "../../golang/json-text.ts";
 import { escapeQuery } from "../../golang/template/escape.ts";
 import type { LineQuery } from "./sample-lines.ts";
 
 export interface LinkSettings {
-  /** Grafana's. */
+  /** Grafana's base URL. */
   readonly externalUrl: string;
   readonly datasourceUid: string;
-  /** That of our own page; "" when nobody said it. */
+  /** The web UI's base URL, or "" if it is not configured. */
   readonly pageUrl: string;
 }
 
-/** Explore, letter for letter as Loki 3.7 links it. */
+/** Returns a Grafana Explore link, identical to that of Loki 3.7. */
 export function grafanaLink(query: string, { externalUrl, datasourceUid }: LinkSettings): string {
   const source =
     datasourceUid === "" ? "" : `,"datasource":{"type":"loki","uid":${jsonText(datasourceUid)}}`;
-  const asked = `{"expr":${jsonText(query)},"queryType":"range"${source}}`;
-  return `${externalUrl}/explore?left=${escapeQuery(`{"queries":[${asked}]}`)}`;
+  const queryJson = `{"expr":${jsonText(query)},"queryType":"range"${source}}`;
+  return `${externalUrl}/explore?left=${escapeQuery(`{"queries":[${queryJson}]}`)}`;
 }
 
 export function pageLink(
@@ -24,7 +24,7 @@ export function pageLink(
   { query, start, end }: LineQuery,
   { pageUrl }: LinkSettings,
 ): string {
-  // The page takes a plus for a plus.
-  const escaped = (text: string) => escapeQuery(text).replaceAll("+", "%20");
-  return `${pageUrl.replace(/\/$/, "")}/#tenant=${escaped(tenant)}&q=${escaped(query)}&from=${start}&to=${end}`;
+  // The web UI does not decode "+" as a space.
+  const encode = (text: string) => escapeQuery(text).replaceAll("+", "%20");
+  return `${pageUrl.replace(/\/$/, "")}/#tenant=${encode(tenant)}&q=${encode(query)}&from=${start}&to=${end}`;
 }

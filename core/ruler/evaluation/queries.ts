@@ -1,4 +1,4 @@
-/** How rules ask: of the querier of this process, of a frontend, or of lines in a test. */
+/** The query interface of rules, backed by the local querier, a frontend or a unit test's lines. */
 import { BadRequest } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { QueryResult } from "../../model/result.ts";
@@ -7,36 +7,36 @@ import { nsOf } from "../../model/time.ts";
 import type { QueryRequest } from "../../ports/query-service.ts";
 import type { Expression } from "../rules/expression.ts";
 
-export type AskQuery = (tenant: Tenant, request: QueryRequest) => Promise<QueryResult>;
+export type RunQuery = (tenant: Tenant, request: QueryRequest) => Promise<QueryResult>;
 
 export interface Sample {
   readonly labels: Labels;
   readonly value: number;
 }
 
-/** The value of a rule's expression at a moment. */
-export type Measure = (
+/** Evaluates a rule's expression at a timestamp. */
+export type EvaluateExpression = (
   tenant: Tenant,
   expression: Expression,
   timeMs: number,
 ) => Promise<readonly Sample[]>;
 
-const NO_NUMBERS = "rule result is not a vector or scalar";
+const NOT_A_VECTOR = "rule result is not a vector or scalar";
 
-/** Each expression by a query of its own. */
-export function measureAlone(ask: AskQuery): Measure {
+/** Runs a separate query for each expression. */
+export function createDirectEvaluator(runQuery: RunQuery): EvaluateExpression {
   return async (tenant, { kind, text }, timeMs) => {
-    if (kind === "log") throw new BadRequest(NO_NUMBERS);
-    return samplesOf(await ask(tenant, instant(text, timeMs)));
+    if (kind === "log") throw new BadRequest(NOT_A_VECTOR);
+    return toSamples(await runQuery(tenant, instantQuery(text, timeMs)));
   };
 }
 
-export function instant(query: string, timeMs: number): QueryRequest {
+export function instantQuery(query: string, timeMs: number): QueryRequest {
   return { kind: "instant", query, time: nsOf(timeMs), limit: 1, direction: "forward" };
 }
 
-export function samplesOf(result: QueryResult): readonly Sample[] {
+export function toSamples(result: QueryResult): readonly Sample[] {
   if (result.kind === "vector") return result.samples;
   if (result.kind === "scalar") return [{ labels: [], value: result.value }];
-  throw new BadRequest(NO_NUMBERS);
+  throw new BadRequest(NOT_A_VECTOR);
 }

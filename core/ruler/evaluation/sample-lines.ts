@@ -1,4 +1,7 @@
-/** The lines behind an alert: the log query within its expression, narrowed to the labels of its series. */
+/**
+ * Fetches the log lines behind an alert by narrowing the log query in its expression to the alert's
+ * labels.
+ */
 
 import type { LogRange, MetricExpr } from "../../logql/syntax/ast.ts";
 import type { LabelFilter, Stage } from "../../logql/syntax/ast-stages.ts";
@@ -8,39 +11,42 @@ import type { QueryResult } from "../../model/result.ts";
 import { nsOf } from "../../model/time.ts";
 import type { RangeRequest } from "../../ports/query-service.ts";
 import type { Rule } from "../rules/group.ts";
-import type { Alert } from "./alerts.ts";
+import type { Alert } from "./alert-state.ts";
 
 export const LINES_ANNOTATION = "lokits_sample_lines";
 export const PAGE_ANNOTATION = "lokits_url";
 
-const LINES_USUAL = 5;
+const LINES_DEFAULT = 5;
 const LINES_MAX = 50;
-/** Characters; chats and pagers cut or refuse longer messages. */
+/** Limits in characters. Chat and paging services truncate or reject longer messages. */
 const LINE_MAX = 1000;
 const TEXT_MAX = 4000;
 
-export interface LinesWanted {
+export interface SampleLineOptions {
   readonly count: number;
-  /** Whether they are the annotation, beside being there for templates. */
+  /** Whether the lines become an annotation, in addition to being available to templates. */
   readonly areAnnotation: boolean;
 }
 
-/** `usual` is `ruler.sample_lines`. A rule says its own number as the value of the annotation. */
-export function linesWanted({ annotations }: Rule, usual: number): LinesWanted {
-  const own = annotations.find(([name]) => name === LINES_ANNOTATION)?.[1];
-  const some = usual > 0 ? usual : LINES_USUAL;
-  const asked =
-    own === undefined
-      ? usual
-      : own === "" || own === "true"
-        ? some
-        : /^\d+$/.test(own)
-          ? Number(own)
+/** `defaultCount` is `ruler.sample_lines`. A rule overrides it with the value of the annotation. */
+export function getSampleLineOptions(
+  { annotations }: Rule,
+  defaultCount: number,
+): SampleLineOptions {
+  const annotation = annotations.find(([name]) => name === LINES_ANNOTATION)?.[1];
+  const enabledCount = defaultCount > 0 ? defaultCount : LINES_DEFAULT;
+  const requested =
+    annotation === undefined
+      ? defaultCount
+      : annotation === "" || annotation === "true"
+        ? enabledCount
+        : /^\d+$/.test(annotation)
+          ? Number(annotation)
           : 0;
   const isUsed = annotations.some(([, text]) => usesLines(text));
   return {
-    count: Math.min(LINES_MAX, asked > 0 ? asked : isUsed ? some : 0),
-    areAnnotation: asked > 0 || own === "0" || own === "false",
+    count: Math.min(LINES_MAX, requested > 0 ? requested : isUsed ? enabledCount : 0),
+    areAnnotation: requested > 0 || annotation === "0" || annotation === "false",
   };
 }
 
@@ -67,35 +73,41 @@ export function dropSampleLines(alert: Alert, rule: Rule | undefined): void {
 
 export type LineQuery = Pick<RangeRequest, "query" | "start" | "end">;
 
-/** Where the lines of a series may be, the likeliest first: of `errors / all` the errors. */
+/**
+ * Returns the log queries behind a series, most relevant first. For `errors / all`, that is the
+ * errors.
+ */
 export function lineQueries(expr: MetricExpr, labels: Labels, timeMs: number): LineQuery[] {
-  const below = (inner: MetricExpr, kept: Labels) => lineQueries(inner, kept, timeMs);
+  const descend = (inner: MetricExpr, kept: Labels) => lineQueries(inner, kept, timeMs);
   const without = (names: readonly string[]) => labels.filter(([name]) => !names.includes(name));
   switch (expr.kind) {
     case "range":
       return expr.op === "absent_over_time" ? [] : [lineQuery(expr.range, labels, timeMs)];
     case "label-replace":
-      return below(expr.inner, without([expr.target]));
+      return descend(expr.inner, without([expr.target]));
     case "vector-aggregation":
-      return below(expr.inner, labels);
+      return descend(expr.inner, labels);
     case "binary": {
-      const own = without(expr.matching?.include ?? []);
+      const sideLabels = without(expr.matching?.include ?? []);
       const isRight =
         expr.matching?.card === "one-to-many" ||
         expr.left.kind === "literal" ||
         expr.left.kind === "vector";
       const sides = expr.op === "or" ? [expr.left, expr.right] : [isRight ? expr.right : expr.left];
-      return sides.flatMap((side) => below(side, own));
+      return sides.flatMap((side) => descend(side, sideLabels));
     }
     default:
       return [];
   }
 }
 
-/** A series that lacks a label by which it is grouped is made of the lines that lack it. */
-export function withLacking(expr: MetricExpr, labels: Labels): Labels {
+/**
+ * Adds empty values for absent grouping labels, since such a series comes from the lines that lack
+ * them.
+ */
+export function addMissingLabels(expr: MetricExpr, labels: Labels): Labels {
   if (expr.kind === "binary" && expr.right.kind === "literal")
-    return withLacking(expr.left, labels);
+    return addMissingLabels(expr.left, labels);
   if (!("grouping" in expr) || expr.grouping === undefined || expr.grouping.without) return labels;
   return [...new Map([...expr.grouping.names.map((name) => [name, ""] as const), ...labels])];
 }
@@ -120,19 +132,19 @@ function lineQuery(
     ...log.stages,
     ...filters.map((filter): Stage => ({ kind: "label-filter", filter })),
   ];
-  // A range has its end and lacks its start; a log query is the other way round.
+  // A range includes its end and excludes its start; a log query does the opposite.
   const end = nsOf(timeMs) - offset + 1n;
   return { query: printExpr({ ...log, stages }), start: end - range, end };
 }
 
-/** The newest first, without what a terminal would obey. */
-export async function sampleLines(
+/** Returns the lines newest first, without terminal control characters. */
+export async function fetchSampleLines(
   queries: readonly LineQuery[],
   limit: number,
-  ask: (request: RangeRequest) => Promise<QueryResult>,
+  runQuery: (request: RangeRequest) => Promise<QueryResult>,
 ): Promise<string> {
   for (const query of queries) {
-    const result = await ask({
+    const result = await runQuery({
       ...query,
       kind: "range",
       stepMs: 86_400_000,
@@ -144,20 +156,22 @@ export async function sampleLines(
       result.kind === "streams" ? result.streams.flatMap((stream) => stream.entries) : [];
     if (entries.length === 0) continue;
     entries.sort((a, b) => Number(b.time - a.time));
-    return cut(
-      entries.map(({ line }) => plain(cut(line.trimEnd(), LINE_MAX))).join("\n"),
+    return truncate(
+      entries.map(({ line }) => sanitize(truncate(line.trimEnd(), LINE_MAX))).join("\n"),
       TEXT_MAX,
     );
   }
   return "";
 }
 
-function plain(line: string): string {
+function sanitize(line: string): string {
   return line
     .replace(/\x1b\[[\d;]*m|\r(?=\n)/g, "")
     .replace(/[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]|\p{Surrogate}/gu, "\ufffd");
 }
 
-function cut(text: string, most: number): string {
-  return text.length <= most ? text : `${text.slice(0, most - 1).replace(/[\ud800-\udbff]$/, "")}…`;
+function truncate(text: string, lengthMax: number): string {
+  return text.length <= lengthMax
+    ? text
+    : `${text.slice(0, lengthMax - 1).replace(/[\ud800-\udbff]$/, "")}…`;
 }

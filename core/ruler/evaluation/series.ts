@@ -1,16 +1,16 @@
-/** The series that rules make. */
+/** Builds the series that recording and alerting rules write. */
 import { labelsKey, labelsOf } from "../../labels/labels.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { type Label, type Labels, METRIC_NAME } from "../../model/labels.ts";
 import type { Rule } from "../rules/group.ts";
-import { type Alerts, isActive, stateOf } from "./alerts.ts";
-import type { Point } from "./moment.ts";
+import { type Alerts, getAlertState, isActive } from "./alert-state.ts";
+import type { Point } from "./context.ts";
 import type { Sample } from "./queries.ts";
 
-/** Throws what makes the rule unhealthy. */
+/** A thrown error marks the rule as unhealthy. */
 export function recordedSeries(rule: Rule, samples: readonly Sample[], limit: number): Sample[] {
   const series = samples.map(({ labels, value }) => ({
-    labels: over(labels, ...rule.labels, [METRIC_NAME, rule.record]),
+    labels: overrideLabels(labels, ...rule.labels, [METRIC_NAME, rule.record]),
     value,
   }));
   if (new Set(series.map(({ labels }) => labelsKey(labels))).size < series.length) {
@@ -23,34 +23,38 @@ export function recordedSeries(rule: Rule, samples: readonly Sample[], limit: nu
   return series;
 }
 
-/** `ALERTS` and `ALERTS_FOR_STATE`, as Prometheus has them. */
+/** Returns Prometheus' `ALERTS` and `ALERTS_FOR_STATE` series. */
 export function alertSeries(alerts: Alerts): Sample[] {
   return [...alerts.values()].filter(isActive).flatMap((alert) => [
     {
-      labels: over(alert.labels, [METRIC_NAME, "ALERTS"], ["alertstate", stateOf(alert)]),
+      labels: overrideLabels(
+        alert.labels,
+        [METRIC_NAME, "ALERTS"],
+        ["alertstate", getAlertState(alert)],
+      ),
       value: 1,
     },
     {
-      labels: over(alert.labels, [METRIC_NAME, "ALERTS_FOR_STATE"]),
+      labels: overrideLabels(alert.labels, [METRIC_NAME, "ALERTS_FOR_STATE"]),
       value: Math.floor(alert.activeAtMs / 1000),
     },
   ]);
 }
 
-/** The series of a moment, and a stale marker for each that was there before and is not now. */
-export function pointsOf(
+/** Returns a point per current series, and a stale marker for each series that has disappeared. */
+export function buildPoints(
   series: readonly Sample[],
-  before: readonly Sample[],
+  previous: readonly Sample[],
   timeMs: number,
 ): Point[] {
   const keys = new Set(series.map(({ labels }) => labelsKey(labels)));
-  const ended = before.filter(({ labels }) => !keys.has(labelsKey(labels)));
+  const ended = previous.filter(({ labels }) => !keys.has(labelsKey(labels)));
   return [
     ...series.map(({ labels, value }) => ({ labels, value, timeMs })),
     ...ended.map(({ labels }): Point => ({ labels, value: "stale", timeMs })),
   ];
 }
 
-function over(labels: Labels, ...others: Label[]): Labels {
+function overrideLabels(labels: Labels, ...others: Label[]): Labels {
   return labelsOf(new Map([...labels, ...others]));
 }

@@ -4,9 +4,9 @@ import { corpus, START_MS } from "../../../scripts/bench/corpus.ts";
 import { labelsOf, printLabels } from "../../labels/labels.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { SimClock } from "../../sim/clock.ts";
-import { expressionOf } from "../rules/expression.ts";
-import { askGiven } from "../tools/given-lines.ts";
-import { type Measure, measureAlone } from "./queries.ts";
+import { parseExpression } from "../rules/expression.ts";
+import { createMemoryQuerier } from "../tools/memory-querier.ts";
+import { createDirectEvaluator, type EvaluateExpression } from "./queries.ts";
 import { SharedScans } from "./shared-scans.ts";
 
 const LINES = [...corpus({ seed: 3, lines: 1200, pods: 2, span: 60 })].map((entry) => ({
@@ -17,7 +17,7 @@ const LINES = [...corpus({ seed: 3, lines: 1200, pods: 2, span: 60 })].map((entr
 
 const SHOP = '{namespace="shop"}';
 const COUNT = `sum by (app) (count_over_time(${SHOP}[1m]))`;
-const SOUND = [
+const VALID = [
   ...[
     "",
     "> 200",
@@ -41,46 +41,49 @@ const SOUND = [
   `quantile_over_time(0.9, ${SHOP} | logfmt | unwrap duration(took) | __error__="" [1m]) by (level) > 0`,
 ];
 const FAILING = `sum by (level) (count_over_time(${SHOP} | json [1m])) > 0`;
-/** More series than a query may have, of which the threshold leaves few. */
+/** This exceeds the series limit unless a threshold filters it. */
 const WIDE = `sum by (l) (count_over_time(${SHOP} | regexp "(?P<l>.*)" [1m]))`;
 
-/** How many queries each round took. */
-async function queriesFor(texts: readonly string[]): Promise<number[]> {
+/**
+ * Evaluates twice, checks the results against separate queries, and returns each round's query
+ * count.
+ */
+async function countQueries(texts: readonly string[]): Promise<number[]> {
   const clock = new SimClock();
-  const ask = askGiven(LINES, clock);
-  const answers = (measure: Measure) =>
+  const runQuery = createMemoryQuerier(LINES, clock);
+  const evaluateAll = (measure: EvaluateExpression) =>
     Promise.all(
       texts.map((text) =>
-        measure(SINGLE_TENANT, expressionOf(text), START_MS + 60_000).then(
+        measure(SINGLE_TENANT, parseExpression(text), START_MS + 60_000).then(
           (samples) => samples.map(({ labels, value }) => `${printLabels(labels)} ${value}`).sort(),
           (error) => error.message,
         ),
       ),
     );
-  const alone = await answers(measureAlone(ask));
+  const expected = await evaluateAll(createDirectEvaluator(runQuery));
   const counts: number[] = [];
-  const scans = new SharedScans((...asked) => {
+  const scans = new SharedScans((...args) => {
     counts[counts.length - 1]!++;
-    return ask(...asked);
+    return runQuery(...args);
   }, clock);
   while (counts.push(0) <= 2) {
     const [shared] = await Promise.all([
-      answers((...asked) => scans.measure(...asked)),
+      evaluateAll((...args) => scans.evaluate(...args)),
       clock.advance(10),
     ]);
-    assert.deepEqual(shared, alone);
+    assert.deepEqual(shared, expected);
   }
   return counts.slice(0, 2);
 }
 
-test("rules over the same streams take one query, and have the answers that they have alone", async () => {
-  assert.deepEqual(await queriesFor(SOUND), [1, 1]);
+test("rules over the same streams share one query and get the same results as alone", async () => {
+  assert.deepEqual(await countQueries(VALID), [1, 1]);
 });
 
-test("a rule that fails has its own error, and is asked apart from then on", async () => {
-  assert.equal((await queriesFor([...SOUND, FAILING]))[1], 2);
+test("a failing rule gets its own error and is queried separately afterwards", async () => {
+  assert.equal((await countQueries([...VALID, FAILING]))[1], 2);
 });
 
-test("the limit on series is for what a threshold leaves", async () => {
-  assert.equal((await queriesFor([...SOUND, `${WIDE} > 1`, `${WIDE} > 2`]))[1], 3);
+test("the series limit applies after the threshold", async () => {
+  assert.equal((await countQueries([...VALID, `${WIDE} > 1`, `${WIDE} > 2`]))[1], 3);
 });

@@ -1,10 +1,11 @@
 /**
- * Rules that read the same streams at the same moment are asked together. Those that differ only in their threshold
- * need one number; different numbers become one query, whose plan reads the lines once for all of them:
+ * Combines rules that read the same streams at the same timestamp. Rules that differ only in their
+ * threshold share an operand. Different operands become one query, which scans the lines once:
  *
- *   label_replace(A, "__rule__", "0", "", "") or label_replace(B, "__rule__", "1", "", "")
+ * label_replace(A, "__rule__", "0", "", "") or label_replace(B, "__rule__", "1", "", "")
  *
- * What is refused together is asked one by one, so that limits and errors are each rule's own.
+ * If the combined query is rejected, the rules run separately, so that each gets its own limits and
+ * errors.
  */
 
 import { Semaphore } from "../../concurrency/semaphore.ts";
@@ -15,23 +16,23 @@ import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Expression } from "../rules/expression.ts";
 import {
-  type AskQuery,
-  instant,
-  type Measure,
-  measureAlone,
+  createDirectEvaluator,
+  type EvaluateExpression,
+  instantQuery,
+  type RunQuery,
   type Sample,
-  samplesOf,
+  toSamples,
 } from "./queries.ts";
 
-const MARK = "__rule__";
-/** Groups that are due at one moment wake within this time. */
+const RULE_LABEL = "__rule__";
+/** Groups that are due at the same timestamp wake within this window. */
 const GATHER_MS = 10;
-const MEASURES_MAX = 16;
-const APART_MS = 600_000;
-/** Of one tenant, so that its rules do not fill the queue that all wait in. */
-const SCANS_AT_ONCE = 4;
+const OPERANDS_MAX = 16;
+const ISOLATION_MS = 600_000;
+/** A per-tenant limit, so that one tenant cannot fill the shared query queue. */
+const SCAN_CONCURRENCY = 4;
 
-const HOLDS: Readonly<Record<CompareOp, (value: number, bound: number) => boolean>> = {
+const COMPARISONS: Readonly<Record<CompareOp, (value: number, bound: number) => boolean>> = {
   ">": (value, bound) => value > bound,
   ">=": (value, bound) => value >= bound,
   "<": (value, bound) => value < bound,
@@ -40,33 +41,36 @@ const HOLDS: Readonly<Record<CompareOp, (value: number, bound: number) => boolea
   "!=": (value, bound) => value !== bound,
 };
 
-interface Waiting {
+interface Waiter {
   readonly expression: Expression;
-  readonly answer: (samples: readonly Sample[] | Promise<readonly Sample[]>) => void;
+  readonly resolve: (samples: readonly Sample[] | Promise<readonly Sample[]>) => void;
 }
 
-/** Who waits, by the text of their measure. */
-type Scan = Map<string, Waiting[]>;
+/** The waiting rules, keyed by the text of their operand. */
+type Scan = Map<string, Waiter[]>;
 
 export class SharedScans {
-  readonly #ask: AskQuery;
-  readonly #alone: Measure;
+  readonly #runQuery: RunQuery;
+  readonly #evaluateDirectly: EvaluateExpression;
   readonly #clock: Clock;
   readonly #scans = new Map<string, Scan>();
-  readonly #turns = new Map<Tenant, Semaphore>();
-  /** Until when rules stay out whose measure was refused: they would spoil it for the others again. */
-  readonly #apartUntilMs = new WeakMap<Expression, number>();
+  readonly #semaphores = new Map<Tenant, Semaphore>();
+  /**
+   * A rule whose operand was rejected runs separately until this time, or it would fail the
+   * combined query again.
+   */
+  readonly #isolatedUntilMs = new WeakMap<Expression, number>();
 
-  constructor(ask: AskQuery, clock: Clock) {
-    this.#ask = ask;
-    this.#alone = measureAlone(ask);
+  constructor(runQuery: RunQuery, clock: Clock) {
+    this.#runQuery = runQuery;
+    this.#evaluateDirectly = createDirectEvaluator(runQuery);
     this.#clock = clock;
   }
 
-  measure(tenant: Tenant, expression: Expression, timeMs: number): Promise<readonly Sample[]> {
-    const isApart = timeMs < (this.#apartUntilMs.get(expression) ?? 0);
-    if (expression.scan === "" || expression.kind === "variants" || isApart) {
-      return this.alone(tenant, expression, timeMs);
+  evaluate(tenant: Tenant, expression: Expression, timeMs: number): Promise<readonly Sample[]> {
+    const isIsolated = timeMs < (this.#isolatedUntilMs.get(expression) ?? 0);
+    if (expression.scan === "" || expression.kind === "variants" || isIsolated) {
+      return this.evaluateSeparately(tenant, expression, timeMs);
     }
     const key = `${tenant} ${timeMs} ${expression.scan}`;
     const scan: Scan = this.#scans.get(key) ?? new Map();
@@ -74,80 +78,94 @@ export class SharedScans {
       this.#scans.set(key, scan);
       void this.#run(key, tenant, timeMs);
     }
-    const measure = expression.threshold?.measure ?? expression.text;
-    const waiting = scan.get(measure) ?? [];
-    scan.set(measure, waiting);
-    return new Promise((answer) => waiting.push({ expression, answer }));
+    const operand = expression.threshold?.operand ?? expression.text;
+    const waiting = scan.get(operand) ?? [];
+    scan.set(operand, waiting);
+    return new Promise((resolve) => waiting.push({ expression, resolve }));
   }
 
-  /** By a query of its own, with the text that the rule has. */
-  alone(tenant: Tenant, expression: Expression, timeMs: number): Promise<readonly Sample[]> {
-    return this.#inTurn(tenant, () => this.#alone(tenant, expression, timeMs));
+  /** Runs the rule's original text as its own query. */
+  evaluateSeparately(
+    tenant: Tenant,
+    expression: Expression,
+    timeMs: number,
+  ): Promise<readonly Sample[]> {
+    return this.#withTenantLimit(tenant, () => this.#evaluateDirectly(tenant, expression, timeMs));
   }
 
   async #run(key: string, tenant: Tenant, timeMs: number): Promise<void> {
     await this.#clock.sleep(GATHER_MS);
-    const measures = [...this.#scans.get(key)!];
+    const operands = [...this.#scans.get(key)!];
     this.#scans.delete(key);
-    const [only, second] = measures.flatMap(([, waiting]) => waiting);
-    if (second === undefined) return only!.answer(this.alone(tenant, only!.expression, timeMs));
-    for (let at = 0; at < measures.length; at += MEASURES_MAX) {
-      void this.#together(tenant, measures.slice(at, at + MEASURES_MAX), timeMs);
+    const [only, second] = operands.flatMap(([, waiting]) => waiting);
+    if (second === undefined)
+      return only!.resolve(this.evaluateSeparately(tenant, only!.expression, timeMs));
+    for (let at = 0; at < operands.length; at += OPERANDS_MAX) {
+      void this.#runCombined(tenant, operands.slice(at, at + OPERANDS_MAX), timeMs);
     }
   }
 
-  async #together(
+  async #runCombined(
     tenant: Tenant,
-    measures: readonly [string, Waiting[]][],
+    operands: readonly [string, Waiter[]][],
     timeMs: number,
   ): Promise<void> {
-    const all = measures.flatMap(([, waiting]) => waiting);
-    // A measure may end in a comment.
-    const query = measures
-      .map(([text], index) => `label_replace(${text}\n, "${MARK}", "${index}", "", "")`)
+    const all = operands.flatMap(([, waiting]) => waiting);
+    // The newline is needed because an operand may end in a comment.
+    const query = operands
+      .map(([text], index) => `label_replace(${text}\n, "${RULE_LABEL}", "${index}", "", "")`)
       .join(" or ");
     try {
-      handOut(
-        samplesOf(await this.#inTurn(tenant, () => this.#ask(tenant, instant(query, timeMs)))),
-        measures,
+      distributeResults(
+        toSamples(
+          await this.#withTenantLimit(tenant, () =>
+            this.#runQuery(tenant, instantQuery(query, timeMs)),
+          ),
+        ),
+        operands,
       );
     } catch (error) {
-      // A store that is away is no better for being asked by each.
-      if (error instanceof Unavailable) for (const { answer } of all) answer(Promise.reject(error));
-      else if (measures.length > 1)
-        for (const measure of measures) void this.#together(tenant, [measure], timeMs);
+      // Separate queries would not help if the store is unavailable.
+      if (error instanceof Unavailable)
+        for (const { resolve } of all) resolve(Promise.reject(error));
+      else if (operands.length > 1)
+        for (const operand of operands) void this.#runCombined(tenant, [operand], timeMs);
       else {
-        for (const { expression, answer } of all) {
-          this.#apartUntilMs.set(expression, timeMs + APART_MS);
-          answer(this.alone(tenant, expression, timeMs));
+        for (const { expression, resolve } of all) {
+          this.#isolatedUntilMs.set(expression, timeMs + ISOLATION_MS);
+          resolve(this.evaluateSeparately(tenant, expression, timeMs));
         }
       }
     }
   }
 
-  #inTurn<T>(tenant: Tenant, work: () => Promise<T>): Promise<T> {
-    const turns = this.#turns.get(tenant) ?? new Semaphore(SCANS_AT_ONCE);
-    this.#turns.set(tenant, turns);
-    return turns.through(work);
+  #withTenantLimit<T>(tenant: Tenant, work: () => Promise<T>): Promise<T> {
+    const semaphore = this.#semaphores.get(tenant) ?? new Semaphore(SCAN_CONCURRENCY);
+    this.#semaphores.set(tenant, semaphore);
+    return semaphore.through(work);
   }
 }
 
-function handOut(samples: readonly Sample[], measures: readonly [string, Waiting[]][]): void {
-  const found = measures.map((): Sample[] => []);
+function distributeResults(
+  samples: readonly Sample[],
+  operands: readonly [string, Waiter[]][],
+): void {
+  const results = operands.map((): Sample[] => []);
   for (const { labels, value } of samples) {
-    found[Number(labelValue(labels, MARK))]!.push({
-      labels: labels.filter(([name]) => name !== MARK),
+    results[Number(labelValue(labels, RULE_LABEL))]!.push({
+      labels: labels.filter(([name]) => name !== RULE_LABEL),
       value,
     });
   }
-  measures.forEach(([, waiting], index) => {
+  operands.forEach(([, waiting], index) => {
     for (const {
       expression: { threshold },
-      answer,
+      resolve,
     } of waiting) {
-      answer(
-        found[index]!.filter(
-          ({ value }) => threshold === undefined || HOLDS[threshold.op](value, threshold.value),
+      resolve(
+        results[index]!.filter(
+          ({ value }) =>
+            threshold === undefined || COMPARISONS[threshold.op](value, threshold.value),
         ),
       );
     }

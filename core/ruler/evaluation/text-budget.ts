@@ -33,20 +33,20 @@ export class TextBudget {
   }
 
   open(tenant: Tenant): TextAccount {
-    let held = 0;
+    let reserved = 0;
     let charged = 0;
     let isClosed = false;
-    const hold = (size: number) => {
-      this.#total += size - held;
-      this.#tenants.set(tenant, (this.#tenants.get(tenant) ?? 0) + size - held);
-      held = size;
+    const reserve = (size: number) => {
+      this.#total += size - reserved;
+      this.#tenants.set(tenant, (this.#tenants.get(tenant) ?? 0) + size - reserved);
+      reserved = size;
     };
     return {
       charge: (size) => {
         charged += size;
-        if (charged <= held) return;
-        this.#check(tenant, charged - held);
-        hold(charged);
+        if (charged <= reserved) return;
+        this.#check(tenant, charged - reserved);
+        reserve(charged);
       },
       checkpoint: () => {
         const before = charged;
@@ -56,21 +56,21 @@ export class TextBudget {
       },
       settle: (size) => {
         charged = 0;
-        hold(isClosed ? 0 : size);
+        reserve(isClosed ? 0 : size);
       },
       close: () => {
         isClosed = true;
-        hold(0);
+        reserve(0);
       },
     };
   }
 
-  #check(tenant: Tenant, more: number): void {
+  #check(tenant: Tenant, extra: number): void {
     const { tenantTextMax, textMax } = this.#limits;
-    const own = (this.#tenants.get(tenant) ?? 0) + more;
-    if (tenantTextMax > 0 && own > tenantTextMax)
+    const tenantSize = (this.#tenants.get(tenant) ?? 0) + extra;
+    if (tenantTextMax > 0 && tenantSize > tenantTextMax)
       throw exceeded("max_text_per_tenant", tenantTextMax);
-    if (textMax > 0 && own > GUARANTEED && this.#total + more > textMax)
+    if (textMax > 0 && tenantSize > GUARANTEED && this.#total + extra > textMax)
       throw exceeded("max_text", textMax);
   }
 }

@@ -1,4 +1,7 @@
-/** What the ruler has to know of an expression. The tree is not kept: there may be thousands of rules. */
+/**
+ * Parses and caches a summary of each rule expression. Syntax trees are not kept, since there may
+ * be thousands of rules.
+ */
 import { printMatchers } from "../../labels/matcher.ts";
 import type { Expr } from "../../logql/syntax/ast.ts";
 import type { CompareOp } from "../../logql/syntax/ast-stages.ts";
@@ -8,32 +11,32 @@ import { rangesOf } from "../../logql/syntax/visit.ts";
 
 export interface Expression {
   readonly text: string;
-  /** As Loki prints it. */
+  /** The canonical form that Loki prints. */
   readonly printed: string;
   readonly kind: Expr["kind"];
-  /** Its first selector; "" when it has no range. */
+  /** The first stream selector, or "" if there is no range. */
   readonly streams: string;
   /** Equal for expressions that read the same streams over the same time. */
   readonly scan: string;
-  /** Of `X > 5`. */
+  /** Set for expressions of the form `X > 5`. */
   readonly threshold: Threshold | undefined;
 }
 
 export interface Threshold {
-  readonly measure: string;
+  readonly operand: string;
   readonly op: CompareOp;
   readonly value: number;
 }
 
 /** Rules are read again at every poll, and parsing is most of that work. */
-const known = new Map<string, Expression>();
-const KNOWN_CHARS_MAX = 4_000_000;
-let knownChars = 0;
+const cache = new Map<string, Expression>();
+const CACHE_CHARS_MAX = 4_000_000;
+let cachedChars = 0;
 
 /** Throws BadRequest. */
-export function expressionOf(text: string): Expression {
-  const before = known.get(text);
-  if (before !== undefined) return before;
+export function parseExpression(text: string): Expression {
+  const cached = cache.get(text);
+  if (cached !== undefined) return cached;
   const tree = parseRuleQuery(text);
   const ranges = rangesOf(tree);
   const scans = ranges.map(
@@ -45,38 +48,40 @@ export function expressionOf(text: string): Expression {
     kind: tree.kind,
     streams: ranges[0] === undefined ? "" : printMatchers(ranges[0].log.matchers),
     scan: [...new Set(scans)].sort().join(),
-    threshold: thresholdOf(tree, text),
+    threshold: extractThreshold(tree, text),
   };
-  knownChars += text.length;
-  if (knownChars > KNOWN_CHARS_MAX) {
-    known.clear();
-    knownChars = text.length;
+  cachedChars += text.length;
+  if (cachedChars > CACHE_CHARS_MAX) {
+    cache.clear();
+    cachedChars = text.length;
   }
-  known.set(text, expression);
+  cache.set(text, expression);
   return expression;
 }
 
-/** Undefined where it does not parse; every evaluation of its rule then says why. */
-export function soundExpression(text: string): Expression | undefined {
+/**
+ * Returns undefined for an invalid expression. Each evaluation of its rule then reports the error.
+ */
+export function tryParseExpression(text: string): Expression | undefined {
   try {
-    return expressionOf(text);
+    return parseExpression(text);
   } catch {
     return undefined;
   }
 }
 
-/** Whether a tenant may use `approx_topk` is for the querier to say. */
+/** The querier decides whether a tenant may use `approx_topk`. */
 export function parseRuleQuery(text: string): Expr {
   return parseQuery(text, { approxTopk: true });
 }
 
-/** The measure is cut from the text, since printing a tree rounds some of its numbers. */
-function thresholdOf(tree: Expr, text: string): Threshold | undefined {
+/** The operand is sliced from the text, since printing the tree would round some numbers. */
+function extractThreshold(tree: Expr, text: string): Threshold | undefined {
   if (tree.kind !== "binary" || tree.bool || tree.right.kind !== "literal") return undefined;
   const end = /(>=|<=|==|!=|>|<)\s*[\d.]+\s*$/.exec(text);
   if (end === null || end[1] !== tree.op) return undefined;
-  const measure = text.slice(0, end.index);
-  // What looks like the end may be a comment.
-  if (/#|\/\//.test(measure.slice(measure.lastIndexOf("\n") + 1))) return undefined;
-  return { measure: measure.trim(), op: tree.op as CompareOp, value: tree.right.value };
+  const operand = text.slice(0, end.index);
+  // The apparent threshold may be inside a comment.
+  if (/#|\/\//.test(operand.slice(operand.lastIndexOf("\n") + 1))) return undefined;
+  return { operand: operand.trim(), op: tree.op as CompareOp, value: tree.right.value };
 }

@@ -1,4 +1,4 @@
-/** Rule groups as Prometheus has them, with LogQL for their expressions. */
+/** The types of Prometheus-style rule groups with LogQL expressions. */
 import { byName } from "../../labels/labels.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { Place } from "../../model/place.ts";
@@ -6,13 +6,13 @@ import type { Tenant } from "../../model/tenant.ts";
 
 export interface RuleGroup {
   readonly name: string;
-  /** 0 leaves it to the configuration. */
+  /** 0 means the configured default. */
   readonly intervalMs: number;
-  /** How far behind the clock its rules look; 0 leaves it to the tenant's limits. */
+  /** How far in the past the rules are evaluated; 0 means the tenant's default. */
   readonly queryOffsetMs: number;
-  /** Alerts or series that one rule may have; any number when it is not above 0. */
+  /** The limit on alerts or series per rule; 0 or less is unlimited. */
   readonly limit: number;
-  /** Of all its rules, below their own. */
+  /** Added to every rule. A rule's own labels take precedence. */
   readonly labels: Labels;
   readonly rules: readonly Rule[];
 }
@@ -24,22 +24,22 @@ export interface Rule {
   readonly expr: string;
   readonly forMs: number;
   readonly keepFiringForMs: number;
-  /** An empty value takes the label away. */
+  /** An empty value removes the label. */
   readonly labels: Labels;
   readonly annotations: Labels;
 }
 
 export interface StoredGroup extends RuleGroup {
   readonly tenant: Tenant;
-  /** In a folder the name of its file. */
+  /** In a folder store, this is the file name. */
   readonly namespace: string;
 }
 
-/** What is wrong with a text of rules, and where. */
+/** An error in a rule file, with its position. */
 export interface RuleProblem extends Place {
-  /** The YAML does not parse; it has other fields or types; a value is none; a rule cannot be. */
+  /** Invalid YAML, an unknown field or wrong type, an invalid value, or an invalid rule. */
   readonly kind: "syntax" | "shape" | "value" | "rule";
-  /** In Loki's words. */
+  /** The message, worded as in Loki. */
   readonly text: string;
   readonly group?: string;
   readonly rule?: string;
@@ -49,17 +49,17 @@ export interface RuleProblem extends Place {
 
 export const LABEL_NAME = /^[a-zA-Z_]\w*$/;
 
-export function nameOf({ alert, record }: Rule): string {
+export function getRuleName({ alert, record }: Rule): string {
   return alert || record;
 }
 
 /** A rule with another expression or annotation is still the same rule, and keeps its alerts. */
-export function identityOf({ alert, record, labels }: Rule): string {
+export function getRuleIdentity({ alert, record, labels }: Rule): string {
   return JSON.stringify([alert, record, labels]);
 }
 
-/** Each with the labels of the group. */
-export function rulesOf({ rules, labels }: RuleGroup): readonly Rule[] {
+/** Returns the rules with the group's labels merged in. */
+export function resolveRules({ rules, labels }: RuleGroup): readonly Rule[] {
   if (labels.length === 0) return rules;
   return rules.map((rule) => ({
     ...rule,

@@ -4,11 +4,11 @@ import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { RULE_GROUP } from "../../rpc/ruler.ts";
 import { Random } from "../../sim/random.ts";
 import type { RuleGroup } from "./group.ts";
-import { groupMessage, groupOfMessage } from "./message.ts";
+import { readPostedGroup, readRuleFile } from "./parse.ts";
 import { printGroup, printGroupLists } from "./print.ts";
-import { readPostedGroup, readRuleFile } from "./read.ts";
+import { groupFromProto, groupToProto } from "./proto.ts";
 
-const PIECES = [
+const FRAGMENTS = [
   ..." \n\n\t\r:#-?'\"\\|>&*!%@`[]},~=a1é😀\0\x7f\x85\xa0\u2028\ufeff",
   "null",
   "no",
@@ -17,9 +17,10 @@ const PIECES = [
   "1:20",
 ];
 
-test("whatever its texts are, a group that is printed or stored is read as it was", () => {
+test("a group with arbitrary strings round-trips through YAML and protobuf", () => {
   const random = new Random(18);
-  const text = () => Array.from({ length: random.int(1, 5) }, () => random.pick(PIECES)).join("");
+  const text = () =>
+    Array.from({ length: random.int(1, 5) }, () => random.pick(FRAGMENTS)).join("");
   for (let round = 0; round < 150; round++) {
     const rule = {
       alert: text(),
@@ -42,7 +43,7 @@ test("whatever its texts are, a group that is printed or stored is read as it wa
     assert.deepEqual(readRuleFile(printGroupLists([["groups", [group]]])).groups, [group]);
     const stored = { ...group, tenant: SINGLE_TENANT, namespace: "n" };
     assert.deepEqual(
-      groupOfMessage(RULE_GROUP.decode(RULE_GROUP.encode(groupMessage(stored))), SINGLE_TENANT),
+      groupFromProto(RULE_GROUP.decode(RULE_GROUP.encode(groupToProto(stored))), SINGLE_TENANT),
       stored,
     );
   }

@@ -1,4 +1,6 @@
-/** Rule groups as YAML, laid out and quoted as Loki's answers are: tools compare those as text. */
+/**
+ * Formats rule groups as YAML with Loki's exact layout and quoting, because tools compare the text.
+ */
 import { compareText, utf8Size } from "../../bytes/text.ts";
 import { tagOf } from "../../config/scalars.ts";
 import { printPromDuration } from "../../golang/duration.ts";
@@ -6,33 +8,33 @@ import type { Labels } from "../../model/labels.ts";
 import { nsOf } from "../../model/time.ts";
 import type { Rule, RuleGroup } from "./group.ts";
 
-/** A longer key, or one of several lines, stands behind a question mark. */
+/** A longer or multi-line key uses YAML's explicit `?` syntax. */
 const KEY_BYTES_MAX = 128;
 
-/** Lists of groups by a name each: namespaces in an answer, `groups` in a file. */
+/** Formats named lists of groups: namespaces in a response, or `groups` in a file. */
 export function printGroupLists(lists: Iterable<readonly [string, readonly RuleGroup[]]>): string {
   return [...lists]
     .sort(([a], [b]) => compareKeys(a, b))
     .map(([name, groups]) => {
-      const items = groups.map((group) => item(printGroup(group, 6), 4)).join("");
+      const items = groups.map((group) => printItem(printGroup(group, 6), 4)).join("");
       const isSimple = !name.includes("\n") && utf8Size(name) <= KEY_BYTES_MAX;
       return isSimple
-        ? `${scalar(name, 0)}:\n${items}`
-        : `? ${scalar(name, 0)}\n:${items.slice(1)}`;
+        ? `${printScalar(name, 0)}:\n${items}`
+        : `? ${printScalar(name, 0)}\n:${items.slice(1)}`;
     })
     .join("");
 }
 
 export function printGroup(group: RuleGroup, column = 0): string {
   const rules = group.rules.map((rule) =>
-    item(printRule(rule, deeper(column) + 2), deeper(column)),
+    printItem(printRule(rule, nextIndent(column) + 2), nextIndent(column)),
   );
   return [
-    field("name", group.name, column),
-    duration("interval", group.intervalMs, column),
-    duration("query_offset", group.queryOffsetMs, column),
+    printField("name", group.name, column),
+    printDuration("interval", group.intervalMs, column),
+    printDuration("query_offset", group.queryOffsetMs, column),
     group.limit === 0 ? "" : `${" ".repeat(column)}limit: ${group.limit}\n`,
-    block("labels", group.labels, column),
+    printLabelMap("labels", group.labels, column),
     `${" ".repeat(column)}rules:${rules.length === 0 ? " []" : ""}\n`,
     ...rules,
   ].join("");
@@ -40,58 +42,61 @@ export function printGroup(group: RuleGroup, column = 0): string {
 
 function printRule(rule: Rule, column: number): string {
   return [
-    rule.alert === "" ? field("record", rule.record, column) : field("alert", rule.alert, column),
-    field("expr", rule.expr, column),
-    duration("for", rule.forMs, column),
-    duration("keep_firing_for", rule.keepFiringForMs, column),
-    block("labels", rule.labels, column),
-    block("annotations", rule.annotations, column),
+    rule.alert === ""
+      ? printField("record", rule.record, column)
+      : printField("alert", rule.alert, column),
+    printField("expr", rule.expr, column),
+    printDuration("for", rule.forMs, column),
+    printDuration("keep_firing_for", rule.keepFiringForMs, column),
+    printLabelMap("labels", rule.labels, column),
+    printLabelMap("annotations", rule.annotations, column),
   ].join("");
 }
 
-function item(text: string, column: number): string {
+function printItem(text: string, column: number): string {
   return `${" ".repeat(column)}-${text.slice(column + 1)}`;
 }
 
-function field(name: string, text: string, column: number): string {
-  return `${" ".repeat(column)}${scalar(name, column)}: ${scalar(text, column)}\n`;
+function printField(name: string, text: string, column: number): string {
+  return `${" ".repeat(column)}${printScalar(name, column)}: ${printScalar(text, column)}\n`;
 }
 
-function duration(name: string, ms: number, column: number): string {
-  return ms === 0 ? "" : field(name, printPromDuration(nsOf(ms)), column);
+function printDuration(name: string, ms: number, column: number): string {
+  return ms === 0 ? "" : printField(name, printPromDuration(nsOf(ms)), column);
 }
 
-function block(name: string, labels: Labels, column: number): string {
+function printLabelMap(name: string, labels: Labels, column: number): string {
   if (labels.length === 0) return "";
   const fields = labels
     .toSorted(([a], [b]) => compareKeys(a, b))
-    .map(([key, text]) => field(key, text, deeper(column)));
+    .map(([key, text]) => printField(key, text, nextIndent(column)));
   return `${" ".repeat(column)}${name}:\n${fields.join("")}`;
 }
 
-function deeper(column: number): number {
+function nextIndent(column: number): number {
   return column - (column % 4) + 4;
 }
 
-/** What only double quotes can hold. */
+/** Characters that require double quotes. */
 const ESCAPED = /[^\t\n\x20-\x7e\xa0-\ud7ff\ue000-\ufffd]|[\u2028\u2029\ufeff]/gu;
-/** What YAML 1.1 reads as another type. */
-const OLDER =
+/** Strings that YAML 1.1 would read as another type. */
+const YAML_1_1_SCALAR =
   /^([yYnN]|<<|[-+]?\d[\d_]*(:[0-5]?\d)+(\.[\d_]*)?|\d{4}-\d\d?-\d\d?([Tt ]\d[\d:.Z+-]*)?)$/;
 const NOT_PLAIN = /^([ #,[\]{}&*!|>'"%@`]|[-?]( |$)|---|\.\.\.)|:( |$)| #| $/;
 
-function scalar(text: string, column: number): string {
+function printScalar(text: string, column: number): string {
   if (text.search(ESCAPED) >= 0) return doubleQuoted(text);
   if (text.includes("\n"))
-    return /^\s| \n| $|\n\t+\n*$/.test(text) ? doubleQuoted(text) : literal(text, column);
-  if (text.includes("\t") || tagOf(text) !== "str" || OLDER.test(text)) return doubleQuoted(text);
+    return /^\s| \n| $|\n\t+\n*$/.test(text) ? doubleQuoted(text) : printLiteralBlock(text, column);
+  if (text.includes("\t") || tagOf(text) !== "str" || YAML_1_1_SCALAR.test(text))
+    return doubleQuoted(text);
   return NOT_PLAIN.test(text) ? `'${text.replaceAll("'", "''")}'` : text;
 }
 
-function literal(text: string, column: number): string {
+function printLiteralBlock(text: string, column: number): string {
   const head = text.endsWith("\n\n") ? "|+" : text.endsWith("\n") ? "|" : "|-";
   const lines = text.replace(/\n$/, "").split("\n");
-  return [head, ...lines.map((line) => line && " ".repeat(deeper(column)) + line)].join("\n");
+  return [head, ...lines.map((line) => line && " ".repeat(nextIndent(column)) + line)].join("\n");
 }
 
 function doubleQuoted(text: string): string {
@@ -101,7 +106,7 @@ function doubleQuoted(text: string): string {
   });
 }
 
-/** Signs, then numbers by their value, then letters. */
+/** Orders symbols first, then numbers by value, then letters. */
 function compareKeys(a: string, b: string): number {
   const ranked = (key: string) =>
     key.replace(/(\d+)|(\p{L})|./gsu, (part, digits?: string, letter?: string) =>

@@ -1,4 +1,7 @@
-/** Takes YAML apart as Go's library fills its structures, and notes what does not fit, in that library's words. */
+/**
+ * Decodes YAML nodes as Go's library unmarshals structs, and collects errors with that library's
+ * messages.
+ */
 import { nearest } from "../../config/nearest.ts";
 import {
   readYaml,
@@ -16,27 +19,27 @@ import type { Place } from "../../model/place.ts";
 import { msOf } from "../../model/time.ts";
 import type { RuleProblem } from "./group.ts";
 
-type Given = YamlNode | undefined;
+type OptionalNode = YamlNode | undefined;
 
-/** Selectors and templates begin as YAML's own blocks do. */
+/** Unquoted selectors and templates look like YAML flow mappings. */
 const UNQUOTED = /: +\{\{|expr: +(\{|[^'"].*: )/;
-const QUOTE_IT = `a text that begins with { or has ": " in it needs single quotes`;
+const QUOTE_HINT = `a text that begins with { or has ": " in it needs single quotes`;
 
 export class YamlFields {
   readonly problems: RuleProblem[];
-  readonly root: Given;
+  readonly root: OptionalNode;
   /** Where a second document begins. */
   readonly rest: Place | undefined;
   readonly #isStrict: boolean;
 
-  /** Strict reading refuses fields that it does not know. */
+  /** Strict mode rejects unknown fields. */
   constructor(text: string, { isStrict, limits }: { isStrict: boolean; limits?: YamlLimits }) {
     const { root, problems, rest } = readYaml(text, limits);
     const lines = problems.length === 0 ? [] : text.split("\n");
     this.problems = problems.map((problem) => ({
       ...problem,
       kind: "syntax",
-      ...(UNQUOTED.test(lines[problem.line - 1] ?? "") && { advice: QUOTE_IT }),
+      ...(UNQUOTED.test(lines[problem.line - 1] ?? "") && { advice: QUOTE_HINT }),
     }));
     this.root = root;
     this.rest = rest;
@@ -44,7 +47,7 @@ export class YamlFields {
   }
 
   fields<const N extends string>(
-    node: Given,
+    node: OptionalNode,
     type: string,
     names: readonly N[],
   ): Partial<Record<N, YamlNode>> {
@@ -52,9 +55,11 @@ export class YamlFields {
     for (const { key, place, value } of this.entries(node, type)) {
       if (names.includes(key as N)) found[key as N] = value;
       else if (this.#isStrict) {
-        const meant = nearest(key, names);
+        const suggestion = nearest(key, names);
         const advice =
-          meant === undefined ? `known are ${names.join(", ")}` : `did you mean ${meant}?`;
+          suggestion === undefined
+            ? `known are ${names.join(", ")}`
+            : `did you mean ${suggestion}?`;
         this.problems.push({
           ...place,
           kind: "shape",
@@ -66,67 +71,67 @@ export class YamlFields {
     return found;
   }
 
-  entries(node: Given, type: string): readonly YamlEntry[] {
-    if (node?.kind !== "map") return this.#other(node, type, []);
+  entries(node: OptionalNode, type: string): readonly YamlEntry[] {
+    if (node?.kind !== "map") return this.#typeMismatch(node, type, []);
     for (const { key, place } of repeated(node)) {
       const { line } = node.entries.find((entry) => entry.key === key)!.place;
-      this.note(place, `mapping key ${quote(key)} already defined at line ${line}`, "shape");
+      this.report(place, `mapping key ${quote(key)} already defined at line ${line}`, "shape");
     }
     return node.entries;
   }
 
-  list(node: Given, type: string): readonly YamlNode[] {
-    return node?.kind === "list" ? node.items : this.#other(node, type, []);
+  list(node: OptionalNode, type: string): readonly YamlNode[] {
+    return node?.kind === "list" ? node.items : this.#typeMismatch(node, type, []);
   }
 
-  text(node: Given): string {
+  text(node: OptionalNode): string {
     return node?.kind === "scalar" && node.tag !== "null"
       ? node.text
-      : this.#other(node, "string", "");
+      : this.#typeMismatch(node, "string", "");
   }
 
-  integer(node: Given): number {
+  integer(node: OptionalNode): number {
     const isNumber = node?.kind === "scalar" && (node.tag === "int" || node.tag === "float");
     const value = isNumber ? Math.trunc(Number(node.text.replaceAll("_", ""))) : Number.NaN;
-    return Number.isSafeInteger(value) ? value : this.#other(node, "int", 0);
+    return Number.isSafeInteger(value) ? value : this.#typeMismatch(node, "int", 0);
   }
 
-  durationMs(node: Given): number {
+  durationMs(node: OptionalNode): number {
     return this.parsed(node, (text) => msOf(parsePromDuration(text))) ?? 0;
   }
 
-  /** Undefined when nothing stands there, or nothing that parses. */
-  parsed<T>(node: Given, parse: (text: string) => T): T | undefined {
+  /** Returns undefined if the value is missing or invalid. */
+  parsed<T>(node: OptionalNode, parse: (text: string) => T): T | undefined {
     if (node?.kind !== "scalar" || node.tag === "null")
-      return this.#other(node, "string", undefined);
+      return this.#typeMismatch(node, "string", undefined);
     try {
       return parse(node.text);
     } catch (error) {
       if (!(error instanceof BadRequest)) throw error;
-      this.note(node, error.message);
+      this.report(node, error.message);
       return undefined;
     }
   }
 
-  labels(node: Given): Labels {
+  labels(node: OptionalNode): Labels {
     return this.entries(node, "map[string]string")
       .map(({ key, value }): Label => [key, this.text(value)])
       .sort(byName);
   }
 
-  note({ line, column }: Place, text: string, kind: RuleProblem["kind"] = "value"): void {
+  report({ line, column }: Place, text: string, kind: RuleProblem["kind"] = "value"): void {
     this.problems.push({ line, column, kind, text });
   }
 
-  /** Nothing at all is the zero of every type. */
-  #other<T>(node: Given, type: string, zero: T): T {
+  /** Returns the zero value, and reports an error unless the node is missing or null. */
+  #typeMismatch<T>(node: OptionalNode, type: string, zero: T): T {
     if (node === undefined || (node.kind === "scalar" && node.tag === "null")) return zero;
-    this.note(node, `cannot unmarshal ${described(node)} into ${type}`, "shape");
+    this.report(node, `cannot unmarshal ${describeNode(node)} into ${type}`, "shape");
     return zero;
   }
 }
 
-function described(node: YamlNode): string {
+function describeNode(node: YamlNode): string {
   if (node.kind !== "scalar") return node.kind === "map" ? "!!map" : "!!seq";
   return `!!${node.tag} \`${node.text.length > 10 ? `${node.text.slice(0, 7)}...` : node.text}\``;
 }

@@ -1,15 +1,18 @@
-/** Alerts on their way to one receiver. Each has a queue of its own, so one that is away holds up no other. */
+/**
+ * Queues and retries the notifications for one receiver, so that an unavailable one blocks no
+ * other.
+ */
 import { utf8 } from "../../bytes/text.ts";
 import { escapeHtmlInJson } from "../../golang/json-text.ts";
 import { nsOf, printNanos } from "../../model/time.ts";
 import type { Journal } from "../../ports/journal.ts";
 import type { Meter } from "../../ports/meter.ts";
-import type { Alert } from "../evaluation/alerts.ts";
-import type { Notice } from "../evaluation/moment.ts";
+import type { Alert } from "../evaluation/alert-state.ts";
+import type { AlertNotification } from "../evaluation/context.ts";
 import type { AlertTarget } from "./alert-targets.ts";
 import { deliver, type Failure, type Network } from "./endpoint.ts";
 
-export interface SendParts extends Network {
+export interface SendDeps extends Network {
   readonly journal: Journal;
   readonly meter: Meter;
 }
@@ -19,51 +22,55 @@ const BACKOFF_MIN_MS = 500;
 const BACKOFF_MAX_MS = 10_000;
 
 export class AlertQueue {
-  /** May be changed, but for its address. */
+  /** May be replaced by a target with the same URL. */
   target: AlertTarget;
-  readonly #parts: SendParts;
+  readonly #deps: SendDeps;
   readonly #labels: { readonly alertmanager: string; readonly user: string };
-  /** The oldest first. Of one alert only the newest notice waits. */
-  readonly #waiting = new Map<Alert, Notice>();
+  /** Oldest first. Only the latest notification of each alert is kept. */
+  readonly #pending = new Map<Alert, AlertNotification>();
   readonly #closing = new AbortController();
   readonly #closed = new AbortController();
   #sending: Promise<void> | undefined;
   #lacksVersion1 = false;
 
-  constructor(user: string, target: AlertTarget, parts: SendParts) {
+  constructor(user: string, target: AlertTarget, deps: SendDeps) {
     const { origin, pathname } = new URL(target.endpoint.url);
     this.target = target;
-    this.#parts = parts;
+    this.#deps = deps;
     // The path of a webhook is often its secret.
     this.#labels = { alertmanager: target.isWebhook ? origin : origin + pathname, user };
   }
 
-  add(notices: readonly Notice[]): void {
-    for (const notice of notices) {
-      if (this.target.isWebhook ? notice.alert.told !== notice.state : !notice.isAbandoned)
-        this.#waiting.set(notice.alert, notice);
+  add(notifications: readonly AlertNotification[]): void {
+    for (const notification of notifications) {
+      if (
+        this.target.isWebhook
+          ? notification.alert.told !== notification.state
+          : !notification.isAbandoned
+      )
+        this.#pending.set(notification.alert, notification);
     }
-    this.#drop(this.#oldest(this.#waiting.size - this.target.capacity), "the queue is full");
-    if (this.#waiting.size > 0) this.#sending ??= this.#send();
+    this.#drop(this.#oldest(this.#pending.size - this.target.capacity), "the queue is full");
+    if (this.#pending.size > 0) this.#sending ??= this.#send();
   }
 
-  /** What waits gets one more try. */
+  /** Pending notifications get one more attempt. */
   async close(waitMs: number): Promise<void> {
     this.#closing.abort();
-    await Promise.race([this.#sending, this.#parts.clock.sleep(waitMs, this.#closed.signal)]);
+    await Promise.race([this.#sending, this.#deps.clock.sleep(waitMs, this.#closed.signal)]);
     this.#closed.abort();
-    this.#drop([...this.#waiting.values()], "the receiver is left");
+    this.#drop([...this.#pending.values()], "the receiver is left");
   }
 
   async #send(): Promise<void> {
-    const { clock, journal, meter } = this.#parts;
-    for (let backoffMs = 0; this.#waiting.size > 0; ) {
+    const { clock, journal, meter } = this.#deps;
+    for (let backoffMs = 0; this.#pending.size > 0; ) {
       const batch = this.#oldest(BATCH_MAX);
-      const beganMs = clock.ticksMs();
+      const startMs = clock.ticksMs();
       const failure = await this.#post(batch);
       meter.observe(
         "loki_prometheus_notifications_latency_seconds",
-        (clock.ticksMs() - beganMs) / 1000,
+        (clock.ticksMs() - startMs) / 1000,
         this.#labels,
       );
       meter.count(
@@ -71,21 +78,23 @@ export class AlertQueue {
         failure === undefined ? 0 : 1,
         this.#labels,
       );
-      if (failure === undefined) this.#taken(batch);
-      else if (!failure.mayPass) this.#drop(batch, failure.text);
+      if (failure === undefined) this.#markDelivered(batch);
+      else if (!failure.isRetryable) this.#drop(batch, failure.text);
       else if (this.#closing.signal.aborted) break;
       else if (backoffMs === 0)
         journal.log("warn", "Error sending alert, trying again", {
           ...this.#labels,
           err: failure.text,
         });
-      backoffMs = failure?.mayPass ? Math.min(BACKOFF_MAX_MS, backoffMs * 2 || BACKOFF_MIN_MS) : 0;
+      backoffMs = failure?.isRetryable
+        ? Math.min(BACKOFF_MAX_MS, backoffMs * 2 || BACKOFF_MIN_MS)
+        : 0;
       if (backoffMs > 0) await clock.sleep(backoffMs, this.#closing.signal);
     }
     this.#sending = undefined;
   }
 
-  async #post(batch: readonly Notice[]): Promise<Failure | undefined> {
+  async #post(batch: readonly AlertNotification[]): Promise<Failure | undefined> {
     const { endpoint, isWebhook } = this.target;
     const version = this.#lacksVersion1 ? 2 : this.target.version;
     const url = new URL(endpoint.url);
@@ -95,34 +104,39 @@ export class AlertQueue {
       "user-agent": "Prometheus/",
       "x-scope-orgid": this.#labels.user,
     };
-    const posted = { headers, body: utf8(alertsBody(batch, version)), signal: this.#closed.signal };
-    const failure = await deliver({ ...endpoint, url: url.href }, posted, this.#parts);
-    // Since 0.27 an Alertmanager says so of version 1, which is the default of Loki 2.9.
+    const request = {
+      headers,
+      body: utf8(encodeAlerts(batch, version)),
+      signal: this.#closed.signal,
+    };
+    const failure = await deliver({ ...endpoint, url: url.href }, request, this.#deps);
+    // Since 0.27, Alertmanager returns 410 for API v1, which is Loki 2.9's default.
     if (failure?.status !== 410 || version === 2 || isWebhook) return failure;
     this.#lacksVersion1 = true;
     return await this.#post(batch);
   }
 
-  #oldest(count: number): Notice[] {
-    const notices: Notice[] = [];
-    for (const notice of this.#waiting.values()) {
-      if (notices.length >= count) break;
-      notices.push(notice);
+  #oldest(count: number): AlertNotification[] {
+    const notifications: AlertNotification[] = [];
+    for (const notification of this.#pending.values()) {
+      if (notifications.length >= count) break;
+      notifications.push(notification);
     }
-    return notices;
+    return notifications;
   }
 
-  #taken(batch: readonly Notice[]): void {
-    this.#parts.meter.count("loki_prometheus_notifications_sent_total", batch.length, this.#labels);
+  #markDelivered(batch: readonly AlertNotification[]): void {
+    this.#deps.meter.count("loki_prometheus_notifications_sent_total", batch.length, this.#labels);
     if (this.target.isWebhook) {
       for (const { alert, state } of batch) alert.told = state;
-      for (const told of new Set(batch.map((notice) => notice.told))) told?.();
+      for (const onDelivered of new Set(batch.map((notification) => notification.onDelivered)))
+        onDelivered?.();
     }
     this.#remove(batch);
   }
 
-  #drop(batch: readonly Notice[], err: string): void {
-    const { meter, journal } = this.#parts;
+  #drop(batch: readonly AlertNotification[], err: string): void {
+    const { meter, journal } = this.#deps;
     meter.count("loki_prometheus_notifications_dropped_total", batch.length, this.#labels);
     if (batch.length > 0)
       journal.log("error", "alerts are dropped until they are due again", {
@@ -133,33 +147,36 @@ export class AlertQueue {
     this.#remove(batch);
   }
 
-  /** A newer notice that came meanwhile stays, unless a webhook would hear nothing new by it. */
-  #remove(batch: readonly Notice[]): void {
-    for (const notice of batch) {
-      const newest = this.#waiting.get(notice.alert);
-      if (newest === notice || (this.target.isWebhook && newest?.state === notice.state))
-        this.#waiting.delete(notice.alert);
+  /** A newer notification stays queued, unless it would repeat the same state to a webhook. */
+  #remove(batch: readonly AlertNotification[]): void {
+    for (const notification of batch) {
+      const newest = this.#pending.get(notification.alert);
+      if (
+        newest === notification ||
+        (this.target.isWebhook && newest?.state === notification.state)
+      )
+        this.#pending.delete(notification.alert);
     }
-    this.#parts.meter.gauge(
+    this.#deps.meter.gauge(
       "loki_prometheus_notifications_queue_length",
-      this.#waiting.size,
+      this.#pending.size,
       this.#labels,
     );
   }
 }
 
-/** The two versions differ in the order of keys and in the digits of times. */
-function alertsBody(notices: readonly Notice[], version: 1 | 2): string {
+/** The API versions differ in key order and timestamp precision. */
+function encodeAlerts(notifications: readonly AlertNotification[], version: 1 | 2): string {
   const time = (ms: number) => (version === 1 ? printNanos(nsOf(ms)) : new Date(ms).toISOString());
-  const alerts = notices.map(({ generatorUrl: generatorURL, ...notice }) => {
+  const alerts = notifications.map(({ generatorUrl: generatorURL, ...notification }) => {
     const [labels, annotations] = [
-      Object.fromEntries(notice.labels),
-      Object.fromEntries(notice.annotations),
+      Object.fromEntries(notification.labels),
+      Object.fromEntries(notification.annotations),
     ];
-    const [startsAt, endsAt] = [time(notice.startsAtMs), time(notice.endsAtMs)];
+    const [startsAt, endsAt] = [time(notification.startsAtMs), time(notification.endsAtMs)];
     if (version === 1) return { labels, annotations, startsAt, endsAt, generatorURL };
     return {
-      ...(notice.annotations.length > 0 && { annotations }),
+      ...(notification.annotations.length > 0 && { annotations }),
       endsAt,
       startsAt,
       generatorURL,

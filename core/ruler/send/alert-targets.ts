@@ -1,25 +1,25 @@
-/** Who gets a tenant's alerts: the Alertmanagers of `ruler`, or of its `ruler_alertmanager_config`, and the webhook. */
+/** Reads a tenant's Alertmanagers and webhook from `ruler` and `ruler_alertmanager_config`. */
 import type { RelabelRule } from "../../agent/relabel.ts";
 import type { Config } from "../../config/config.ts";
 import type { Item } from "../../config/value.ts";
 import { BadRequest } from "../../model/errors.ts";
-import { type Endpoint, endpointOf } from "./endpoint.ts";
-import { FreeBlock } from "./free-block.ts";
+import { type Endpoint, parseEndpoint } from "./endpoint.ts";
+import { UntypedBlock } from "./untyped-block.ts";
 
 export interface AlertTarget {
   readonly endpoint: Endpoint;
-  /** It has nobody who drops repeats for it, so it hears of each change once. */
+  /** A webhook does not deduplicate, so it is sent each state change once. */
   readonly isWebhook: boolean;
   readonly version: 1 | 2;
-  /** Its host is a name for several: by SRV records, or by all its addresses. */
+  /** How to expand the host into several receivers: by SRV records or by address records. */
   readonly lookup: "services" | "addresses" | undefined;
   readonly refreshMs: number;
   readonly capacity: number;
   readonly relabelling: readonly RelabelRule[];
 }
 
-/** What Prometheus calls these keys. */
-const CLIENT: Readonly<Record<string, string>> = {
+/** Maps Loki's keys to Prometheus' HTTP client keys. */
+const CLIENT_KEYS: Readonly<Record<string, string>> = {
   "alertmanager_client.tls_cert_path": "tls_config.cert_file",
   "alertmanager_client.tls_key_path": "tls_config.key_file",
   "alertmanager_client.tls_ca_path": "tls_config.ca_file",
@@ -45,14 +45,18 @@ const KEYS = [
     "notification_queue_capacity",
     "notification_timeout",
   ],
-  ...Object.keys(CLIENT),
+  ...Object.keys(CLIENT_KEYS),
 ];
 
 /** Throws BadRequest. */
-export function alertTargets(config: Config): AlertTarget[] {
-  const own = config.value("limits_config.ruler_alertmanager_config");
-  const general = Object.fromEntries(KEYS.map((key) => [key, config.value(`ruler.${key}`) ?? ""]));
-  const block = new FreeBlock(own ? "ruler_alertmanager_config" : "ruler", general, own);
+export function readAlertTargets(config: Config): AlertTarget[] {
+  const override = config.value("limits_config.ruler_alertmanager_config");
+  const defaults = Object.fromEntries(KEYS.map((key) => [key, config.value(`ruler.${key}`) ?? ""]));
+  const block = new UntypedBlock(
+    override ? "ruler_alertmanager_config" : "ruler",
+    defaults,
+    override,
+  );
   const timeoutMs = block.ms("notification_timeout") || 10_000;
   const common = {
     version: block.values["enable_alertmanager_v2"] === true ? 2 : 1,
@@ -60,14 +64,17 @@ export function alertTargets(config: Config): AlertTarget[] {
     capacity: block.count("notification_queue_capacity") || 10_000,
     relabelling: block.relabelling("alert_relabel_configs"),
   } as const;
-  const managers = block
+  const urls = block
     .text("alertmanager_url")
     .split(",")
     .map((text) => text.trim())
     .filter((text) => text !== "");
-  const manager = (text: string): AlertTarget => {
+  const parseAlertmanager = (text: string): AlertTarget => {
     const [prefix = ""] = /^dns(srv(noa)?)?\+/.exec(text) ?? [];
-    const endpoint = endpointOf(text.slice(prefix.length), { http: clientOf(block), timeoutMs });
+    const endpoint = parseEndpoint(text.slice(prefix.length), {
+      http: readHttpConfig(block),
+      timeoutMs,
+    });
     const isService =
       prefix.startsWith("dnssrv") || block.values["enable_alertmanager_discovery"] === true;
     const { host } = new URL(endpoint.url);
@@ -83,19 +90,19 @@ export function alertTargets(config: Config): AlertTarget[] {
       lookup: isService ? "services" : prefix === "" ? undefined : "addresses",
     };
   };
-  const targets = block.naming("alertmanager_url", () => managers.map(manager));
+  const targets = block.withKeyContext("alertmanager_url", () => urls.map(parseAlertmanager));
   if (block.text("webhook_url") === "") return targets;
-  const endpoint = block.naming("webhook_url", () =>
-    endpointOf(block.text("webhook_url"), { http: {}, timeoutMs }),
+  const endpoint = block.withKeyContext("webhook_url", () =>
+    parseEndpoint(block.text("webhook_url"), { http: {}, timeoutMs }),
   );
   return [...targets, { ...common, endpoint, isWebhook: true, lookup: undefined }];
 }
 
-function clientOf({ values }: FreeBlock): Item {
-  const given = (key: string) => values[`alertmanager_client.${key}`];
-  const hasToken = (given("credentials") ?? given("credentials_file")) !== undefined;
-  const keys = Object.keys(CLIENT).filter(
+function readHttpConfig({ values }: UntypedBlock): Item {
+  const setting = (key: string) => values[`alertmanager_client.${key}`];
+  const hasToken = (setting("credentials") ?? setting("credentials_file")) !== undefined;
+  const keys = Object.keys(CLIENT_KEYS).filter(
     (key) => values[key] !== undefined && (!key.endsWith(".type") || hasToken),
   );
-  return Object.fromEntries(keys.map((key) => [CLIENT[key]!, values[key]!]));
+  return Object.fromEntries(keys.map((key) => [CLIENT_KEYS[key]!, values[key]!]));
 }

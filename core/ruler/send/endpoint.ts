@@ -1,13 +1,15 @@
-/** One POST to a receiver of alerts or samples, and what its answer means for another try. */
+/**
+ * Sends one POST to a receiver of alerts or samples, and classifies a failure as retryable or not.
+ */
 import { fromUtf8 } from "../../bytes/text.ts";
 import type { Item } from "../../config/value.ts";
 import { unescapeQuery } from "../../golang/template/escape.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Resolver } from "../../ports/resolver.ts";
-import { reasonOf } from "../reason.ts";
-import { within } from "../within.ts";
-import { checkResolved, targetUrl } from "./guard.ts";
+import { publicErrorMessage } from "../error-message.ts";
+import { withTimeout } from "../timeout.ts";
+import { checkResolved, parseTargetUrl } from "./ssrf-check.ts";
 
 export interface Endpoint {
   /** Without user and password. */
@@ -17,7 +19,7 @@ export interface Endpoint {
   readonly timeoutMs: number;
 }
 
-export interface Posted {
+export interface PostRequest {
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Uint8Array;
   readonly signal: AbortSignal;
@@ -26,35 +28,38 @@ export interface Posted {
 export interface Network {
   readonly clock: Clock;
   readonly resolver: Resolver;
-  /** Follows no redirect. Rejects when nobody answers. */
-  post(endpoint: Endpoint, posted: Posted): Promise<Response>;
+  /** Does not follow redirects. Rejects if there is no response. */
+  post(endpoint: Endpoint, request: PostRequest): Promise<Response>;
 }
 
 export interface Failure {
-  /** 0 when there was no answer. */
+  /** 0 if there was no response. */
   readonly status: number;
   readonly text: string;
-  /** Whether the same may be taken later. */
-  readonly mayPass: boolean;
+  readonly isRetryable: boolean;
 }
 
 const EXCERPT_BYTES = 300;
 
 /** Throws BadRequest. */
-export function endpointOf(address: string, { http, timeoutMs }: Omit<Endpoint, "url">): Endpoint {
-  const url = targetUrl(address);
+export function parseEndpoint(
+  address: string,
+  { http, timeoutMs }: Omit<Endpoint, "url">,
+): Endpoint {
+  const url = parseTargetUrl(address);
   const [user, password] = [url.username, url.password].map((part) =>
     unescapeQuery(part.replaceAll("+", "%2B")),
   );
   [url.username, url.password] = ["", ""];
-  const own = user === "" ? {} : { "basic_auth.username": user!, "basic_auth.password": password! };
-  const endpoint = { url: url.href, http: { ...own, ...http }, timeoutMs };
-  for (const each of addressesOf(endpoint)) targetUrl(each);
+  const urlCredentials =
+    user === "" ? {} : { "basic_auth.username": user!, "basic_auth.password": password! };
+  const endpoint = { url: url.href, http: { ...urlCredentials, ...http }, timeoutMs };
+  for (const contacted of listContactedUrls(endpoint)) parseTargetUrl(contacted);
   return endpoint;
 }
 
-/** All that a POST may reach. */
-export function addressesOf({ url, http }: Endpoint): string[] {
+/** Returns every URL that a POST may contact. */
+export function listContactedUrls({ url, http }: Endpoint): string[] {
   return [
     url,
     ...["proxy_url", "oauth2.token_url", "oauth2.proxy_url"].flatMap((key) =>
@@ -63,32 +68,36 @@ export function addressesOf({ url, http }: Endpoint): string[] {
   ];
 }
 
-/** Undefined when it was taken. */
+/** Returns undefined on success. */
 export async function deliver(
   endpoint: Endpoint,
-  posted: Posted,
+  request: PostRequest,
   { clock, resolver, post }: Network,
 ): Promise<Failure | undefined> {
   try {
-    return await within(
-      { clock, ms: endpoint.timeoutMs, signal: posted.signal },
+    return await withTimeout(
+      { clock, ms: endpoint.timeoutMs, signal: request.signal },
       async (signal) => {
-        for (const address of addressesOf(endpoint)) await checkResolved(address, resolver);
-        const response = await post(endpoint, { ...posted, signal });
+        for (const address of listContactedUrls(endpoint)) await checkResolved(address, resolver);
+        const response = await post(endpoint, { ...request, signal });
         const { ok, status } = response;
-        const said = await excerptOf(response);
+        const excerpt = await readExcerpt(response);
         if (ok) return undefined;
-        const text = `bad response status ${status}: ${status < 400 ? "redirects are not followed" : said}`;
-        return { status, text, mayPass: status >= 500 || status === 429 || status === 408 };
+        const text = `bad response status ${status}: ${status < 400 ? "redirects are not followed" : excerpt}`;
+        return { status, text, isRetryable: status >= 500 || status === 429 || status === 408 };
       },
     );
   } catch (error) {
-    return { status: 0, text: reasonOf(error), mayPass: !(error instanceof BadRequest) };
+    return {
+      status: 0,
+      text: publicErrorMessage(error),
+      isRetryable: !(error instanceof BadRequest),
+    };
   }
 }
 
-/** A short answer is read to its end, so that its connection serves again. */
-async function excerptOf({ body }: Response): Promise<string> {
+/** Reads a short body to its end, so that the connection can be reused. */
+async function readExcerpt({ body }: Response): Promise<string> {
   const reader = body?.getReader();
   let text = "";
   while (reader !== undefined && text.length < EXCERPT_BYTES) {

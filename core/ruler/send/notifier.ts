@@ -1,10 +1,13 @@
-/** A tenant's alerts to all its receivers: external labels, relabelling, and who stands behind a name in DNS. */
+/**
+ * Sends a tenant's alerts to all its receivers, with external labels, relabelling and DNS
+ * discovery.
+ */
 import { relabel } from "../../agent/relabel.ts";
 import { labelsOf } from "../../labels/labels.ts";
 import type { Labels } from "../../model/labels.ts";
-import type { Notice } from "../evaluation/moment.ts";
-import { within } from "../within.ts";
-import { AlertQueue, type SendParts } from "./alert-queue.ts";
+import type { AlertNotification } from "../evaluation/context.ts";
+import { withTimeout } from "../timeout.ts";
+import { AlertQueue, type SendDeps } from "./alert-queue.ts";
 import type { AlertTarget } from "./alert-targets.ts";
 
 const LOOKUP_MS = 5000;
@@ -12,79 +15,82 @@ const LOOKUP_MS = 5000;
 export class Notifier {
   readonly #user: string;
   readonly #externalLabels: Labels;
-  readonly #parts: SendParts;
-  /** By address. */
+  readonly #deps: SendDeps;
+  /** Keyed by receiver kind and URL. */
   readonly #queues = new Map<string, AlertQueue>();
-  readonly #found = new Map<
+  readonly #dnsCache = new Map<
     string,
     { readonly urls: readonly string[]; readonly untilMs: number }
   >();
-  /** Notices keep their order while a name is looked up. */
-  #turn: Promise<void> = Promise.resolve();
+  /** Chains the sends, so that notifications stay in order during a DNS lookup. */
+  #lastSend: Promise<void> = Promise.resolve();
 
-  constructor(user: string, externalLabels: Labels, parts: SendParts) {
+  constructor(user: string, externalLabels: Labels, deps: SendDeps) {
     this.#user = user;
     this.#externalLabels = externalLabels;
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
-  send(notices: readonly Notice[], targets: readonly AlertTarget[]): void {
-    this.#turn = this.#turn
-      .then(() => this.#send(notices, targets))
+  send(notifications: readonly AlertNotification[], targets: readonly AlertTarget[]): void {
+    this.#lastSend = this.#lastSend
+      .then(() => this.#send(notifications, targets))
       .catch((err) =>
-        this.#parts.journal.log("error", "Error sending alert", { user: this.#user, err }),
+        this.#deps.journal.log("error", "Error sending alert", { user: this.#user, err }),
       );
   }
 
   async close(waitMs: number): Promise<void> {
-    await this.#turn;
+    await this.#lastSend;
     await Promise.all([...this.#queues.values()].map((queue) => queue.close(waitMs)));
   }
 
-  async #send(notices: readonly Notice[], targets: readonly AlertTarget[]): Promise<void> {
-    const left = new Map(this.#queues);
-    for (const named of targets) {
-      const sent = notices.flatMap((notice) => {
+  async #send(
+    notifications: readonly AlertNotification[],
+    targets: readonly AlertTarget[],
+  ): Promise<void> {
+    const unused = new Map(this.#queues);
+    for (const configured of targets) {
+      const sent = notifications.flatMap((notification) => {
         const labels = relabel(
-          new Map([...this.#externalLabels, ...notice.labels]),
-          named.relabelling,
+          new Map([...this.#externalLabels, ...notification.labels]),
+          configured.relabelling,
         );
-        return labels?.size ? [{ ...notice, labels: labelsOf(labels) }] : [];
+        return labels?.size ? [{ ...notification, labels: labelsOf(labels) }] : [];
       });
-      const urls = await this.#urlsOf(named);
-      // They are due again with their next evaluation.
+      const urls = await this.#resolveUrls(configured);
+      // Mark the alerts as unsent, so that the next evaluation sends them.
       if (urls.length === 0) for (const { alert } of sent) alert.sentAtMs = undefined;
       for (const url of urls) {
         const [key, target] = [
-          `${named.isWebhook} ${url}`,
-          { ...named, endpoint: { ...named.endpoint, url } },
+          `${configured.isWebhook} ${url}`,
+          { ...configured, endpoint: { ...configured.endpoint, url } },
         ];
-        const queue = this.#queues.get(key) ?? new AlertQueue(this.#user, target, this.#parts);
+        const queue = this.#queues.get(key) ?? new AlertQueue(this.#user, target, this.#deps);
         this.#queues.set(key, queue);
-        left.delete(key);
+        unused.delete(key);
         queue.target = target;
         queue.add(sent);
       }
     }
-    for (const [key, queue] of left) {
+    for (const [key, queue] of unused) {
       this.#queues.delete(key);
       void queue.close(0);
     }
-    this.#parts.meter.gauge(
+    this.#deps.meter.gauge(
       "loki_prometheus_notifications_alertmanagers_discovered",
       this.#queues.size,
       { user: this.#user },
     );
   }
 
-  /** While DNS does not answer, those that it named last. */
-  async #urlsOf({ endpoint, lookup, refreshMs }: AlertTarget): Promise<readonly string[]> {
+  /** Returns the last known URLs if DNS fails. */
+  async #resolveUrls({ endpoint, lookup, refreshMs }: AlertTarget): Promise<readonly string[]> {
     if (lookup === undefined) return [endpoint.url];
-    const { clock, resolver, journal } = this.#parts;
-    const known = this.#found.get(endpoint.url);
-    if (known !== undefined && clock.ticksMs() < known.untilMs) return known.urls;
+    const { clock, resolver, journal } = this.#deps;
+    const cached = this.#dnsCache.get(endpoint.url);
+    if (cached !== undefined && clock.ticksMs() < cached.untilMs) return cached.urls;
     const { hostname } = new URL(endpoint.url);
-    const hosts = await within({ clock, ms: LOOKUP_MS }, async () =>
+    const hosts = await withTimeout({ clock, ms: LOOKUP_MS }, async () =>
       lookup === "services"
         ? (await resolver.services(hostname)).map(
             ({ host, port }) => `${host.replace(/\.$/, "")}:${port}`,
@@ -97,9 +103,9 @@ export class Notifier {
     );
     const urls =
       hosts?.map((host) => Object.assign(new URL(endpoint.url), { host }).href) ??
-      known?.urls ??
+      cached?.urls ??
       [];
-    this.#found.set(endpoint.url, {
+    this.#dnsCache.set(endpoint.url, {
       urls,
       untilMs: clock.ticksMs() + (hosts === undefined ? LOOKUP_MS : refreshMs),
     });

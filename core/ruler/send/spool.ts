@@ -1,32 +1,32 @@
 /**
- * Requests of remote write that wait on the disk, a file each, in the order of their names:
+ * Stores pending remote write request bodies on disk, one file each, ordered by name:
  *
- *   <tenant>/<client in hex>/<milliseconds, 15 digits>-<samples>-<CRC-32C>.rw1      the body, as it is sent
+ * <tenant>/<client in hex>/<milliseconds, 15 digits>-<samples>-<CRC-32C>.rw1
  *
- * A file is there whole or not at all, and goes when its receiver has answered. After a crash in between it is sent
- * again, and Prometheus takes a sample that it has already.
+ * A file is written atomically and deleted once its receiver has responded. After a crash in
+ * between it is resent, and Prometheus accepts duplicate samples.
  */
 import { crc32c } from "../../bytes/crc32c.ts";
 import { toHex, utf8 } from "../../bytes/text.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 
-export interface Spooled {
+export interface SpooledRequest {
   readonly key: string;
   readonly atMs: number;
   readonly samples: number;
   readonly size: number;
-  /** Where the disk did not take it. */
+  /** Set only if the disk write failed. */
   readonly body?: Uint8Array;
 }
 
 const NAME = /\/(\d{15})-(\d+)-[\da-f]+\.rw1$/;
-/** What a byte in memory counts, for the bound on all that waits. */
-const HELD_WEIGHT = 16;
+/** A byte held in memory counts this many times towards the spool's size limit. */
+const MEMORY_WEIGHT = 16;
 
 export class Spool {
   /** The oldest first. */
-  readonly waiting = new Set<Spooled>();
+  readonly pending = new Set<SpooledRequest>();
   size = 0;
   samples = 0;
   readonly #disk: ObjectStore;
@@ -42,7 +42,7 @@ export class Spool {
     return this.#lastMs;
   }
 
-  /** Finds what an earlier process has left. */
+  /** Loads the files left by an earlier process. */
   async open(): Promise<void> {
     for await (const { key, size } of this.#disk.list(this.#folder)) {
       const [, atMs, samples] = NAME.exec(key) ?? [];
@@ -51,45 +51,45 @@ export class Spool {
     }
   }
 
-  /** One at a time. Where this rejects, the request waits in memory. */
+  /** Calls must not overlap. If this rejects, the request is kept in memory. */
   async put(
     body: Uint8Array,
     { samples, nowMs }: { samples: number; nowMs: number },
   ): Promise<void> {
     const atMs = Math.max(Math.floor(nowMs), this.#lastMs + 1);
-    const key = `${this.#folder}${`${atMs}`.padStart(15, "0")}-${samples}${endOf(body)}`;
+    const key = `${this.#folder}${`${atMs}`.padStart(15, "0")}-${samples}${checksumSuffix(body)}`;
     try {
       await this.#disk.put(key, body);
       this.#add({ key, atMs, samples, size: body.length });
     } catch (error) {
-      this.#add({ key, atMs, samples, size: body.length * HELD_WEIGHT, body });
+      this.#add({ key, atMs, samples, size: body.length * MEMORY_WEIGHT, body });
       throw error;
     }
   }
 
-  async read({ key, body: held }: Spooled): Promise<Uint8Array> {
-    const body = held ?? (await this.#disk.get(key));
-    if (body === undefined || !key.endsWith(endOf(body)))
+  async read({ key, body: inMemory }: SpooledRequest): Promise<Uint8Array> {
+    const body = inMemory ?? (await this.#disk.get(key));
+    if (body === undefined || !key.endsWith(checksumSuffix(body)))
       throw new Corrupt(`${key} is damaged or gone`);
     return body;
   }
 
-  async remove(spooled: Spooled): Promise<void> {
-    if (this.waiting.delete(spooled)) {
+  async remove(spooled: SpooledRequest): Promise<void> {
+    if (this.pending.delete(spooled)) {
       this.size -= spooled.size;
       this.samples -= spooled.samples;
     }
     if (spooled.body === undefined) await this.#disk.delete(spooled.key);
   }
 
-  #add(spooled: Spooled): void {
-    this.waiting.add(spooled);
+  #add(spooled: SpooledRequest): void {
+    this.pending.add(spooled);
     this.size += spooled.size;
     this.samples += spooled.samples;
     this.#lastMs = spooled.atMs;
   }
 }
 
-function endOf(body: Uint8Array): string {
+function checksumSuffix(body: Uint8Array): string {
   return `-${crc32c(body).toString(16)}.rw1`;
 }

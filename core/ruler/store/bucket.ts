@@ -1,4 +1,7 @@
-/** Groups in a bucket, as Loki keeps them: `rules/<tenant>/<namespace>/<group>`, both names in base64 for URLs. */
+/**
+ * Stores groups in a bucket with Loki's layout, `rules/<tenant>/<namespace>/<group>`, with both
+ * names in base64url.
+ */
 import { fromBase64, fromUtf8, toBase64, utf8, utf8Size } from "../../bytes/text.ts";
 import { pooled } from "../../concurrency/pooled.ts";
 import { BadRequest, Corrupt } from "../../model/errors.ts";
@@ -6,21 +9,21 @@ import { storedTenant, type Tenant } from "../../model/tenant.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { RULE_GROUP } from "../../rpc/ruler.ts";
 import type { StoredGroup } from "../rules/group.ts";
-import { groupMessage, groupOfMessage } from "../rules/message.ts";
-import { joinRules, noNamespace, type RuleStore, type StoredRules } from "./store.ts";
+import { groupFromProto, groupToProto } from "../rules/proto.ts";
+import { mergeRules, namespaceNotFound, type RuleStore, type StoredRules } from "./store.ts";
 
-const AT_ONCE = 16;
-/** As in S3. */
+const CONCURRENCY = 16;
+/** S3's limit on key length. */
 const KEY_BYTES_MAX = 1024;
 const KEY = /^rules\/([^/]+)\/([\w=-]+)\/([\w=-]+)$/;
 
-interface Named {
+interface GroupRef {
   readonly tenant: Tenant;
   readonly namespace: string;
   readonly group: string;
 }
 
-export class BucketRules implements RuleStore {
+export class BucketRuleStore implements RuleStore {
   readonly #objects: ObjectStore;
 
   constructor(objects: ObjectStore) {
@@ -28,54 +31,60 @@ export class BucketRules implements RuleStore {
   }
 
   async read(tenant?: Tenant, namespace?: string): Promise<StoredRules> {
-    const read = async (named: Named): Promise<StoredRules> => {
+    const read = async (ref: GroupRef): Promise<StoredRules> => {
       try {
-        const group = await this.get(named.tenant, named.namespace, named.group);
-        return { groups: group === undefined ? [] : [group], unread: [] };
+        const group = await this.get(ref.tenant, ref.namespace, ref.group);
+        return { groups: group === undefined ? [] : [group], errors: [] };
       } catch (error) {
         if (!(error instanceof Corrupt)) throw error;
-        const text = `failed to unmarshal rule group ${named.group} of namespace ${named.namespace}: ${error.message}`;
-        return { groups: [], unread: [{ ...named, text }] };
+        const text = `failed to unmarshal rule group ${ref.group} of namespace ${ref.namespace}: ${error.message}`;
+        return { groups: [], errors: [{ ...ref, text }] };
       }
     };
-    return joinRules(await pooled(await this.#names(tenant, namespace), AT_ONCE, read));
+    return mergeRules(await pooled(await this.#listGroups(tenant, namespace), CONCURRENCY, read));
   }
 
   async get(tenant: Tenant, namespace: string, name: string): Promise<StoredGroup | undefined> {
-    const bytes = await this.#objects.get(keyOf(tenant, namespace, name));
+    const bytes = await this.#objects.get(buildKey(tenant, namespace, name));
     if (bytes === undefined) return undefined;
-    const group = groupOfMessage(RULE_GROUP.decode(bytes), tenant);
+    const group = groupFromProto(RULE_GROUP.decode(bytes), tenant);
     if (group.name !== name) throw new Corrupt("the object has no group of that name");
     return { ...group, namespace };
   }
 
   async set(group: StoredGroup): Promise<void> {
     await this.#objects.put(
-      keyOf(group.tenant, group.namespace, group.name),
-      RULE_GROUP.encode(groupMessage(group)),
+      buildKey(group.tenant, group.namespace, group.name),
+      RULE_GROUP.encode(groupToProto(group)),
     );
   }
 
   async remove(tenant: Tenant, namespace: string, name?: string): Promise<void> {
     const names =
       name === undefined
-        ? (await this.#names(tenant, namespace)).map(({ group }) => group)
+        ? (await this.#listGroups(tenant, namespace)).map(({ group }) => group)
         : [name];
-    if (names.length === 0) throw noNamespace();
-    await pooled(names, AT_ONCE, (each) => this.#objects.delete(keyOf(tenant, namespace, each)));
+    if (names.length === 0) throw namespaceNotFound();
+    await pooled(names, CONCURRENCY, (groupName) =>
+      this.#objects.delete(buildKey(tenant, namespace, groupName)),
+    );
   }
 
-  async #names(of?: Tenant, within?: string): Promise<Named[]> {
+  async #listGroups(tenantFilter?: Tenant, namespaceFilter?: string): Promise<GroupRef[]> {
     const prefix =
-      of === undefined ? "rules/" : within === undefined ? `rules/${of}/` : keyOf(of, within, "");
-    const names: Named[] = [];
+      tenantFilter === undefined
+        ? "rules/"
+        : namespaceFilter === undefined
+          ? `rules/${tenantFilter}/`
+          : buildKey(tenantFilter, namespaceFilter, "");
+    const names: GroupRef[] = [];
     for await (const { key } of this.#objects.list(prefix)) {
-      const parts = KEY.exec(key);
-      if (parts === null) continue;
+      const match = KEY.exec(key);
+      if (match === null) continue;
       const [tenant, namespace, group] = [
-        storedTenant(parts[1]!),
-        decoded(parts[2]!),
-        decoded(parts[3]!),
+        storedTenant(match[1]!),
+        decodeName(match[2]!),
+        decodeName(match[3]!),
       ];
       if (tenant && namespace && group) names.push({ tenant, namespace, group });
     }
@@ -83,16 +92,17 @@ export class BucketRules implements RuleStore {
   }
 }
 
-function keyOf(tenant: Tenant, namespace: string, group: string): string {
-  const encoded = (name: string) => toBase64(utf8(name)).replaceAll("+", "-").replaceAll("/", "_");
-  const key = `rules/${tenant}/${encoded(namespace)}/${encoded(group)}`;
+function buildKey(tenant: Tenant, namespace: string, group: string): string {
+  const encodeName = (name: string) =>
+    toBase64(utf8(name)).replaceAll("+", "-").replaceAll("/", "_");
+  const key = `rules/${tenant}/${encodeName(namespace)}/${encodeName(group)}`;
   if (utf8Size(key) <= KEY_BYTES_MAX) return key;
   throw new BadRequest(
     `the names of namespace and group make a key of ${utf8Size(key)} bytes, the limit is ${KEY_BYTES_MAX}`,
   );
 }
 
-function decoded(part: string): string | undefined {
+function decodeName(part: string): string | undefined {
   const bytes = fromBase64(part.replaceAll("-", "+").replaceAll("_", "/"));
   return bytes && fromUtf8(bytes);
 }

@@ -1,4 +1,7 @@
-/** Groups in files: `<directory>/<tenant>/<namespace>`. Loki only reads them; here the operator may let the API write. */
+/**
+ * Stores groups in files at `<directory>/<tenant>/<namespace>`. Unlike in Loki, the operator may
+ * allow the API to write them.
+ */
 import { utf8, utf8Size } from "../../bytes/text.ts";
 import { pooled } from "../../concurrency/pooled.ts";
 import { decodeTextFile } from "../../config/decode-text-file.ts";
@@ -7,23 +10,23 @@ import { ServerError } from "../../http/rule-routes.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
 import type { RuleFiles } from "../../ports/rules.ts";
-import { reasonOf } from "../reason.ts";
+import { publicErrorMessage } from "../error-message.ts";
 import type { RuleProblem, StoredGroup } from "../rules/group.ts";
+import { formatProblems, readRuleFile } from "../rules/parse.ts";
 import { printGroupLists } from "../rules/print.ts";
-import { problemsText, readRuleFile } from "../rules/read.ts";
-import { joinRules, noNamespace, type RuleStore, type StoredRules } from "./store.ts";
+import { mergeRules, namespaceNotFound, type RuleStore, type StoredRules } from "./store.ts";
 
-const NONE: StoredRules = { groups: [], unread: [] };
+const NONE: StoredRules = { groups: [], errors: [] };
 const NAME_BYTES_MAX = 255;
-/** What editors, git and macOS leave in a folder. A backup would keep the rules at work that were just changed. */
+/** Files left by editors, git and macOS. Reading a backup would keep the old rules running. */
 const LEFTOVER = /~$|^#.*#$|^\.(.*\.sw[a-p]|_.*|DS_Store|gitkeep|gitignore)$/;
 
-/** Changes are made one after the other by whoever calls. */
-export class FolderRules implements RuleStore {
+/** The caller must serialise changes. */
+export class FolderRuleStore implements RuleStore {
   readonly #files: RuleFiles;
   readonly #isWritable: boolean;
-  /** By path: a file is parsed again only when its text is another. */
-  readonly #known = new Map<string, { readonly text: string; readonly rules: StoredRules }>();
+  /** Parsed files by path. A file is parsed again only if its text has changed. */
+  readonly #cache = new Map<string, { readonly text: string; readonly rules: StoredRules }>();
 
   constructor(files: RuleFiles, { isWritable }: { isWritable: boolean }) {
     this.#files = files;
@@ -31,28 +34,28 @@ export class FolderRules implements RuleStore {
   }
 
   async read(tenant?: Tenant, namespace?: string): Promise<StoredRules> {
-    if (tenant === undefined) return await this.#all();
-    if (namespace !== undefined) return await this.#file(tenant, fileName(namespace));
+    if (tenant === undefined) return await this.#readAll();
+    if (namespace !== undefined) return await this.#readFile(tenant, validateNamespace(namespace));
     try {
       const names = (await this.#files.names(tenant)).filter((name) => !LEFTOVER.test(name));
-      return joinRules(await pooled(names, 1, (name) => this.#file(tenant, name)));
+      return mergeRules(await pooled(names, 1, (name) => this.#readFile(tenant, name)));
     } catch (error) {
       return {
         groups: [],
-        unread: [{ tenant, text: `unable to read rule dir: ${reasonOf(error)}` }],
+        errors: [{ tenant, text: `unable to read rule dir: ${publicErrorMessage(error)}` }],
       };
     }
   }
 
   async get(tenant: Tenant, namespace: string, name: string): Promise<StoredGroup | undefined> {
-    // By this refusal Grafana knows that it is not to offer editing.
+    // Grafana uses this error to detect that editing is unsupported.
     if (!this.#isWritable) throw new BadRequest(unsupported("GetRuleGroup"));
-    return (await this.#sound(tenant, namespace)).find((group) => group.name === name);
+    return (await this.#readValid(tenant, namespace)).find((group) => group.name === name);
   }
 
   async set(group: StoredGroup): Promise<void> {
     if (!this.#isWritable) throw new BadRequest(unsupported("SetRuleGroup"), { status: 500 });
-    const groups = await this.#sound(group.tenant, group.namespace);
+    const groups = await this.#readValid(group.tenant, group.namespace);
     const at = groups.findIndex(({ name }) => name === group.name);
     await this.#write(
       group.tenant,
@@ -67,28 +70,29 @@ export class FolderRules implements RuleStore {
         unsupported(name === undefined ? "DeleteNamespace" : "DeleteRuleGroup"),
       );
     if (name === undefined) {
-      if ((await this.#files.read(tenant, fileName(namespace))) === undefined) throw noNamespace();
+      if ((await this.#files.read(tenant, validateNamespace(namespace))) === undefined)
+        throw namespaceNotFound();
       return await this.#write(tenant, namespace, []);
     }
-    const groups = await this.#sound(tenant, namespace);
+    const groups = await this.#readValid(tenant, namespace);
     const others = groups.filter((group) => group.name !== name);
     if (others.length < groups.length) await this.#write(tenant, namespace, others);
   }
 
-  async #all(): Promise<StoredRules> {
+  async #readAll(): Promise<StoredRules> {
     const tenants = (await this.#files.tenants()).flatMap((name) => storedTenant(name) ?? []);
-    const all = joinRules(await pooled(tenants, 1, (tenant) => this.read(tenant)));
+    const all = mergeRules(await pooled(tenants, 1, (tenant) => this.read(tenant)));
     const paths = new Set(
       all.groups.map(({ tenant, namespace }) => this.#files.pathOf(tenant, namespace)),
     );
-    for (const path of this.#known.keys()) if (!paths.has(path)) this.#known.delete(path);
+    for (const path of this.#cache.keys()) if (!paths.has(path)) this.#cache.delete(path);
     return all;
   }
 
-  /** A file that cannot be read is not written over. */
-  async #sound(tenant: Tenant, namespace: string): Promise<readonly StoredGroup[]> {
-    const { groups, unread } = await this.read(tenant, namespace);
-    if (unread[0] !== undefined) throw new BadRequest(unread[0].text);
+  /** Throws for an invalid file, so that it is never overwritten. */
+  async #readValid(tenant: Tenant, namespace: string): Promise<readonly StoredGroup[]> {
+    const { groups, errors } = await this.read(tenant, namespace);
+    if (errors[0] !== undefined) throw new BadRequest(errors[0].text);
     return groups;
   }
 
@@ -96,41 +100,41 @@ export class FolderRules implements RuleStore {
     if (groups.length === 0) return await this.#files.remove(tenant, namespace);
     const text = printGroupLists([["groups", groups]]);
     await this.#files.write(tenant, namespace, utf8(text));
-    this.#known.set(this.#files.pathOf(tenant, namespace), { text, rules: { groups, unread: [] } });
+    this.#cache.set(this.#files.pathOf(tenant, namespace), { text, rules: { groups, errors: [] } });
   }
 
-  async #file(tenant: Tenant, namespace: string): Promise<StoredRules> {
+  async #readFile(tenant: Tenant, namespace: string): Promise<StoredRules> {
     const path = this.#files.pathOf(tenant, namespace);
-    const refused = (why: string, problem?: RuleProblem): StoredRules => {
-      const text = `failed to list rule group for user ${tenant} and namespace ${namespace}: error parsing ${path}: ${why}`;
-      return { groups: [], unread: [{ tenant, namespace, text, ...(problem && { problem }) }] };
+    const failure = (reason: string, problem?: RuleProblem): StoredRules => {
+      const text = `failed to list rule group for user ${tenant} and namespace ${namespace}: error parsing ${path}: ${reason}`;
+      return { groups: [], errors: [{ tenant, namespace, text, ...(problem && { problem }) }] };
     };
     try {
       const bytes = await this.#files.read(tenant, namespace);
       if (bytes === undefined) return NONE;
       const text = decodeTextFile(path, bytes);
-      const known = this.#known.get(path);
-      if (known?.text === text) return known.rules;
+      const cached = this.#cache.get(path);
+      if (cached?.text === text) return cached.rules;
       const { groups, problems } = readRuleFile(text);
-      if (problems.length > 0) return refused(problemsText(problems, path), problems[0]);
+      if (problems.length > 0) return failure(formatProblems(problems, path), problems[0]);
       const rules = {
         groups: groups.map((group) => ({ ...group, tenant, namespace })),
-        unread: [],
+        errors: [],
       };
-      this.#known.set(path, { text, rules });
+      this.#cache.set(path, { text, rules });
       return rules;
     } catch (error) {
-      return refused(reasonOf(error));
+      return failure(publicErrorMessage(error));
     }
   }
 }
 
-function unsupported(what: string): string {
-  return `${what} unsupported in rule local store`;
+function unsupported(operation: string): string {
+  return `${operation} unsupported in rule local store`;
 }
 
-/** A namespace of a request must be one name of a file, however often somebody may decode it yet. */
-export function fileName(namespace: string): string {
+/** A requested namespace must be a single file name, even after any further percent-decoding. */
+export function validateNamespace(namespace: string): string {
   const fits = utf8Size(namespace) <= NAME_BYTES_MAX;
   if (fits && LEFTOVER.test(namespace))
     throw new BadRequest(

@@ -1,7 +1,8 @@
 /**
- * The alerts of a group in the bucket of the chunks, where every ruler finds them: `lokits/alerts/<tenant>/<hash of the
- * group's names>`, a line of own JSON (bytes/own-json.ts). It is written when an alert changes its state, before that is
- * sent, and now and then to say that it still holds. A group without alerts has no object.
+ * Persists a group's alerts in the chunk bucket, where every ruler can find them, as a versioned
+ * JSON record at `lokits/alerts/<tenant>/<hash of the group's names>`. It is written before a state
+ * change is sent, and periodically to show that it is current. A group without alerts has no
+ * object.
  */
 import { decodeOwn, encodeOwn, UnknownVersion, wholeOf } from "../../bytes/own-json.ts";
 import { sha256 } from "../../bytes/sha256.ts";
@@ -11,58 +12,61 @@ import type { Journal } from "../../ports/journal.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { SavedGroup } from "../evaluation/group-state.ts";
 
-export interface SavedAlertsParts {
+export interface SavedAlertsDeps {
   readonly objects: Pick<ObjectStore, "get" | "put" | "delete">;
   readonly journal: Journal;
-  /** What has not changed is written again after so long. */
+  /** Unchanged state is rewritten at this interval. */
   readonly renewMs: number;
 }
 
-/** Nothing here rejects: alerts are sent whether or not the bucket answers. */
+/** No method rejects, because alerts must be sent even if the bucket is unavailable. */
 export class SavedAlerts {
   readonly #key: string;
-  readonly #parts: SavedAlertsParts;
-  /** What the bucket has; undefined when that is not known. */
+  readonly #deps: SavedAlertsDeps;
+  /** The bucket's current content, or undefined if it is unknown. */
   #stored: { readonly states: string; readonly atMs: number } | undefined;
-  #wanted: { readonly group: SavedGroup | undefined } | undefined;
+  #pending: { readonly group: SavedGroup | undefined } | undefined;
   #writing: Promise<void> = Promise.resolve();
-  #isLater = false;
+  #isNewerVersion = false;
 
-  constructor(tenant: string, id: string, parts: SavedAlertsParts) {
+  constructor(tenant: string, id: string, deps: SavedAlertsDeps) {
     this.#key = `lokits/alerts/${tenant}/${toHex(sha256(utf8(id)).subarray(0, 16))}`;
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
-  /** `unknown` where another try may tell. */
+  /** Returns "unknown" after a failure that is worth retrying. */
   async load(): Promise<SavedGroup | undefined | "unknown"> {
     try {
-      const bytes = await this.#parts.objects.get(this.#key);
+      const bytes = await this.#deps.objects.get(this.#key);
       const group = bytes && decodeSaved(bytes);
-      this.#stored = { states: statesOf(group), atMs: group?.atMs ?? 0 };
+      this.#stored = { states: hashStates(group), atMs: group?.atMs ?? 0 };
       return group;
     } catch (err) {
-      this.#isLater = err instanceof UnknownVersion;
-      this.#parts.journal.log("warn", "the alerts of a group are not restored", {
+      this.#isNewerVersion = err instanceof UnknownVersion;
+      this.#deps.journal.log("warn", "the alerts of a group are not restored", {
         key: this.#key,
         err,
       });
-      return this.#isLater || err instanceof Corrupt ? undefined : "unknown";
+      return this.#isNewerVersion || err instanceof Corrupt ? undefined : "unknown";
     }
   }
 
-  /** Of several that wait only the last is written. */
+  /** Queued saves are coalesced, so only the latest is written. */
   save(group: SavedGroup | undefined): Promise<void> {
-    if (this.#wanted === undefined) this.#writing = this.#writing.then(() => this.#write());
-    this.#wanted = { group };
+    if (this.#pending === undefined) this.#writing = this.#writing.then(() => this.#write());
+    this.#pending = { group };
     return this.#writing;
   }
 
   async #write(): Promise<void> {
-    const { objects, journal, renewMs } = this.#parts;
-    const { group } = this.#wanted!;
-    this.#wanted = undefined;
-    const [states, atMs] = [statesOf(group), group?.atMs ?? 0];
-    if (this.#isLater || (states === this.#stored?.states && atMs - this.#stored.atMs <= renewMs))
+    const { objects, journal, renewMs } = this.#deps;
+    const { group } = this.#pending!;
+    this.#pending = undefined;
+    const [states, atMs] = [hashStates(group), group?.atMs ?? 0];
+    if (
+      this.#isNewerVersion ||
+      (states === this.#stored?.states && atMs - this.#stored.atMs <= renewMs)
+    )
       return;
     this.#stored = undefined;
     try {
@@ -95,8 +99,11 @@ export function decodeSaved(bytes: Uint8Array): SavedGroup {
   return { atMs: wholeOf(fields, "atMs"), rules };
 }
 
-/** Values and annotations change all the time, and the next evaluation has them again. */
-function statesOf(group: SavedGroup | undefined): string {
+/**
+ * Excludes values and annotations, which change constantly and are recomputed by the next
+ * evaluation.
+ */
+function hashStates(group: SavedGroup | undefined): string {
   if (group === undefined) return "";
   const states = group.rules.map(({ identity, alerts }) => [
     identity,

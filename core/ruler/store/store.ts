@@ -1,38 +1,44 @@
-/** Where rule groups are kept. Refusals are BadRequest in Loki's words; what does not answer is Unavailable. */
+/**
+ * The interface of rule stores. They throw BadRequest with Loki's messages, or Unavailable if the
+ * backend fails.
+ */
 import { BadRequest } from "../../model/errors.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { RuleProblem, StoredGroup } from "../rules/group.ts";
 
 export interface RuleStore {
-  /** Of all tenants, of one, or of one of its namespaces. What cannot be used costs only itself. */
+  /**
+   * Reads all tenants, one tenant or one namespace. An unreadable item is reported and does not
+   * affect the others.
+   */
   read(tenant?: Tenant, namespace?: string): Promise<StoredRules>;
   get(tenant: Tenant, namespace: string, name: string): Promise<StoredGroup | undefined>;
   set(group: StoredGroup): Promise<void>;
-  /** A group that is not there is no error, a namespace is. */
+  /** A missing group is not an error, but a missing namespace is. */
   remove(tenant: Tenant, namespace: string, name?: string): Promise<void>;
 }
 
 export interface StoredRules {
   readonly groups: readonly StoredGroup[];
-  readonly unread: readonly Unread[];
+  readonly errors: readonly RuleLoadError[];
 }
 
-export interface Unread {
+export interface RuleLoadError {
   readonly tenant: Tenant;
-  /** Left out, it is all of them. */
+  /** If omitted, the error applies to all namespaces. */
   readonly namespace?: string;
   readonly group?: string;
   readonly text: string;
   readonly problem?: RuleProblem;
 }
 
-export function joinRules(parts: readonly StoredRules[]): StoredRules {
+export function mergeRules(results: readonly StoredRules[]): StoredRules {
   return {
-    groups: parts.flatMap((part) => part.groups),
-    unread: parts.flatMap((part) => part.unread),
+    groups: results.flatMap((result) => result.groups),
+    errors: results.flatMap((result) => result.errors),
   };
 }
 
-export function noNamespace(): BadRequest {
+export function namespaceNotFound(): BadRequest {
   return new BadRequest("group namespace does not exist", { status: 404 });
 }

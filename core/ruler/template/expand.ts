@@ -1,6 +1,6 @@
 /**
- * Labels and annotations of alerts are Go templates. The engine does not wait, so a template that calls `query` is left
- * at that call, and run again once the answer is there.
+ * Expands the Go templates in alert labels and annotations. The template engine is synchronous, so
+ * a `query` call aborts the template, which runs again once the result is cached.
  */
 import { GoError } from "../../golang/go-error.ts";
 import { isShortCircuit } from "../../golang/template/funcs.ts";
@@ -13,21 +13,21 @@ import type { Value } from "../../golang/template/values.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Label, Labels } from "../../model/labels.ts";
 import { nsOf } from "../../model/time.ts";
+import { publicErrorMessage } from "../error-message.ts";
 import type { Sample } from "../evaluation/queries.ts";
-import { reasonOf } from "../reason.ts";
 import { FUNCTIONS, labelMap, sampleValue } from "./functions.ts";
 
-export interface ExpanderParts {
+export interface ExpanderDeps {
   readonly alert: string;
   readonly timeMs: number;
   readonly externalLabels: Labels;
   readonly externalUrl: string;
-  /** Told the size of each result; may throw. */
+  /** Called with the size of each result; may throw. */
   readonly charge?: ((size: number) => void) | undefined;
   query(text: string): Promise<readonly Sample[]>;
 }
 
-/** What templates know here and not in Loki. */
+/** Template fields that Loki does not have. */
 export type Extras = { readonly [name in "Lines" | "PageURL" | "GrafanaURL"]: string };
 
 const NO_EXTRAS: Extras = { Lines: "", PageURL: "", GrafanaURL: "" };
@@ -35,18 +35,21 @@ const NO_EXTRAS: Extras = { Lines: "", PageURL: "", GrafanaURL: "" };
 const VARIABLES =
   "{{$labels := .Labels}}{{$externalLabels := .ExternalLabels}}{{$externalURL := .ExternalURL}}{{$value := .Value}}";
 
-/** Of one evaluation of a rule: different queries, and characters that its templates make. */
+/** Limits per rule evaluation on distinct queries and on output characters. */
 const QUERIES_MAX = 200;
 const TEXT_MAX = 16_000_000;
 
 const regex = regexCache();
 
-/** Throws TemplateError. Loki refuses the variable `$externalURL`, and a rule that is stored here may be read by Loki. */
+/**
+ * Throws TemplateError. `$externalURL` is rejected as in Loki, which may have to read the stored
+ * rule.
+ */
 export function checkTemplate(alert: string, text: string): void {
-  if (text.includes("{{")) sourceOf(alert, VARIABLES.replace("$externalURL := ", "") + text);
+  if (text.includes("{{")) parseSource(alert, VARIABLES.replace("$externalURL := ", "") + text);
 }
 
-function sourceOf(alert: string, text: string): Source {
+function parseSource(alert: string, text: string): Source {
   const name = `__alert_${alert}`;
   const has = (word: string) =>
     isShortCircuit(word) ||
@@ -55,29 +58,29 @@ function sourceOf(alert: string, text: string): Source {
   return { name, text, trees: parseTemplate(name, text, has) };
 }
 
-/** Its message is the query. */
-class AnswerWanted extends Error {}
+/** Aborts a template to run a query. The message is the query text. */
+class QueryNeeded extends Error {}
 
-/** The templates of one rule at one moment. */
+/** Expands the templates of one rule evaluation. */
 export class Expander {
-  readonly #parts: ExpanderParts;
+  readonly #deps: ExpanderDeps;
   readonly #sources = new Map<string, Source>();
-  readonly #answers = new Map<string, readonly Value[] | GoError>();
-  readonly #own: FunctionTable;
-  #made = 0;
+  readonly #queryResults = new Map<string, readonly Value[] | GoError>();
+  readonly #functions: FunctionTable;
+  #outputChars = 0;
 
-  constructor(parts: ExpanderParts) {
-    this.#parts = parts;
-    this.#own = {
-      query: define(["string"], ([text]) => this.#answer(text)),
-      externalURL: define([], () => parts.externalUrl),
-      pathPrefix: define([], () => parts.externalUrl.replace(/^\w+:\/\/[^/]*|[?#].*/g, "")),
+  constructor(deps: ExpanderDeps) {
+    this.#deps = deps;
+    this.#functions = {
+      query: define(["string"], ([text]) => this.#getQueryResult(text)),
+      externalURL: define([], () => deps.externalUrl),
+      pathPrefix: define([], () => deps.externalUrl.replace(/^\w+:\/\/[^/]*|[?#].*/g, "")),
     };
   }
 
-  /** A template that fails gives the text of its error: the alert goes out all the same. */
+  /** A failed template yields its error text, so that the alert is still sent. */
   async expand(templates: Labels, sample: Sample, extras = NO_EXTRAS): Promise<Labels> {
-    const { externalLabels, externalUrl } = this.#parts;
+    const { externalLabels, externalUrl } = this.#deps;
     const data = {
       ...sampleValue(sample),
       ...extras,
@@ -86,54 +89,54 @@ export class Expander {
     };
     const expanded: Label[] = [];
     for (const [name, text] of templates) {
-      const value = text.includes("{{") ? await this.#text(text, data) : text;
-      this.#parts.charge?.(name.length + value.length);
+      const value = text.includes("{{") ? await this.#expandText(text, data) : text;
+      this.#deps.charge?.(name.length + value.length);
       expanded.push([name, value]);
     }
     return expanded;
   }
 
-  async #text(text: string, data: Value): Promise<string> {
+  async #expandText(text: string, data: Value): Promise<string> {
     for (;;) {
       try {
         return this.#run(text, data);
       } catch (error) {
         if (error instanceof BadRequest) {
-          return `<error expanding template: error executing template __alert_${this.#parts.alert}: ${error.message}>`;
+          return `<error expanding template: error executing template __alert_${this.#deps.alert}: ${error.message}>`;
         }
-        if (!(error instanceof AnswerWanted)) throw error;
-        const answer = await this.#parts.query(error.message).then(
+        if (!(error instanceof QueryNeeded)) throw error;
+        const result = await this.#deps.query(error.message).then(
           (samples) => samples.map(sampleValue),
-          (failure) => new GoError(reasonOf(failure)),
+          (failure) => new GoError(publicErrorMessage(failure)),
         );
-        this.#answers.set(error.message, answer);
+        this.#queryResults.set(error.message, result);
       }
     }
   }
 
   #run(text: string, data: Value): string {
-    if (this.#made > TEXT_MAX)
+    if (this.#outputChars > TEXT_MAX)
       throw new GoError(`the templates of one rule may make ${TEXT_MAX} characters`);
-    const source = this.#sources.get(text) ?? sourceOf(this.#parts.alert, VARIABLES + text);
+    const source = this.#sources.get(text) ?? parseSource(this.#deps.alert, VARIABLES + text);
     this.#sources.set(text, source);
-    const timeNs = nsOf(this.#parts.timeMs);
-    const find = (name: string) => this.#own[name] ?? FUNCTIONS[name];
-    const made = runTemplate(source, data, {
+    const timeNs = nsOf(this.#deps.timeMs);
+    const find = (name: string) => this.#functions[name] ?? FUNCTIONS[name];
+    const output = runTemplate(source, data, {
       row: { line: "", timeNs },
       now: () => timeNs,
       regex,
       effort: new TemplateEffort(),
       find,
     });
-    this.#made += made.length;
-    return made;
+    this.#outputChars += output.length;
+    return output;
   }
 
-  #answer(query: string): Value {
-    const answer = this.#answers.get(query);
-    if (answer instanceof GoError) throw answer;
-    if (answer !== undefined) return answer;
-    if (this.#answers.size < QUERIES_MAX) throw new AnswerWanted(query);
+  #getQueryResult(query: string): Value {
+    const result = this.#queryResults.get(query);
+    if (result instanceof GoError) throw result;
+    if (result !== undefined) return result;
+    if (this.#queryResults.size < QUERIES_MAX) throw new QueryNeeded(query);
     throw new GoError(`the templates of one rule may ask ${QUERIES_MAX} different queries`);
   }
 }

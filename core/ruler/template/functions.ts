@@ -22,33 +22,33 @@ import { UTC } from "../../golang/zone.ts";
 import type { Labels } from "../../model/labels.ts";
 import { msOf, nsOf } from "../../model/time.ts";
 import type { Sample } from "../evaluation/queries.ts";
-import { digits, humanize, humanize1024, humanizeDuration } from "./humanize.ts";
+import { formatDigits, humanize, humanize1024, humanizeDuration } from "./humanize.ts";
 
 export const FUNCTIONS: FunctionTable = {
   ...BUILTINS,
   first: define(["any"], ([samples]) => {
-    const [first] = samplesOf(samples);
+    const [first] = asSamples(samples);
     if (first === undefined) throw new GoError("first() called on vector with no elements");
     return first;
   }),
-  label: define(["string", "any"], ([name, sample]) => labelOf(sample, name)),
-  value: define(["any"], ([sample]) => sampleOf(sample).Value),
-  strvalue: define(["any"], ([sample]) => labelOf(sample, "__value__")),
+  label: define(["string", "any"], ([name, sample]) => getLabel(sample, name)),
+  value: define(["any"], ([sample]) => asSample(sample).Value),
+  strvalue: define(["any"], ([sample]) => getLabel(sample, "__value__")),
   sortByLabel: define(["string", "any"], ([name, samples]) =>
-    samplesOf(samples).toSorted((a, b) => compareText(labelOf(a, name), labelOf(b, name))),
+    asSamples(samples).toSorted((a, b) => compareText(getLabel(a, name), getLabel(b, name))),
   ),
   args: defineVariadic([], "any", (_, all) =>
     Object.fromEntries(all.map((arg, at) => [`arg${at}`, arg])),
   ),
-  humanize: ofNumber(humanize),
-  humanize1024: ofNumber(humanize1024),
-  humanizeDuration: ofNumber(humanizeDuration),
-  humanizePercentage: ofNumber((ratio) => `${digits(ratio * 100)}%`),
-  humanizeTimestamp: ofNumber((seconds) =>
-    Number.isFinite(seconds) ? printValue(timeOf(seconds)) : digits(seconds),
+  humanize: defineNumeric(humanize),
+  humanize1024: defineNumeric(humanize1024),
+  humanizeDuration: defineNumeric(humanizeDuration),
+  humanizePercentage: defineNumeric((ratio) => `${formatDigits(ratio * 100)}%`),
+  humanizeTimestamp: defineNumeric((seconds) =>
+    Number.isFinite(seconds) ? printValue(toTime(seconds)) : formatDigits(seconds),
   ),
-  toTime: ofNumber(timeOf),
-  toDuration: ofNumber((seconds) => new Int(nanosecondsOf(seconds), "time.Duration")),
+  toTime: defineNumeric(toTime),
+  toDuration: defineNumeric((seconds) => new Int(toNanoseconds(seconds), "time.Duration")),
   now: define([], (_, context) => msOf(context.now()) / 1000),
   parseDuration: define(["string"], ([text]) => msOf(parsePromDuration(text)) / 1000),
   title: TEXT_FUNCTIONS["title"]!,
@@ -81,23 +81,23 @@ export function labelMap(labels: Labels): LabelMap {
   return new LabelMap({ get: (name) => all.get(name), all: () => all });
 }
 
-function samplesOf(value: Value): readonly Value[] {
+function asSamples(value: Value): readonly Value[] {
   if (isArray(value)) return value;
   throw new GoError(`wrong type for value; expected template.queryResult; got ${typeName(value)}`);
 }
 
-function sampleOf(value: Value): ReturnType<typeof sampleValue> {
+function asSample(value: Value): ReturnType<typeof sampleValue> {
   if (isObject(value) && value["Labels"] instanceof LabelMap)
     return value as ReturnType<typeof sampleValue>;
   throw new GoError(`wrong type for value; expected *template.sample; got ${typeName(value)}`);
 }
 
-function labelOf(sample: Value, name: string): string {
-  return sampleOf(sample).Labels.data.get(name) ?? "";
+function getLabel(sample: Value, name: string): string {
+  return asSample(sample).Labels.data.get(name) ?? "";
 }
 
-/** These take the text of a label, too. */
-function ofNumber(run: (value: number) => Value) {
+/** Defines a numeric function that also accepts a numeric string, such as a label value. */
+function defineNumeric(run: (value: number) => Value) {
   return define(["any"], ([value]) => {
     if (typeof value === "number") return run(value);
     if (value instanceof Int)
@@ -109,11 +109,11 @@ function ofNumber(run: (value: number) => Value) {
   });
 }
 
-function timeOf(seconds: number): Time {
-  return new Time(nsOf(msOf(nanosecondsOf(seconds))), UTC);
+function toTime(seconds: number): Time {
+  return new Time(nsOf(msOf(toNanoseconds(seconds))), UTC);
 }
 
-function nanosecondsOf(seconds: number): bigint {
+function toNanoseconds(seconds: number): bigint {
   if (!Number.isFinite(seconds)) throw new GoError("value is NaN or Inf");
   if (Math.abs(seconds * 1e9) < 2 ** 63) return BigInt(Math.trunc(seconds * 1e9));
   throw new GoError(

@@ -1,4 +1,7 @@
-/** Recording rules over the past: a range query gives what the evaluations at its steps would have given. */
+/**
+ * Evaluates recording rules over the past. A range query returns what evaluations at its steps
+ * would have.
+ */
 import { formatV } from "../../golang/float.ts";
 import { labelsKey, labelValue } from "../../labels/labels.ts";
 import { BadRequest } from "../../model/errors.ts";
@@ -15,32 +18,37 @@ export interface Recording {
   readonly intervalMs: number;
 }
 
-/** Both belong to it. */
-export interface Stretch {
+/** Both bounds are inclusive. */
+export interface BackfillRange {
   readonly firstMs: number;
   readonly lastMs: number;
 }
 
-/** Of one metric, which is held until all of it is there. */
+/** The limit per metric, which is buffered in full. */
 const POINTS_MAX = 10_000_000;
 
-export function* stretchesOf({ firstMs, lastMs }: Stretch, lengthMs: number): Generator<Stretch> {
+export function* splitRange(
+  { firstMs, lastMs }: BackfillRange,
+  lengthMs: number,
+): Generator<BackfillRange> {
   for (let atMs = firstMs; atMs <= lastMs; atMs += lengthMs)
     yield { firstMs: atMs, lastMs: Math.min(lastMs, atMs + lengthMs - 1) };
 }
 
-/** At the multiples of its interval, to which a frontend would move the steps anyway. */
-export async function recordOver(
+/**
+ * Evaluates at multiples of the rule's interval, to which a frontend would align the steps anyway.
+ */
+export async function evaluateRange(
   { rule, intervalMs: stepMs }: Recording,
-  { firstMs, lastMs }: Stretch,
-  ask: (request: RangeRequest) => Promise<QueryResult>,
+  { firstMs, lastMs }: BackfillRange,
+  runQuery: (request: RangeRequest) => Promise<QueryResult>,
 ): Promise<MatrixSeries[]> {
   const [start, end] = [
     nsOf(Math.ceil(firstMs / stepMs) * stepMs),
     nsOf(Math.floor(lastMs / stepMs) * stepMs),
   ];
   if (start > end) return [];
-  const result = await ask({
+  const result = await runQuery({
     kind: "range",
     query: rule.expr,
     start,
@@ -59,25 +67,27 @@ export async function recordOver(
   return result.series.map((series, index) => ({ ...series, labels: named[index]!.labels }));
 }
 
-/** One metric as OpenMetrics, which wants the points of a series in a row. */
-export async function* openMetrics(pieces: AsyncIterable<MatrixSeries>): AsyncGenerator<string> {
-  const all = new Map<string, MatrixSeries[]>();
+/** Formats one metric. OpenMetrics requires the points of each series to be contiguous. */
+export async function* formatOpenMetrics(
+  fragments: AsyncIterable<MatrixSeries>,
+): AsyncGenerator<string> {
+  const bySeries = new Map<string, MatrixSeries[]>();
   let [count, name] = [0, ""];
-  for await (const piece of pieces) {
-    name = labelValue(piece.labels, METRIC_NAME);
-    count += piece.times.length;
+  for await (const fragment of fragments) {
+    name = labelValue(fragment.labels, METRIC_NAME);
+    count += fragment.times.length;
     if (count > POINTS_MAX)
       throw new BadRequest(
         `${name} has more than ${POINTS_MAX} samples: take a shorter time, or --remote-write`,
       );
-    const key = labelsKey(piece.labels);
-    const before = all.get(key) ?? [];
-    if (before.some(({ times }) => times.at(-1)! >= piece.times[0]!))
+    const key = labelsKey(fragment.labels);
+    const before = bySeries.get(key) ?? [];
+    if (before.some(({ times }) => times.at(-1)! >= fragment.times[0]!))
       throw new BadRequest(`two rules record the same series of ${name}`);
-    all.set(key, [...before, piece]);
+    bySeries.set(key, [...before, fragment]);
   }
   if (name !== "") yield `# TYPE ${name} gauge\n`;
-  for (const { labels, times, values } of [...all.values()].flat()) {
+  for (const { labels, times, values } of [...bySeries.values()].flat()) {
     const pairs = labels
       .filter(([key]) => key !== METRIC_NAME)
       .map(([key, value]) => `${key}="${escapeValue(value)}"`);

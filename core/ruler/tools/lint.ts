@@ -1,41 +1,54 @@
-/** Rules that a ruler takes, and that will hardly do what was meant. */
+/** Finds rules that are valid but probably do not do what was intended. */
 import { printPromDuration } from "../../golang/duration.ts";
 import type { MetricExpr } from "../../logql/syntax/ast.ts";
 import { longestRange } from "../../logql/syntax/visit.ts";
 import { nsOf } from "../../model/time.ts";
 import { parseRuleQuery } from "../rules/expression.ts";
-import { identityOf, nameOf, type Rule, type RuleProblem, rulesOf } from "../rules/group.ts";
-import type { RuleFile } from "../rules/read.ts";
+import {
+  getRuleIdentity,
+  getRuleName,
+  type Rule,
+  type RuleProblem,
+  resolveRules,
+} from "../rules/group.ts";
+import type { RuleFile } from "../rules/parse.ts";
 
 export interface LintOptions {
-  /** Of groups that name none. */
+  /** The interval of groups that set none. */
   readonly intervalMs: number;
   readonly path: string;
   /** Where each rule was seen first, over all files. */
   readonly seen: Map<string, string>;
 }
 
-/** Of a file without problems. */
+/** The file must be free of errors. */
 export function lintRules(
   { groups, places }: RuleFile,
   { intervalMs, path, seen }: LintOptions,
 ): RuleProblem[] {
-  const found: RuleProblem[] = [];
+  const warnings: RuleProblem[] = [];
   for (const group of groups) {
-    rulesOf(group).forEach((rule, index) => {
+    resolveRules(group).forEach((rule, index) => {
       const { line, column } = places.get(group.rules[index]!)!;
-      const texts = [...doubtsOf(rule, group.intervalMs || intervalMs)];
-      const first = seen.get(identityOf(rule));
-      if (first === undefined) seen.set(identityOf(rule), `${path}:${line}`);
+      const texts = [...lintRule(rule, group.intervalMs || intervalMs)];
+      const first = seen.get(getRuleIdentity(rule));
+      if (first === undefined) seen.set(getRuleIdentity(rule), `${path}:${line}`);
       else texts.push(`the rule at ${first} has the same name and labels`);
       for (const text of texts)
-        found.push({ kind: "rule", line, column, text, group: group.name, rule: nameOf(rule) });
+        warnings.push({
+          kind: "rule",
+          line,
+          column,
+          text,
+          group: group.name,
+          rule: getRuleName(rule),
+        });
     });
   }
-  return found;
+  return warnings;
 }
 
-function* doubtsOf(rule: Rule, intervalMs: number): Generator<string> {
+function* lintRule(rule: Rule, intervalMs: number): Generator<string> {
   const expr = parseRuleQuery(rule.expr);
   if (expr.kind === "log") {
     yield "a log query gives no numbers, so every evaluation fails: count its lines with count_over_time(… [5m])";
@@ -48,14 +61,14 @@ function* doubtsOf(rule: Rule, intervalMs: number): Generator<string> {
   if (rule.alert === "") return;
   if (expr.kind === "binary" && expr.bool)
     yield "with bool the comparison keeps every series, so the alert fires whatever the value";
-  if (waitsForZero(expr))
+  if (comparesCountToZero(expr))
     yield "without lines there is no series, not a 0, so this never fires: use absent_over_time";
   for (const [name, text] of rule.labels) {
     if (/\$value\b|\.Value\b/.test(text) && !/\bif\b/.test(text))
       yield `label ${name} has the value, so each new value is a new alert: make it an annotation`;
     if (/\.Lines\b/.test(text)) yield `label ${name}: .Lines is there in annotations only`;
   }
-  const kept = keptLabels(expr);
+  const kept = resultLabels(expr);
   const texts = [...rule.labels, ...rule.annotations].map(([, text]) => text).join(" ");
   for (const name of new Set(texts.match(/(?<=\$labels\.)\w+/g))) {
     if (kept?.includes(name) === false)
@@ -63,7 +76,7 @@ function* doubtsOf(rule: Rule, intervalMs: number): Generator<string> {
   }
 }
 
-function waitsForZero(expr: MetricExpr): boolean {
+function comparesCountToZero(expr: MetricExpr): boolean {
   if (expr.kind !== "binary" || expr.right.kind !== "literal") return false;
   const inner =
     expr.left.kind === "vector-aggregation" && expr.left.op === "sum" ? expr.left.inner : expr.left;
@@ -75,10 +88,10 @@ function waitsForZero(expr: MetricExpr): boolean {
   );
 }
 
-/** Undefined where that depends on the lines. */
-function keptLabels(expr: MetricExpr): readonly string[] | undefined {
+/** Returns the labels of the result, or undefined if they depend on the data. */
+function resultLabels(expr: MetricExpr): readonly string[] | undefined {
   if (expr.kind === "binary")
-    return expr.right.kind === "literal" ? keptLabels(expr.left) : undefined;
+    return expr.right.kind === "literal" ? resultLabels(expr.left) : undefined;
   if (
     expr.kind !== "vector-aggregation" ||
     /topk|bottomk|sort/.test(expr.op) ||

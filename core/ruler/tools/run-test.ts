@@ -8,15 +8,20 @@ import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { nsOf } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { SILENT } from "../../ports/journal.ts";
-import { stateOf } from "../evaluation/alerts.ts";
+import { publicErrorMessage } from "../error-message.ts";
+import { getAlertState } from "../evaluation/alert-state.ts";
+import type { EvaluationDeps } from "../evaluation/context.ts";
 import { GroupState, type RuleState } from "../evaluation/group-state.ts";
-import type { EvaluationParts } from "../evaluation/moment.ts";
-import { instant, measureAlone, type Sample, samplesOf } from "../evaluation/queries.ts";
-import { reasonOf } from "../reason.ts";
-import { nameOf, type RuleGroup } from "../rules/group.ts";
+import {
+  createDirectEvaluator,
+  instantQuery,
+  type Sample,
+  toSamples,
+} from "../evaluation/queries.ts";
+import { getRuleName, type RuleGroup } from "../rules/group.ts";
 import { rulerSettings } from "../settings.ts";
 import { decodeSaved, encodeSaved } from "../store/saved-alerts.ts";
-import { askGiven } from "./given-lines.ts";
+import { createMemoryQuerier } from "./memory-querier.ts";
 import type { Check, ExpectedAlert, RuleTest } from "./test-file.ts";
 import { TEST_START_MS } from "./test-lines.ts";
 
@@ -32,24 +37,30 @@ export async function runTest(
   clock: Clock,
 ): Promise<TestFailure[]> {
   const { intervalMs, externalLabels, externalUrl, checks } = test;
-  const ask = askGiven(test.lines, clock);
+  const runQuery = createMemoryQuerier(test.lines, clock);
   const settings = { ...rulerSettings(new Config([])), intervalMs, externalLabels, externalUrl };
-  const parts = { ask, measure: measureAlone(ask), settings, clock, journal: SILENT };
-  // Rules do not depend on each other, so only those are evaluated that the test names.
+  const deps = {
+    ask: runQuery,
+    measure: createDirectEvaluator(runQuery),
+    settings,
+    clock,
+    journal: SILENT,
+  };
+  // Rules are independent, so only those that the test names are evaluated.
   const runs = groups
     .map((group) => ({
       ...group,
-      rules: group.rules.filter((rule) => checks.some(({ name }) => name === nameOf(rule))),
+      rules: group.rules.filter((rule) => checks.some(({ name }) => name === getRuleName(rule))),
     }))
     .filter(({ rules }) => rules.length > 0)
-    .map((group) => new GroupRun(group, test, parts));
+    .map((group) => new GroupRun(group, test, deps));
   const failures: TestFailure[] = [];
   for (const check of checks.toSorted((a, b) => a.atMs - b.atMs)) {
-    const difference = await differenceOf(check, runs, parts);
+    const difference = await runCheck(check, runs, deps);
     if (difference !== undefined)
       failures.push({
         ...check.place,
-        text: `${check.name} at ${time(check.atMs)}: ${difference}`,
+        text: `${check.name} at ${formatTime(check.atMs)}: ${difference}`,
       });
   }
   return failures;
@@ -57,13 +68,13 @@ export async function runTest(
 
 class GroupRun {
   state: GroupState;
-  readonly #parts: EvaluationParts;
+  readonly #deps: EvaluationDeps;
   readonly #restarts: RuleTest["restarts"][number][];
   #nextMs = 0;
 
-  constructor(group: RuleGroup, { restarts }: RuleTest, parts: EvaluationParts) {
-    this.state = new GroupState({ ...group, tenant: SINGLE_TENANT, namespace: "test" }, parts);
-    this.#parts = parts;
+  constructor(group: RuleGroup, { restarts }: RuleTest, deps: EvaluationDeps) {
+    this.state = new GroupState({ ...group, tenant: SINGLE_TENANT, namespace: "test" }, deps);
+    this.#deps = deps;
     this.#restarts = restarts.toSorted((a, b) => a.atMs - b.atMs);
   }
 
@@ -73,8 +84,8 @@ class GroupRun {
       if (restart !== undefined && restart.atMs < this.#nextMs) {
         if (this.#nextMs < restart.atMs + restart.downMs) continue;
         this.#restarts.shift();
-        const saved = restart.losesState ? undefined : this.state.saved();
-        this.state = new GroupState(this.state.group, this.#parts);
+        const saved = restart.losesState ? undefined : this.state.snapshot();
+        this.state = new GroupState(this.state.group, this.#deps);
         this.state.restore(saved && decodeSaved(encodeSaved(saved)), TEST_START_MS + this.#nextMs);
       }
       await this.state.evaluate(TEST_START_MS + this.#nextMs);
@@ -82,18 +93,20 @@ class GroupRun {
   }
 }
 
-async function differenceOf(
+async function runCheck(
   check: Check,
   runs: readonly GroupRun[],
-  { ask }: EvaluationParts,
+  { ask: runQuery }: EvaluationDeps,
 ): Promise<string | undefined> {
   const { kind, name, atMs } = check;
   if (kind === "expr") {
     try {
-      const samples = samplesOf(await ask(SINGLE_TENANT, instant(name, TEST_START_MS + atMs)));
-      return ofError(check, "") ?? ofSamples(check, samples);
+      const samples = toSamples(
+        await runQuery(SINGLE_TENANT, instantQuery(name, TEST_START_MS + atMs)),
+      );
+      return diffError(check, "") ?? diffSamples(check, samples);
     } catch (error) {
-      return ofError(check, reasonOf(error));
+      return diffError(check, publicErrorMessage(error));
     }
   }
   if (runs.some(({ state }) => atMs / state.intervalMs > EVALUATIONS_MAX))
@@ -101,49 +114,53 @@ async function differenceOf(
   for (const run of runs) await run.until(atMs);
   const rules = runs.flatMap(({ state }) => state.rules).filter(({ rule }) => rule[kind] === name);
   if (rules.length === 0) return "there is no such rule";
-  const wrong = ofError(check, rules.find(({ error }) => error !== "")?.error ?? "");
-  if (wrong !== undefined || kind === "alert") return wrong ?? ofAlerts(check, rules);
-  return ofSamples(
+  const errorDiff = diffError(check, rules.find(({ error }) => error !== "")?.error ?? "");
+  if (errorDiff !== undefined || kind === "alert") return errorDiff ?? diffAlerts(check, rules);
+  return diffSamples(
     check,
     rules.flatMap(({ series, error }) => (error === "" ? series : [])),
   );
 }
 
-function ofError({ error: expected }: Check, got: string): string | undefined {
+function diffError({ error: expected }: Check, got: string): string | undefined {
   return expected !== "" && got.includes(expected)
     ? undefined
-    : compared("error", [expected], [got]);
+    : formatDiff("error", [expected], [got]);
 }
 
-function ofSamples(check: Check, got: readonly Sample[]): string | undefined {
-  const shown = ({ labels, value }: Sample) =>
+function diffSamples(check: Check, got: readonly Sample[]): string | undefined {
+  const format = ({ labels, value }: Sample) =>
     `${printWithout(labels, METRIC_NAME)} ${Number(value.toPrecision(9))}`;
-  return compared("samples", check.samples.map(shown), got.map(shown));
+  return formatDiff("samples", check.samples.map(format), got.map(format));
 }
 
-function ofAlerts(check: Check, rules: readonly RuleState[]): string | undefined {
+function diffAlerts(check: Check, rules: readonly RuleState[]): string | undefined {
   for (const [state, expected] of check.alerts) {
     const timed = expected
       .filter(({ firedAtMs }) => firedAtMs !== undefined)
       .map(({ labels }) => printWithout(labels, "alertname"));
-    const shown = ({ labels, annotations, firedAtMs }: ExpectedAlert) => {
+    const format = ({ labels, annotations, firedAtMs }: ExpectedAlert) => {
       const named = printWithout(labels, "alertname");
       const since =
-        firedAtMs !== undefined && timed.includes(named) ? ` fired at ${time(firedAtMs)}` : "";
+        firedAtMs !== undefined && timed.includes(named)
+          ? ` fired at ${formatTime(firedAtMs)}`
+          : "";
       return `labels ${named} annotations ${printLabels(annotations)}${since}`;
     };
     const got = rules
-      .flatMap(({ alerts }) => [...alerts.values()].filter((alert) => stateOf(alert) === state))
+      .flatMap(({ alerts }) =>
+        [...alerts.values()].filter((alert) => getAlertState(alert) === state),
+      )
       .map((alert) =>
-        shown({ ...alert, firedAtMs: alert.firedAtMs && alert.firedAtMs - TEST_START_MS }),
+        format({ ...alert, firedAtMs: alert.firedAtMs && alert.firedAtMs - TEST_START_MS }),
       );
-    const difference = compared(`${state} alerts`, expected.map(shown), got);
+    const difference = formatDiff(`${state} alerts`, expected.map(format), got);
     if (difference !== undefined) return difference;
   }
   return undefined;
 }
 
-function compared(
+function formatDiff(
   what: string,
   expected: readonly string[],
   got: readonly string[],
@@ -158,6 +175,6 @@ function printWithout(labels: Labels, name: string): string {
   return printLabels(labels.filter(([other]) => other !== name));
 }
 
-function time(ms: number): string {
+function formatTime(ms: number): string {
   return printPromDuration(nsOf(ms));
 }

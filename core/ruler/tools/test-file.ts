@@ -1,31 +1,34 @@
-/** A file of unit tests for rules: promtool's, with lines in place of series (docs/rule-tools.md). */
+/**
+ * Parses a rule unit test file: promtool's format, with log lines in place of series
+ * (docs/rule-tools.md).
+ */
 import type { YamlNode } from "../../config/yaml.ts";
 import { parseLabels } from "../../distributor/parse-labels.ts";
 import { floatError, parseGoFloat } from "../../golang/float.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { Place } from "../../model/place.ts";
-import type { AlertState } from "../evaluation/alerts.ts";
+import type { AlertState } from "../evaluation/alert-state.ts";
 import type { Sample } from "../evaluation/queries.ts";
 import type { RuleGroup, RuleProblem } from "../rules/group.ts";
-import { GroupReader } from "../rules/read.ts";
+import { GroupReader } from "../rules/parse.ts";
 import { YamlFields } from "../rules/yaml-fields.ts";
-import type { GivenLine } from "./given-lines.ts";
+import type { InputLine } from "./memory-querier.ts";
 import { readLines } from "./test-lines.ts";
 
 export interface TestFile {
   readonly ruleFiles: readonly string[];
-  /** Those that stand in the file itself. */
+  /** The groups defined inline. */
   readonly groups: readonly RuleGroup[];
   readonly tests: readonly RuleTest[];
   readonly problems: readonly RuleProblem[];
 }
 
-/** Times are milliseconds from its start. */
+/** Times are milliseconds from the start of the test. */
 export interface RuleTest {
   readonly name: string;
   readonly intervalMs: number;
-  readonly lines: readonly GivenLine[];
+  readonly lines: readonly InputLine[];
   readonly externalLabels: Labels;
   readonly externalUrl: string;
   readonly restarts: readonly {
@@ -40,11 +43,11 @@ export interface Check {
   readonly place: Place;
   readonly atMs: number;
   readonly kind: "alert" | "record" | "expr";
-  /** Of the rule; or the query. */
+  /** The rule's name, or the query text. */
   readonly name: string;
-  /** A part of the error that is expected; "" for none. */
+  /** A substring of the expected error, or "" for none. */
   readonly error: string;
-  /** A state that is left out is not looked at. */
+  /** Omitted states are not checked. */
   readonly alerts: ReadonlyMap<AlertState, readonly ExpectedAlert[]>;
   readonly samples: readonly Sample[];
 }
@@ -73,7 +76,7 @@ export function readTestFile(text: string): TestFile {
   const intervalMs = yaml.durationMs(file.evaluation_interval) || 60_000;
   const tests = yaml.list(file.tests, "tests").map((node) => readTest(yaml, node, intervalMs));
   if (tests.length === 0 && yaml.problems.length === 0)
-    yaml.note({ line: 1, column: 1 }, "the file has no tests");
+    yaml.report({ line: 1, column: 1 }, "the file has no tests");
   const ruleFiles = yaml.list(file.rule_files, "names of files").map((node) => yaml.text(node));
   return {
     ruleFiles,
@@ -84,8 +87,8 @@ export function readTestFile(text: string): TestFile {
 }
 
 function readTest(yaml: YamlFields, node: YamlNode, intervalMs: number): RuleTest {
-  const lists = keysOf(LISTS);
-  const given = yaml.fields(node, "test", [
+  const lists = typedKeys(LISTS);
+  const fields = yaml.fields(node, "test", [
     "name",
     "interval",
     "input_streams",
@@ -95,17 +98,17 @@ function readTest(yaml: YamlFields, node: YamlNode, intervalMs: number): RuleTes
     ...lists,
   ]);
   const checks = lists.flatMap((list) =>
-    yaml.list(given[list], "checks").map((each) => readCheck(yaml, each, LISTS[list])),
+    yaml.list(fields[list], "checks").map((item) => readCheck(yaml, item, LISTS[list])),
   );
-  if (checks.length === 0) yaml.note(node, `a test needs one of ${lists.join(", ")}`);
+  if (checks.length === 0) yaml.report(node, `a test needs one of ${lists.join(", ")}`);
   return {
-    name: yaml.text(given.name) || `the test at line ${node.line}`,
+    name: yaml.text(fields.name) || `the test at line ${node.line}`,
     intervalMs,
-    lines: readLines(yaml, given.input_streams, yaml.durationMs(given.interval) || intervalMs),
-    externalLabels: yaml.labels(given.external_labels),
-    externalUrl: yaml.text(given.external_url),
-    restarts: yaml.list(given.restarts, "restarts").map((each) => {
-      const { at, down, lose_state } = yaml.fields(each, "restart", ["at", "down", "lose_state"]);
+    lines: readLines(yaml, fields.input_streams, yaml.durationMs(fields.interval) || intervalMs),
+    externalLabels: yaml.labels(fields.external_labels),
+    externalUrl: yaml.text(fields.external_url),
+    restarts: yaml.list(fields.restarts, "restarts").map((item) => {
+      const { at, down, lose_state } = yaml.fields(item, "restart", ["at", "down", "lose_state"]);
       return {
         atMs: yaml.durationMs(at),
         downMs: yaml.durationMs(down),
@@ -117,17 +120,17 @@ function readTest(yaml: YamlFields, node: YamlNode, intervalMs: number): RuleTes
 }
 
 function readCheck(yaml: YamlFields, node: YamlNode, kind: Check["kind"]): Check {
-  const named = kind === "alert" ? "alertname" : kind;
-  const given = yaml.fields(node, "check", [
+  const nameField = kind === "alert" ? "alertname" : kind;
+  const fields = yaml.fields(node, "check", [
     "eval_time",
     "exp_error",
-    named,
-    ...(kind === "alert" ? keysOf(STATES) : (["exp_samples"] as const)),
+    nameField,
+    ...(kind === "alert" ? typedKeys(STATES) : (["exp_samples"] as const)),
   ]);
-  const name = yaml.text(given[named]);
-  if (name === "") yaml.note(node, `field '${named}' must be set`);
-  const alert = (each: YamlNode): ExpectedAlert => {
-    const { exp_labels, exp_annotations, exp_fired_at } = yaml.fields(each, "alert", [
+  const name = yaml.text(fields[nameField]);
+  if (name === "") yaml.report(node, `field '${nameField}' must be set`);
+  const alert = (item: YamlNode): ExpectedAlert => {
+    const { exp_labels, exp_annotations, exp_fired_at } = yaml.fields(item, "alert", [
       "exp_labels",
       "exp_annotations",
       "exp_fired_at",
@@ -138,34 +141,38 @@ function readCheck(yaml: YamlFields, node: YamlNode, kind: Check["kind"]): Check
       firedAtMs: exp_fired_at && yaml.durationMs(exp_fired_at),
     };
   };
-  const sample = (each: YamlNode): Sample => {
-    const { labels, value } = yaml.fields(each, "sample", ["labels", "value"]);
+  const sample = (item: YamlNode): Sample => {
+    const { labels, value } = yaml.fields(item, "sample", ["labels", "value"]);
     return {
-      labels: yaml.parsed(labels, seriesLabels) ?? [],
-      value: yaml.parsed(value, numberOf) ?? 0,
+      labels: yaml.parsed(labels, parseSeriesLabels) ?? [],
+      value: yaml.parsed(value, parseNumber) ?? 0,
     };
   };
-  const states = keysOf(STATES).filter((key) => key === "exp_alerts" || given[key] !== undefined);
+  const states = typedKeys(STATES).filter(
+    (key) => key === "exp_alerts" || fields[key] !== undefined,
+  );
   return {
     ...{ place: { line: node.line, column: node.column }, kind, name },
-    atMs: yaml.durationMs(given.eval_time),
-    error: yaml.text(given.exp_error),
-    alerts: new Map(states.map((key) => [STATES[key], yaml.list(given[key], "alerts").map(alert)])),
-    samples: yaml.list(given.exp_samples, "samples").map(sample),
+    atMs: yaml.durationMs(fields.eval_time),
+    error: yaml.text(fields.exp_error),
+    alerts: new Map(
+      states.map((key) => [STATES[key], yaml.list(fields[key], "alerts").map(alert)]),
+    ),
+    samples: yaml.list(fields.exp_samples, "samples").map(sample),
   };
 }
 
-/** The name may stand before them, as for promtool. */
-function seriesLabels(text: string): Labels {
+/** As in promtool, a metric name may precede the labels. */
+function parseSeriesLabels(text: string): Labels {
   return parseLabels(text.replace(/^[\w:]*/, "") || "{}");
 }
 
-function numberOf(text: string): number {
+function parseNumber(text: string): number {
   const value = parseGoFloat(text);
   if (value === undefined) throw new BadRequest(floatError(text));
   return value;
 }
 
-function keysOf<K extends string>(table: Readonly<Record<K, string>>): K[] {
+function typedKeys<K extends string>(table: Readonly<Record<K, string>>): K[] {
   return Object.keys(table) as K[];
 }

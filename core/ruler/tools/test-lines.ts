@@ -1,11 +1,11 @@
-/** The lines of a unit test: `input_streams`. */
+/** Parses the `input_streams` of a rule unit test. */
 import type { YamlNode } from "../../config/yaml.ts";
 import { parseLabels } from "../../distributor/parse-labels.ts";
 import { quote } from "../../golang/quote.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { nsOf } from "../../model/time.ts";
 import type { YamlFields } from "../rules/yaml-fields.ts";
-import type { GivenLine } from "./given-lines.ts";
+import type { InputLine } from "./memory-querier.ts";
 
 /** Times of a test count from here: ranges of the first evaluations must not reach before 1970. */
 export const TEST_START_MS = Date.UTC(2000, 0, 1);
@@ -17,27 +17,28 @@ export function readLines(
   yaml: YamlFields,
   streams: YamlNode | undefined,
   intervalMs: number,
-): GivenLine[] {
-  const lines: GivenLine[] = [];
+): InputLine[] {
+  const lines: InputLine[] = [];
   for (const stream of yaml.list(streams, "streams")) {
-    const given = yaml.fields(stream, "stream", ["labels", "lines"]);
-    if (given.labels === undefined) yaml.note(stream, `a stream needs labels: '{app="shop"}'`);
-    const labels = yaml.parsed(given.labels, parseLabels) ?? [];
-    for (const node of yaml.list(given.lines, "lines")) {
+    const streamFields = yaml.fields(stream, "stream", ["labels", "lines"]);
+    if (streamFields.labels === undefined)
+      yaml.report(stream, `a stream needs labels: '{app="shop"}'`);
+    const labels = yaml.parsed(streamFields.labels, parseLabels) ?? [];
+    for (const node of yaml.list(streamFields.lines, "lines")) {
       const fields = yaml.fields(node, "line", ["line", "at", "counts", "metadata"]);
       const [line, metadata, atMs] = [
         yaml.text(fields.line),
         yaml.labels(fields.metadata),
         yaml.durationMs(fields.at),
       ];
-      const counts = yaml.parsed(fields.counts, countsOf) ?? [1];
+      const counts = yaml.parsed(fields.counts, parseCounts) ?? [1];
       if (counts.reduce((sum, count) => sum + count, lines.length) > LINES_MAX) {
-        yaml.note(node, TOO_MANY);
+        yaml.report(node, TOO_MANY);
         return [];
       }
       counts.forEach((count, step) => {
         const time = nsOf(TEST_START_MS + atMs + step * intervalMs);
-        // Equal lines of one nanosecond would be one line.
+        // Equal lines with the same timestamp would be deduplicated.
         for (let earlier = 0n; earlier < count; earlier++)
           lines.push({ labels, line, metadata, time: time - earlier });
       });
@@ -47,7 +48,7 @@ export function readLines(
 }
 
 /** promtool's notation: `1+2x3` is `1 3 5 7`, `4x2` is `4 4 4`, `_x3` is three steps of nothing. */
-export function countsOf(text: string): number[] {
+export function parseCounts(text: string): number[] {
   const counts: number[] = [];
   for (const word of text.trim().split(/\s+/)) {
     const [, first, change = "0", times] = /^(\d+|_)(?:([+-]\d+)?x(\d+))?$/.exec(word) ?? [];

@@ -10,7 +10,7 @@ import {
 } from "../../../../core/agent/sources/docker-labels.ts";
 import { type DockerLine, DockerLogs } from "../../../../core/agent/sources/docker-logs.ts";
 import type { TargetStatus } from "../../../../core/agent/status-pages.ts";
-import { relabelled } from "../../../../core/agent/target.ts";
+import { relabelEntry } from "../../../../core/agent/target.ts";
 import type { Item } from "../../../../core/config/value.ts";
 import { DockerApi, NotFound } from "./docker-api.ts";
 import { errorMessage, type JobSourceDeps, runWithBackoff, type Source } from "./source.ts";
@@ -106,7 +106,7 @@ export class DockerSource implements Source {
       state.discovered = containerLabels(container, networkInfo);
       for (const stream of ["stdout", "stderr"] as const) {
         const labels = new Map(state.discovered).set("__meta_docker_container_log_stream", stream);
-        state.labels[stream] = relabelled(labels, scrape.relabel);
+        state.labels[stream] = relabelEntry(labels, scrape.relabel);
       }
       const hasEnded = container.State === "exited" || container.State === "dead";
       if (!(state.labels.stdout ?? state.labels.stderr)) continue;

@@ -14,7 +14,7 @@ import {
   journalLabels,
 } from "../../../../core/agent/sources/journal-export.ts";
 import type { TargetStatus } from "../../../../core/agent/status-pages.ts";
-import { relabelled } from "../../../../core/agent/target.ts";
+import { relabelEntry } from "../../../../core/agent/target.ts";
 import { parseGoDuration } from "../../../../core/golang/duration.ts";
 import { type JobSourceDeps, runWithBackoff, type Source } from "./source.ts";
 
@@ -114,7 +114,10 @@ export class JournalSource implements Source {
     this.#position = { offset, mark: "read" };
     processor.recordPosition(this.#source, this.#position);
     const line = settings["json"] === true ? journalJson(fields) : fields.get("MESSAGE");
-    const labels = relabelled(new Map([...journalLabels(fields), ...staticLabels]), scrape.relabel);
+    const labels = relabelEntry(
+      new Map([...journalLabels(fields), ...staticLabels]),
+      scrape.relabel,
+    );
     if (line === undefined || labels === undefined) {
       const error = line === undefined ? "no_message" : "empty_labels";
       meter.count("promtail_journal_target_parsing_errors_total", 1, { error });

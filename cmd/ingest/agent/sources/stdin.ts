@@ -3,7 +3,7 @@ import { hostname } from "node:os";
 import { standardInput } from "../../../../adapters/disk/log-file.ts";
 import { LabelSet } from "../../../../core/agent/label-set.ts";
 import { relabel } from "../../../../core/agent/relabel.ts";
-import { relabelled } from "../../../../core/agent/target.ts";
+import { relabelEntry } from "../../../../core/agent/target.ts";
 import { readSequentially } from "../files/sequential-reader.ts";
 import { errorMessage, type JobSourceDeps, type Source, waitForAbort } from "./source.ts";
 
@@ -17,7 +17,7 @@ export function createStdinSource({ job, scrape, processor, journal }: JobSource
   if (targetLabels === undefined)
     throw new Error(`the relabel_configs of "${job.name}" drop standard input`);
   const destinations = [
-    { job, labels: relabelled(targetLabels, []) ?? LabelSet.of(defaultLabels) },
+    { job, labels: relabelEntry(targetLabels, []) ?? LabelSet.of(defaultLabels) },
   ];
   const read = async (signal: AbortSignal) => {
     try {

@@ -4,8 +4,8 @@ import { Entry } from "../../../../core/agent/entry.ts";
 import type { LabelSet } from "../../../../core/agent/label-set.ts";
 import { SyslogFrames } from "../../../../core/agent/sources/syslog-frames.ts";
 import { parseSyslog } from "../../../../core/agent/sources/syslog-message.ts";
-import { timeReader } from "../../../../core/agent/stages/timestamp.ts";
-import { relabelled } from "../../../../core/agent/target.ts";
+import { createTimeParser } from "../../../../core/agent/stages/timestamp.ts";
+import { relabelEntry } from "../../../../core/agent/target.ts";
 import type { Label } from "../../../../core/model/labels.ts";
 import { authorityOf } from "../../../../core/ports/http-server.ts";
 import { localZone } from "../../../common/zones.ts";
@@ -85,7 +85,7 @@ function createMessageHandler({ job, scrape, processor, clock, meter, journal }:
   const isOn = (name: string) => settings[name] === true;
   const keepsTime = isOn("use_incoming_timestamp");
   const parseRfc3164Time = keepsTime
-    ? timeReader("Jan _2 15:04:05", localZone(), clock)
+    ? createTimeParser("Jan _2 15:04:05", localZone(), clock)
     : () => undefined;
   const labelCache = new Map<string, LabelSet | undefined>();
   let quietUntilMs = 0;
@@ -113,7 +113,10 @@ function createMessageHandler({ job, scrape, processor, clock, meter, journal }:
     const key = JSON.stringify(messageLabels);
     if (labelCache.size >= CACHE_SIZE_MAX) labelCache.clear();
     if (!labelCache.has(key))
-      labelCache.set(key, relabelled(new Map([...staticLabels, ...messageLabels]), scrape.relabel));
+      labelCache.set(
+        key,
+        relabelEntry(new Map([...staticLabels, ...messageLabels]), scrape.relabel),
+      );
     const labels = labelCache.get(key);
     if (labels === undefined || line === "") return;
     processor.process(

@@ -1,0 +1,102 @@
+/**
+ * The `limit` stage, which rate-limits lines, and the `sampling` stage, which keeps a random
+ * fraction.
+ */
+import { formatFixed } from "../../golang/float.ts";
+import { GoError } from "../../golang/go-error.ts";
+import { countDropped, type SimpleStage, type StageDeps } from "../stage.ts";
+import { decodeStage, type YamlValue } from "../stage-config.ts";
+
+export const LIMIT_SHAPE = {
+  rate: "float64",
+  burst: "int",
+  drop: "bool",
+  by_label_name: "string",
+  max_distinct_labels: "int",
+} as const;
+
+const LABELS_MIN = 10_000;
+
+export function limitStage(config: YamlValue, deps: StageDeps): SimpleStage {
+  const settings = decodeStage(config, LIMIT_SHAPE);
+  const { rate = 0, burst = 0, drop: drops = false, by_label_name: name = "" } = settings;
+  if (rate <= 0 || burst <= 0) throw new GoError("limit stage failed to parse rate or burst");
+  if (name !== "" && !drops) {
+    throw new GoError("When ratelimiting by label, drop must be true");
+  }
+  const { clock } = deps;
+  const reason = "ratelimit_drop_stage";
+  if (name === "") {
+    const bucket = new TokenBucket(rate, burst, clock.ticksMs());
+    return () => {
+      const waitMs = bucket.take(clock.ticksMs(), !drops);
+      if (waitMs < 0) countDropped(deps, reason);
+      else if (waitMs > 0) deps.pause(waitMs);
+      return waitMs >= 0;
+    };
+  }
+  const labelsMax = Math.max(LABELS_MIN, settings.max_distinct_labels ?? 0);
+  const byValue = new Map<string, TokenBucket>();
+  return (entry) => {
+    const value = entry.labels.get(name);
+    if (value === undefined) return true;
+    let bucket = byValue.get(value);
+    if (bucket === undefined) {
+      if (byValue.size >= labelsMax) byValue.clear();
+      byValue.set(value, (bucket = new TokenBucket(rate, burst, clock.ticksMs())));
+    }
+    if (bucket.take(clock.ticksMs(), false) === 0) return true;
+    countDropped(deps, reason);
+    const labels = { label_name: name, label_value: value };
+    deps.meter.count("logentry_dropped_lines_by_label_total", 1, labels);
+    return false;
+  };
+}
+
+/** A token bucket that a caller may overdraw if it then waits. */
+export class TokenBucket {
+  readonly #rate: number;
+  readonly #burst: number;
+  #tokens: number;
+  #updatedMs: number;
+
+  constructor(rate: number, burst: number, nowMs: number) {
+    this.#rate = rate;
+    this.#burst = burst;
+    this.#tokens = burst;
+    this.#updatedMs = nowMs;
+  }
+
+  /**
+   * Takes a token and returns the milliseconds to wait, or -1 if none is available and `waits` is
+   * false.
+   */
+  take(nowMs: number, waits: boolean): number {
+    const elapsedMs = Math.max(0, nowMs - this.#updatedMs);
+    this.#tokens = Math.min(this.#burst, this.#tokens + (elapsedMs * this.#rate) / 1000);
+    this.#updatedMs = nowMs;
+    if (this.#tokens < 1 && !waits) return -1;
+    this.#tokens -= 1;
+    return this.#tokens >= 0 ? 0 : (-this.#tokens * 1000) / this.#rate;
+  }
+}
+
+export const SAMPLING_SHAPE = { rate: "float64", drop_counter_reason: "string" } as const;
+
+/** The sampling rate is accurate to one part in this many. */
+const SAMPLING_RESOLUTION = 2 ** 31;
+
+export function samplingStage(config: YamlValue, deps: StageDeps): SimpleStage {
+  const settings = decodeStage(config, SAMPLING_SHAPE);
+  const { rate = 0, drop_counter_reason: reason } = settings;
+  if (rate < 0 || rate > 1) {
+    throw new GoError(
+      `sampling stage failed to parse rate,Sampling Rate must be between 0.0 and 1.0, received ${formatFixed(rate, 6)}`,
+    );
+  }
+  return () => {
+    if (deps.random.int(0, SAMPLING_RESOLUTION) < rate * SAMPLING_RESOLUTION) return true;
+    countDropped(deps, reason || "sampling_stage");
+    return false;
+  };
+}

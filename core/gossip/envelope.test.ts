@@ -1,0 +1,35 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { type EncryptionMode, Envelope } from "./envelope.ts";
+import { Keyring } from "./keyring.ts";
+
+const MESSAGE = Uint8Array.from({ length: 64 }, (_, at) => at);
+
+async function createEnvelope(mode: EncryptionMode, key = 1): Promise<Envelope> {
+  const random = { int: () => 0, bytes: (size: number) => new Uint8Array(size) };
+  const keyring = await Keyring.of([new Uint8Array(32).fill(key)], random);
+  return new Envelope({ label: "prod", keyring, mode: () => mode });
+}
+
+test("each step of enabling encryption interoperates with the previous one", async () => {
+  const steps = [
+    new Envelope({ label: "prod" }),
+    await createEnvelope("accept"),
+    await createEnvelope("send"),
+    await createEnvelope("enforce"),
+  ];
+  for (const [at, from] of steps.entries()) {
+    for (const to of steps.slice(Math.max(0, at - 1), at + 2)) {
+      assert.deepEqual(await to.unwrapPacket(await from.wrapPacket(MESSAGE)), MESSAGE);
+      assert.deepEqual(await to.unwrapStream(await from.wrapStream(MESSAGE)), MESSAGE);
+    }
+  }
+});
+
+test("enforce mode rejects plaintext and unknown keys", async () => {
+  const to = await createEnvelope("enforce");
+  for (const from of [await createEnvelope("accept"), await createEnvelope("enforce", 2)]) {
+    await assert.rejects(to.unwrapPacket(await from.wrapPacket(MESSAGE)), /encrypted/);
+    await assert.rejects(to.unwrapStream(await from.wrapStream(MESSAGE)), /encrypted/);
+  }
+});

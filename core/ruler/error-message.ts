@@ -1,0 +1,8 @@
+import { BadRequest } from "../model/errors.ts";
+import { redact } from "../telemetry/redact.ts";
+
+/** Formats an error for tenants to see in a rule's health or an alert, with secrets redacted. */
+export function publicErrorMessage(error: unknown): string {
+  if (error instanceof BadRequest) return error.message;
+  return redact(error instanceof Error ? error.message : String(error));
+}

@@ -1,0 +1,97 @@
+/**
+ * The state machine of a rule's alerts, as Prometheus documents it.
+ *
+ * A matching series starts as pending, and is dropped if it stops matching. It fires after matching
+ * for `for`, and resolves after not matching for `keep_firing_for`. A resolved alert is removed
+ * after 15 minutes.
+ */
+import type { Labels } from "../../model/labels.ts";
+import type { Rule } from "../rules/group.ts";
+import type { Sample } from "./queries.ts";
+
+export type AlertState = "pending" | "firing" | "resolved";
+
+/**
+ * Times are evaluation timestamps in Unix milliseconds. The field names are stored in the bucket.
+ */
+export interface Alert {
+  readonly labels: Labels;
+  readonly activeAtMs: number;
+  annotations: Labels;
+  value: number;
+  firedAtMs?: number | undefined;
+  resolvedAtMs?: number | undefined;
+  /** When the firing alert stopped matching. */
+  missedAtMs?: number | undefined;
+  sentAtMs?: number | undefined;
+  /** The last state that the webhook accepted. */
+  told?: AlertState | undefined;
+  /** The newest log lines behind the alert. */
+  lines?: string | undefined;
+  /**
+   * The generation of delete requests that applies to the sample lines. A change causes another
+   * save.
+   */
+  deleteGeneration?: string | undefined;
+}
+
+/** Keyed by label set. */
+export type Alerts = Map<string, Alert>;
+
+/** The series of a query result, keyed by their alert labels. */
+export type Matches = ReadonlyMap<string, { readonly labels: Labels; readonly sample: Sample }>;
+
+/** A resolution is resent for this long, in case an Alertmanager was down. */
+const RESOLVED_RETENTION_MS = 15 * 60_000;
+
+export function getAlertState({ firedAtMs, resolvedAtMs }: Alert): AlertState {
+  return resolvedAtMs !== undefined ? "resolved" : firedAtMs !== undefined ? "firing" : "pending";
+}
+
+export function isActive(alert: Alert): boolean {
+  return alert.resolvedAtMs === undefined;
+}
+
+/**
+ * Starts and drops pending alerts. It never fires or resolves one, so it is safe for past
+ * timestamps.
+ */
+export function updatePending(alerts: Alerts, matches: Matches, timeMs: number): void {
+  for (const [key, alert] of alerts)
+    if (!matches.has(key) && getAlertState(alert) === "pending") alerts.delete(key);
+  for (const [key, { labels, sample }] of matches) {
+    const existing = alerts.get(key);
+    if (existing !== undefined && isActive(existing)) existing.value = sample.value;
+    else alerts.set(key, { labels, annotations: [], value: sample.value, activeAtMs: timeMs });
+  }
+}
+
+export function updateAlerts(
+  alerts: Alerts,
+  matches: Matches,
+  { rule, timeMs }: { rule: Rule; timeMs: number },
+): void {
+  updatePending(alerts, matches, timeMs);
+  for (const [key, alert] of alerts) {
+    if (alert.resolvedAtMs !== undefined) {
+      if (timeMs - alert.resolvedAtMs > RESOLVED_RETENTION_MS) alerts.delete(key);
+    } else if (matches.has(key)) {
+      alert.missedAtMs = undefined;
+      if (timeMs - alert.activeAtMs >= rule.forMs) alert.firedAtMs ??= timeMs;
+    } else {
+      alert.missedAtMs ??= timeMs;
+      if (timeMs - alert.missedAtMs >= rule.keepFiringForMs) alert.resolvedAtMs = timeMs;
+    }
+  }
+}
+
+export function needsSending(
+  alert: Alert,
+  { timeMs, resendMs }: { timeMs: number; resendMs: number },
+): boolean {
+  const { firedAtMs, resolvedAtMs, sentAtMs } = alert;
+  if (firedAtMs === undefined) return false;
+  if (sentAtMs === undefined || (resolvedAtMs !== undefined && resolvedAtMs > sentAtMs))
+    return true;
+  return sentAtMs + resendMs < timeMs;
+}

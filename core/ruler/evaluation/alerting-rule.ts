@@ -1,0 +1,229 @@
+/**
+ * Evaluates an alerting rule once: turns the query result into alerts, expands their templates and
+ * selects the notifications to send.
+ */
+
+import { byName, labelsKey, labelsOf } from "../../labels/labels.ts";
+import type { MetricExpr } from "../../logql/syntax/ast.ts";
+import { BadRequest } from "../../model/errors.ts";
+import { type Labels, METRIC_NAME } from "../../model/labels.ts";
+import { nsOf } from "../../model/time.ts";
+import { type Expression, parseRuleQuery } from "../rules/expression.ts";
+import type { Rule } from "../rules/group.ts";
+import { Expander } from "../template/expand.ts";
+import {
+  type Alert,
+  type Alerts,
+  getAlertState,
+  isActive,
+  type Matches,
+  needsSending,
+  updateAlerts,
+  updatePending,
+} from "./alert-state.ts";
+import type { AlertNotification, EvaluationContext } from "./context.ts";
+import { grafanaLink, pageLink } from "./links.ts";
+import { instantQuery, type Sample, toSamples } from "./queries.ts";
+import {
+  addMissingLabels,
+  fetchSampleLines,
+  getSampleLineOptions,
+  LINES_ANNOTATION,
+  type LineQuery,
+  lineQueries,
+  PAGE_ANNOTATION,
+} from "./sample-lines.ts";
+import { alertSize, type TextAccount, textSize } from "./text-budget.ts";
+
+/**
+ * The limit on alerts per evaluation whose sample lines are fetched. Alerts without lines go first.
+ */
+const LINE_QUERIES_MAX = 50;
+/** The limit on past timestamps that are evaluated to cover a gap. */
+const CATCH_UP_QUERIES_MAX = 10;
+/** Alertmanager expires an alert after this many missed resends. */
+const RESENDS_BEFORE_EXPIRY = 4;
+
+export interface AlertingRule {
+  readonly rule: Rule;
+  readonly expression: Expression;
+  readonly alerts: Alerts;
+  readonly account?: TextAccount | undefined;
+}
+
+export class AlertEvaluator {
+  readonly #alertingRule: AlertingRule;
+  readonly #context: EvaluationContext;
+  readonly #expander: Expander;
+  #tree: MetricExpr | undefined;
+
+  constructor(alertingRule: AlertingRule, context: EvaluationContext) {
+    const { settings, group, timeMs, delayMs, ask: runQuery } = context;
+    this.#alertingRule = alertingRule;
+    this.#context = context;
+    const query = async (text: string) =>
+      toSamples(await runQuery(group.tenant, instantQuery(text, timeMs - delayMs)));
+    this.#expander = new Expander({
+      ...settings,
+      alert: alertingRule.rule.alert,
+      timeMs,
+      query,
+      charge: alertingRule.account?.charge,
+    });
+  }
+
+  /**
+   * After a restart or takeover, `unseenSinceMs` is the last known evaluation time. A thrown error
+   * marks the rule as unhealthy.
+   */
+  async evaluate(
+    samples: readonly Sample[],
+    unseenSinceMs: number | undefined,
+  ): Promise<AlertNotification[]> {
+    const { rule, alerts } = this.#alertingRule;
+    const { group, timeMs, settings } = this.#context;
+    const matches = await this.#labelSamples(samples);
+    // Work on a copy, so that concurrent readers never see an alert without its annotations.
+    const next = new Map(alerts);
+    if (unseenSinceMs !== undefined) await this.#catchUp(next, matches, unseenSinceMs);
+    updateAlerts(next, matches, { rule, timeMs });
+    for (const [key, alert] of next)
+      if (!matches.has(key)) this.#alertingRule.account?.charge(alertSize(alert));
+    const count = [...next.values()].filter(isActive).length;
+    if (group.limit > 0 && count > group.limit) {
+      alerts.clear();
+      throw new BadRequest(`exceeded limit of ${group.limit} with ${count} alerts`);
+    }
+    const due = new Set(
+      [...next.values()].filter((alert) => needsSending(alert, { timeMs, ...settings })),
+    );
+    const seen = [...matches].map(([key, { sample }]) => ({ alert: next.get(key)!, sample }));
+    const priority = (alert: Alert) =>
+      (alert.lines === undefined ? 2 : 0) + (due.has(alert) ? 1 : 0);
+    await this.#fetchLines(seen.toSorted((a, b) => priority(b.alert) - priority(a.alert)));
+    const link = grafanaLink(this.#alertingRule.expression.printed, settings);
+    for (const { alert, sample } of seen)
+      alert.annotations = await this.#buildAnnotations(alert, sample, link);
+    alerts.clear();
+    for (const [key, alert] of next) alerts.set(key, alert);
+    for (const alert of due) alert.sentAtMs = timeMs;
+    return [...due].map((alert) => this.#buildNotification(alert, link));
+  }
+
+  async #labelSamples(samples: readonly Sample[]): Promise<Matches> {
+    const { rule } = this.#alertingRule;
+    const matches = new Map<string, { labels: Labels; sample: Sample }>();
+    for (const sample of samples) {
+      this.#alertingRule.account?.charge(rule.alert.length + textSize(sample.labels));
+      const ruleLabels = await this.#expander.expand(rule.labels, sample);
+      const labels = labelsOf(
+        new Map([...sample.labels, [METRIC_NAME, ""], ...ruleLabels, ["alertname", rule.alert]]),
+      );
+      matches.set(labelsKey(labels), { labels, sample });
+    }
+    if (matches.size === samples.length) return matches;
+    throw new BadRequest(
+      "vector contains metrics with the same labelset after applying alert labels",
+    );
+  }
+
+  /**
+   * Evaluates timestamps in the gap to find how long the condition has held, which restores the
+   * `for` timer.
+   */
+  async #catchUp(alerts: Alerts, matches: Matches, sinceMs: number): Promise<void> {
+    const { rule, expression } = this.#alertingRule;
+    const { group, timeMs, delayMs, intervalMs, settings, measure, journal } = this.#context;
+    const states = [...matches.keys()].map(
+      (key) => alerts.has(key) && getAlertState(alerts.get(key)!),
+    );
+    const mayBeOlder =
+      rule.forMs >= settings.gracePeriodMs && states.some((state) => state !== "firing");
+    if (!mayBeOlder && !states.includes("pending")) return;
+    const missed = Math.min(
+      Math.ceil(rule.forMs / intervalMs),
+      Math.ceil((timeMs - sinceMs) / intervalMs) - 1,
+    );
+    const history: [Matches, number][] = [];
+    try {
+      for (let back = missed; back > 0; back -= Math.ceil(missed / CATCH_UP_QUERIES_MAX)) {
+        const atMs = timeMs - back * intervalMs;
+        const past = await measure(group.tenant, expression, atMs - delayMs);
+        const refund = this.#alertingRule.account?.checkpoint();
+        const pastMatches = await this.#labelSamples(past).finally(refund);
+        history.push([new Map([...pastMatches].filter(([key]) => matches.has(key))), atMs]);
+      }
+      for (const [pastMatches, atMs] of history) updatePending(alerts, pastMatches, atMs);
+    } catch (err) {
+      journal.log("warn", "the time before the restart is not looked at", {
+        user: group.tenant,
+        name: rule.alert,
+        err,
+      });
+    }
+  }
+
+  /** An alert is sent without its lines rather than late or not at all. */
+  async #fetchLines(candidates: readonly { alert: Alert; sample: Sample }[]): Promise<void> {
+    const { group, settings, ask: runQuery, journal, clock, intervalMs } = this.#context;
+    const { count } = getSampleLineOptions(this.#alertingRule.rule, settings.sampleLines);
+    const untilMs = clock.ticksMs() + intervalMs / 2;
+    try {
+      for (const { alert, sample } of count > 0 ? candidates.slice(0, LINE_QUERIES_MAX) : []) {
+        alert.lines = await fetchSampleLines(this.#lineQueries(sample), count, (request) =>
+          runQuery(group.tenant, request),
+        );
+        if (clock.ticksMs() > untilMs) break;
+      }
+    } catch (err) {
+      journal.log("warn", "the lines of an alert are not found", {
+        user: group.tenant,
+        name: this.#alertingRule.rule.alert,
+        err,
+      });
+    }
+  }
+
+  #lineQueries({ labels }: Sample): LineQuery[] {
+    const { timeMs, delayMs } = this.#context;
+    this.#tree ??= parseRuleQuery(this.#alertingRule.rule.expr) as MetricExpr;
+    return lineQueries(this.#tree, addMissingLabels(this.#tree, labels), timeMs - delayMs);
+  }
+
+  async #buildAnnotations({ lines = "" }: Alert, sample: Sample, link: string): Promise<Labels> {
+    const { rule } = this.#alertingRule;
+    const { settings, group, timeMs } = this.#context;
+    const lastHour = { query: rule.expr, start: nsOf(timeMs - 3_600_000), end: nsOf(timeMs) };
+    const page =
+      settings.pageUrl &&
+      pageLink(group.tenant, this.#lineQueries(sample)[0] ?? lastHour, settings);
+    const annotations = new Map(
+      await this.#expander.expand(rule.annotations, sample, {
+        Lines: lines,
+        PageURL: page,
+        GrafanaURL: link,
+      }),
+    );
+    this.#alertingRule.account?.charge(page.length + lines.length);
+    if (page !== "") annotations.set(PAGE_ANNOTATION, page);
+    if (getSampleLineOptions(rule, settings.sampleLines).areAnnotation) {
+      if (lines === "") annotations.delete(LINES_ANNOTATION);
+      else annotations.set(LINES_ANNOTATION, lines);
+    }
+    return [...annotations].sort(byName);
+  }
+
+  #buildNotification(alert: Alert, link: string): AlertNotification {
+    const { timeMs, intervalMs, settings } = this.#context;
+    const { labels, annotations } = alert;
+    const page = annotations.find(([name]) => name === PAGE_ANNOTATION)?.[1];
+    return {
+      ...{ alert, labels, annotations, state: getAlertState(alert) },
+      startsAtMs: alert.firedAtMs!,
+      endsAtMs:
+        alert.resolvedAtMs ??
+        timeMs + RESENDS_BEFORE_EXPIRY * Math.max(intervalMs, settings.resendMs),
+      generatorUrl: settings.externalUrl === "" ? (page ?? link) : link,
+    };
+  }
+}

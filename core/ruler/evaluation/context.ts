@@ -1,0 +1,69 @@
+/** The inputs and outputs of one evaluation of a rule group. */
+
+import type { Labels } from "../../model/labels.ts";
+import type { Tenant } from "../../model/tenant.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Journal } from "../../ports/journal.ts";
+import type { StoredGroup } from "../rules/group.ts";
+import type { Alert, AlertState } from "./alert-state.ts";
+import type { LinkSettings } from "./links.ts";
+import type { EvaluateExpression, RunQuery } from "./queries.ts";
+import type { TextBudget } from "./text-budget.ts";
+
+export interface EvaluationSettings extends LinkSettings {
+  readonly intervalMs: number;
+  readonly resendMs: number;
+  readonly outageToleranceMs: number;
+  readonly gracePeriodMs: number;
+  readonly externalLabels: Labels;
+  readonly sampleLines: number;
+}
+
+export interface EvaluationDeps {
+  readonly ask: RunQuery;
+  readonly measure: EvaluateExpression;
+  /** The generation changes with the delete requests of the tenants, and is "" without any. */
+  readonly deletes?: { generation(tenants: readonly Tenant[]): Promise<string> } | undefined;
+  readonly budget?: TextBudget;
+  readonly settings: EvaluationSettings;
+  readonly clock: Clock;
+  readonly journal: Journal;
+}
+
+export interface EvaluationContext extends EvaluationDeps {
+  readonly group: StoredGroup;
+  readonly intervalMs: number;
+  readonly timeMs: number;
+  /** Queries run this long before `timeMs`. */
+  readonly delayMs: number;
+}
+
+export interface EvaluationResult {
+  readonly notifications: readonly AlertNotification[];
+  readonly points: readonly Point[];
+}
+
+/** A snapshot of an alert to be sent. */
+export interface AlertNotification {
+  readonly alert: Alert;
+  readonly state: AlertState;
+  readonly labels: Labels;
+  readonly annotations: Labels;
+  readonly startsAtMs: number;
+  readonly endsAtMs: number;
+  readonly generatorUrl: string;
+  /**
+   * Marks the resolution of an alert that is no longer evaluated. Alertmanager lets it expire, so
+   * only a webhook receives this.
+   */
+  readonly isAbandoned?: boolean;
+  /** Called when a webhook has accepted the notification, so that this can be persisted. */
+  readonly onDelivered?: () => void;
+}
+
+export interface Point {
+  readonly labels: Labels;
+  readonly timeMs: number;
+  /** `stale` tells Prometheus that the series has ended. */
+  readonly value: number | "stale";
+}

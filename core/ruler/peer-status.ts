@@ -1,0 +1,139 @@
+/**
+ * Implements `base.Ruler/Rules`. Each ruler knows only its own groups, so the one serving a request
+ * collects the status of the others.
+ */
+import type { Tenant } from "../model/tenant.ts";
+import { msOf, nsOf } from "../model/time.ts";
+import { asTenant } from "../roles/caller.ts";
+import { ask } from "../rpc/call.ts";
+import type { DraftOf, MessageOf } from "../rpc/message.ts";
+import { RULER } from "../rpc/methods.ts";
+import type { PeerPool } from "../rpc/peer-pool.ts";
+import type { RULES_REQUEST, RULES_RESPONSE } from "../rpc/ruler.ts";
+import { publicErrorMessage } from "./error-message.ts";
+import { getAlertState } from "./evaluation/alert-state.ts";
+import type { EvaluationTiming } from "./evaluation/group-state.ts";
+import { getRuleIdentity } from "./rules/group.ts";
+import { labelsFromProto, labelsToProto, ruleFromProto, ruleToProto } from "./rules/proto.ts";
+import type { Sharding } from "./sharding.ts";
+import {
+  filterGroups,
+  type GroupStatus,
+  getRuleHealth,
+  getRuleState,
+  type TenantStatus,
+} from "./status.ts";
+
+const TIMEOUT_MS = 10_000;
+/** Go's zero time. */
+const ZERO_TIME = -62_135_596_800_000_000_000n;
+
+export interface PeerDeps extends Pick<Sharding, "ring" | "self"> {
+  readonly peers: Pick<PeerPool, "at">;
+  readonly signal: AbortSignal;
+}
+
+export async function collectStatus(
+  tenant: Tenant,
+  local: readonly GroupStatus[],
+  { ring, self, peers, signal }: PeerDeps,
+): Promise<TenantStatus> {
+  const warnings: string[] = [];
+  const others = ring.healthy("write").filter(({ id }) => id !== self);
+  const responses = others.map(({ id, address }) =>
+    ask(
+      peers.at(address),
+      RULER.rules,
+      {},
+      asTenant(tenant, { signal, timeoutMs: TIMEOUT_MS }),
+    ).then(parseRulesResponse, (error) => {
+      warnings.push(`unable to retrieve rules from ruler ${id}: ${publicErrorMessage(error)}`);
+      return [];
+    }),
+  );
+  return { groups: mergeGroups([...local, ...(await Promise.all(responses)).flat()]), warnings };
+}
+
+/** A group's rules may be spread over several rulers, and two rulers report it while it moves. */
+function mergeGroups(groups: readonly GroupStatus[]): GroupStatus[] {
+  const byKey = new Map<string, GroupStatus>();
+  for (const group of groups.toSorted((a, b) => (b.evaluatedAtMs ?? 0) - (a.evaluatedAtMs ?? 0))) {
+    const key = JSON.stringify([group.namespace, group.name]);
+    const merged = byKey.get(key) ?? { ...group, rules: [] };
+    const seen = new Set(merged.rules.map(({ rule }) => getRuleIdentity(rule)));
+    byKey.set(key, {
+      ...merged,
+      rules: [
+        ...merged.rules,
+        ...group.rules.filter(({ rule }) => !seen.has(getRuleIdentity(rule))),
+      ],
+    });
+  }
+  return [...byKey.values()];
+}
+
+export function buildRulesResponse(
+  user: Tenant,
+  local: readonly GroupStatus[],
+  request: MessageOf<typeof RULES_REQUEST>,
+): DraftOf<typeof RULES_RESPONSE> {
+  const type = ([undefined, "alert", "record"] as const)[request.filter];
+  const time = (ms: number | undefined) => (ms === undefined ? ZERO_TIME : nsOf(ms));
+  const times = ({ evaluatedAtMs, tookMs }: EvaluationTiming) => ({
+    evaluationTimestamp: time(evaluatedAtMs),
+    evaluationDuration: BigInt(Math.round(tookMs * 1e6)),
+  });
+  const groups = filterGroups(local, {
+    type,
+    files: request.file,
+    groups: request.ruleGroup,
+    names: request.ruleName,
+  }).map((group) => ({
+    group: {
+      name: group.name,
+      namespace: group.namespace,
+      interval: nsOf(group.intervalMs),
+      limit: group.limit,
+      user,
+    },
+    ...times(group),
+    activeRules: group.rules.map((status) => ({
+      rule: ruleToProto(status.rule),
+      state: status.rule.alert === "" ? "" : getRuleState(status),
+      ...{ health: getRuleHealth(status), lastError: status.error, ...times(status) },
+      alerts: status.alerts.map((alert) => ({
+        ...{ state: getAlertState(alert), value: alert.value },
+        ...{ labels: labelsToProto(alert.labels), annotations: labelsToProto(alert.annotations) },
+        ...{ activeAt: time(alert.activeAtMs), firedAt: time(alert.firedAtMs) },
+        ...{ resolvedAt: ZERO_TIME, lastSentAt: time(alert.sentAtMs), validUntil: ZERO_TIME },
+      })),
+    })),
+  }));
+  return { groups };
+}
+
+function parseRulesResponse({ groups }: MessageOf<typeof RULES_RESPONSE>): GroupStatus[] {
+  const ms = (ns = ZERO_TIME) => (ns === ZERO_TIME ? undefined : msOf(ns));
+  const times = (timing: Omit<(typeof groups)[number], "group" | "activeRules">) => ({
+    evaluatedAtMs: ms(timing.evaluationTimestamp),
+    tookMs: Number(timing.evaluationDuration ?? 0n) / 1e6,
+  });
+  return groups.map(({ group, activeRules, ...rest }) => ({
+    ...{ name: group!.name, namespace: group!.namespace, limit: group!.limit },
+    ...{ intervalMs: msOf(group!.interval ?? 0n), ...times(rest) },
+    rules: activeRules.map((status) => ({
+      ...{ rule: ruleFromProto(status.rule!), error: status.lastError, ...times(status) },
+      alerts: status.alerts.map((alert) => ({
+        ...{
+          labels: labelsFromProto(alert.labels),
+          annotations: labelsFromProto(alert.annotations),
+        },
+        ...{
+          value: alert.value,
+          activeAtMs: ms(alert.activeAt) ?? 0,
+          firedAtMs: ms(alert.firedAt),
+        },
+      })),
+    })),
+  }));
+}

@@ -1,0 +1,57 @@
+/**
+ * Caches the last readable version of every rule group, so that a broken file does not stop its
+ * rules.
+ */
+import type { Tenant } from "../model/tenant.ts";
+import type { Journal } from "../ports/journal.ts";
+import type { Meter } from "../ports/meter.ts";
+import type { StoredGroup } from "./rules/group.ts";
+import type { RuleLoadError, RuleStore } from "./store/store.ts";
+
+export class RuleCache {
+  groups: readonly StoredGroup[] = [];
+  readonly #deps: { readonly store: RuleStore; readonly journal: Journal; readonly meter: Meter };
+  #errors: readonly RuleLoadError[] = [];
+
+  constructor(deps: { store: RuleStore; journal: Journal; meter: Meter }) {
+    this.#deps = deps;
+  }
+
+  /** Returns false if the store is unavailable. */
+  async refresh(): Promise<boolean> {
+    const { store, journal, meter } = this.#deps;
+    const read = await store
+      .read()
+      .catch((err) => void journal.log("error", "unable to list rules", { err }));
+    for (const user of new Set<Tenant>(
+      [...(read?.groups ?? this.groups), ...this.#errors].map(({ tenant }) => tenant),
+    )) {
+      meter.gauge("loki_ruler_config_last_reload_successful", read === undefined ? 0 : 1, { user });
+    }
+    if (read === undefined) return false;
+    const { groups, errors } = read;
+    for (const { tenant: user, text, problem } of errors) {
+      meter.gauge("loki_ruler_config_last_reload_successful", 0, { user });
+      if (this.#errors.some((cached) => cached.text === text)) continue;
+      const { kind: _, text: __, ...position } = { ...problem };
+      journal.log("error", "unable to list rules", {
+        err: `failed to list rule groups for user ${user}: ${text}`,
+        ...position,
+      });
+    }
+    this.groups = [
+      ...groups,
+      ...this.groups.filter((group) => errors.some((error) => affectsGroup(error, group))),
+    ];
+    this.#errors = errors;
+    return true;
+  }
+}
+
+function affectsGroup({ tenant, namespace, group }: RuleLoadError, cached: StoredGroup): boolean {
+  return (
+    tenant === cached.tenant &&
+    (namespace ?? cached.namespace) === cached.namespace &&
+    (group ?? cached.name) === cached.name
+  );
+}

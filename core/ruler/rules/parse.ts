@@ -1,0 +1,177 @@
+/** Parses rule groups from YAML: a rule file, a posted group or a server's listing. */
+import type { YamlNode } from "../../config/yaml.ts";
+import { quote } from "../../golang/quote.ts";
+import type { Place } from "../../model/place.ts";
+import { getRuleName, type Rule, type RuleGroup, type RuleProblem } from "./group.ts";
+import { type RuleError, validateLabels, validateRule } from "./validate.ts";
+import { YamlFields } from "./yaml-fields.ts";
+
+export interface ParsedRules {
+  /** Valid only if there are no problems. */
+  readonly groups: readonly RuleGroup[];
+  readonly problems: readonly RuleProblem[];
+}
+
+export interface RuleFile extends ParsedRules {
+  /** The `namespace` field of lokitool's files, or "". */
+  readonly namespace: string;
+  readonly places: ReadonlyMap<Rule | RuleGroup, Place>;
+  /** Where a second document begins, which is not read. */
+  readonly rest: Place | undefined;
+}
+
+const START: Place = { line: 1, column: 1 };
+
+/** In a server's folder, the file name is the namespace and the field is not allowed. */
+export function readRuleFile(text: string, { mayNameNamespace = false } = {}): RuleFile {
+  const yaml = new YamlFields(text, { isStrict: true });
+  const { root, problems, rest } = yaml;
+  if (root === undefined && problems.length === 0) {
+    problems.push({
+      ...START,
+      kind: "value",
+      text: "EOF",
+      advice: "a file without rules says `groups: []`",
+    });
+  }
+  const file = yaml.fields(
+    root,
+    "rulefmt.RuleGroups",
+    mayNameNamespace ? ["groups", "namespace"] : ["groups"],
+  );
+  const reader = new GroupReader(yaml, text);
+  const groups = reader.groups(file.groups);
+  return { groups, namespace: yaml.text(file.namespace), problems, places: reader.places, rest };
+}
+
+/** Enough for some 3,000 rules with labels and annotations. */
+const POSTED_LIMITS = { tokensMax: 200_000, aliasedTextMax: 1 << 20 };
+
+/** Ignores unknown fields, because Grafana sends those of other rulers. */
+export function readPostedGroup(text: string): ParsedRules {
+  const yaml = new YamlFields(text, { isStrict: false, limits: POSTED_LIMITS });
+  return { groups: [new GroupReader(yaml, text).group(yaml.root, 0)], problems: yaml.problems };
+}
+
+/** Formats the error as Loki does, from the first parsing phase that failed. */
+export function formatProblems(problems: readonly RuleProblem[], path: string): string {
+  const byKind = (kind: RuleProblem["kind"]) => problems.filter((problem) => problem.kind === kind);
+  const [syntax] = byKind("syntax");
+  if (syntax !== undefined) return `${path}: yaml: line ${syntax.line}: ${syntax.text}`;
+  const [value] = byKind("value");
+  if (value !== undefined) return `${path}: ${value.text}`;
+  const lines = byKind("shape").map(({ line, text }) => `\n  line ${line}: ${text}`);
+  return `${path}: ${lines.length > 0 ? `yaml: unmarshal errors:${lines.join("")}` : problems[0]!.text}`;
+}
+
+export class GroupReader {
+  readonly places = new Map<Rule | RuleGroup, Place>();
+  readonly #yaml: YamlFields;
+  readonly #source: string;
+
+  constructor(yaml: YamlFields, source: string) {
+    this.#yaml = yaml;
+    this.#source = source;
+  }
+
+  groups(list: YamlNode | undefined): RuleGroup[] {
+    const names = new Set<string>();
+    return this.#yaml.list(list, "[]rulefmt.RuleGroup").map((node, index) => {
+      const group = this.group(node, index);
+      if (names.has(group.name)) {
+        this.#yaml.report(
+          node,
+          `groupname: ${quote(group.name)} is repeated in the same file`,
+          "rule",
+        );
+      }
+      names.add(group.name);
+      return group;
+    });
+  }
+
+  group(node: YamlNode | undefined, index: number): RuleGroup {
+    const yaml = this.#yaml;
+    const fields = yaml.fields(node, "rulefmt.RuleGroup", [
+      "name",
+      "interval",
+      "query_offset",
+      "limit",
+      "labels",
+      "rules",
+    ]);
+    const name = yaml.text(fields.name);
+    if (name === "")
+      yaml.report(node ?? START, `group ${index}: Groupname must not be empty`, "rule");
+    const group = {
+      name,
+      intervalMs: yaml.durationMs(fields.interval),
+      queryOffsetMs: yaml.durationMs(fields.query_offset),
+      limit: yaml.integer(fields.limit),
+      labels: yaml.labels(fields.labels),
+      rules: yaml
+        .list(fields.rules, "[]rulefmt.RuleNode")
+        .map((ruleNode) => this.#rule(ruleNode, name)),
+    };
+    const error = validateLabels(group.labels);
+    if (error !== undefined) yaml.report(fields.labels!, error.text, "rule");
+    this.places.set(group, node ?? START);
+    return group;
+  }
+
+  #rule(node: YamlNode, group: string): Rule {
+    const yaml = this.#yaml;
+    const fields = yaml.fields(node, "rulefmt.RuleNode", [
+      "alert",
+      "record",
+      "expr",
+      "for",
+      "keep_firing_for",
+      "labels",
+      "annotations",
+    ]);
+    const rule = {
+      alert: yaml.text(fields.alert),
+      record: yaml.text(fields.record),
+      expr: yaml.text(fields.expr),
+      forMs: yaml.durationMs(fields.for),
+      keepFiringForMs: yaml.durationMs(fields.keep_firing_for),
+      labels: yaml.labels(fields.labels),
+      annotations: yaml.labels(fields.annotations),
+    };
+    const error = validateRule(rule, group);
+    if (error !== undefined) {
+      const { line, column } = this.#locateError(error, fields[error.field] ?? node);
+      const { text, advice } = error;
+      yaml.problems.push({
+        kind: "rule",
+        line,
+        column,
+        text,
+        group,
+        rule: getRuleName(rule),
+        ...(advice && { advice }),
+      });
+    }
+    this.places.set(rule, node);
+    return rule;
+  }
+
+  /**
+   * Maps a position in an expression to the file, if that line of the expression appears there
+   * verbatim.
+   */
+  #locateError({ key, within }: RuleError, node: YamlNode): Place {
+    if (node.kind === "map") return node.entries.find((entry) => entry.key === key)?.place ?? node;
+    if (node.kind !== "scalar" || within === undefined) return node;
+    const expressionLine = node.text.split("\n")[within.line - 1] ?? "";
+    const lines = this.#source.split("\n", node.line + within.line);
+    const isBlock = /[|>]/.test(lines[node.line - 1]?.[node.column - 1] ?? "");
+    const line = isBlock ? node.line + within.line : node.line;
+    const at =
+      expressionLine === ""
+        ? -1
+        : (lines[line - 1]?.indexOf(expressionLine, isBlock ? 0 : node.column - 1) ?? -1);
+    return at < 0 ? node : { line, column: at + within.column };
+  }
+}

@@ -1,0 +1,63 @@
+/**
+ * Converts rule groups to and from Loki's protobuf, which is used in the bucket and between rulers.
+ */
+import { fromUtf8, utf8 } from "../../bytes/text.ts";
+import { byName } from "../../labels/labels.ts";
+import type { Label, Labels } from "../../model/labels.ts";
+import type { Tenant } from "../../model/tenant.ts";
+import { msOf, nsOf } from "../../model/time.ts";
+import type { DraftOf, MessageOf } from "../../rpc/message.ts";
+import type { RULE, RULE_GROUP } from "../../rpc/ruler.ts";
+import type { Rule, StoredGroup } from "./group.ts";
+
+type Pairs = MessageOf<typeof RULE>["labels"];
+
+export function groupToProto(group: StoredGroup): DraftOf<typeof RULE_GROUP> {
+  const { name, namespace, limit, queryOffsetMs } = group;
+  return {
+    ...{ name, namespace, limit, user: group.tenant },
+    interval: nsOf(group.intervalMs),
+    queryOffset: queryOffsetMs > 0 ? nsOf(queryOffsetMs) : undefined,
+    labels: labelsToProto(group.labels),
+    rules: group.rules.map(ruleToProto),
+  };
+}
+
+export function groupFromProto(message: MessageOf<typeof RULE_GROUP>, tenant: Tenant): StoredGroup {
+  const { name, namespace, limit } = message;
+  return {
+    ...{ name, namespace, limit, tenant },
+    intervalMs: msOf(message.interval ?? 0n),
+    queryOffsetMs: msOf(message.queryOffset ?? 0n),
+    labels: labelsFromProto(message.labels),
+    rules: message.rules.map(ruleFromProto),
+  };
+}
+
+export function ruleToProto({ alert, record, expr, ...rule }: Rule): DraftOf<typeof RULE> {
+  return {
+    ...{ alert, record, expr },
+    for: nsOf(rule.forMs),
+    keepFiringFor: rule.keepFiringForMs > 0 ? nsOf(rule.keepFiringForMs) : undefined,
+    labels: labelsToProto(rule.labels),
+    annotations: labelsToProto(rule.annotations),
+  };
+}
+
+export function ruleFromProto({ alert, record, expr, ...message }: MessageOf<typeof RULE>): Rule {
+  return {
+    ...{ alert, record, expr },
+    forMs: msOf(message.for ?? 0n),
+    keepFiringForMs: msOf(message.keepFiringFor ?? 0n),
+    labels: labelsFromProto(message.labels),
+    annotations: labelsFromProto(message.annotations),
+  };
+}
+
+export function labelsToProto(labels: Labels): Pairs {
+  return labels.map(([name, value]) => ({ name: utf8(name), value: utf8(value) }));
+}
+
+export function labelsFromProto(pairs: Pairs): Labels {
+  return pairs.map(({ name, value }): Label => [fromUtf8(name), fromUtf8(value)]).sort(byName);
+}

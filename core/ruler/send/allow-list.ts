@@ -1,0 +1,81 @@
+/**
+ * Enforces `ruler.allowed_targets`. When it is set, tenant overrides are untrusted and may reach
+ * neither other hosts nor the operator's secrets.
+ */
+import { sameValue } from "../../config/value.ts";
+import { BadRequest } from "../../model/errors.ts";
+import { type Endpoint, listContactedUrls } from "./endpoint.ts";
+import { isAllowed } from "./ssrf-check.ts";
+import { hasBlock } from "./untyped-block.ts";
+
+export interface Target {
+  readonly endpoint: Endpoint;
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+const SECRET =
+  /^(http_)?headers\.|(password|credentials|bearer_token|secret|secret_key|cert|key)(_file)?$/;
+const FILE = /(_file|_file_path|\.files)$/;
+/** Keys that choose among the identities of the ruler's own environment. */
+const IDENTITY =
+  /^(sigv4\.(profile|role_arn)|azuread\.(managed_identity|workload_identity|sdk|scope))/;
+
+/**
+ * Overrides are merged over the operator's settings, so a target with its own URL inherits the
+ * operator's credentials. This removes them. Throws BadRequest.
+ */
+export function restrictTarget<T extends Target>(
+  target: T,
+  { operators, allowed }: { operators: readonly Target[]; allowed: readonly string[] },
+): T {
+  if (allowed.length === 0) return target;
+  const { endpoint, headers = {} } = target;
+  const isInherited = (key: string) =>
+    operators.some((operator) => sameValue(operator.endpoint.http[key], endpoint.http[key]));
+  const keys = Object.keys(endpoint.http);
+  const file = keys.find((key) => FILE.test(key) && !isInherited(key));
+  if (file !== undefined)
+    throw new BadRequest(`${file}: with ruler.allowed_targets overrides may name no file`);
+  const identity = keys.find((key) => IDENTITY.test(key) && !isInherited(key));
+  if (identity !== undefined)
+    throw new BadRequest(
+      `${identity}: with ruler.allowed_targets overrides may choose no identity`,
+    );
+  const operatorUrls = operators.flatMap((operator) => listContactedUrls(operator.endpoint));
+  const tenantUrls = listContactedUrls(endpoint).filter((url) => !operatorUrls.includes(url));
+  if (tenantUrls.length === 0) return target;
+  const disallowed = tenantUrls.find((url) => !isAllowed(url, allowed));
+  if (disallowed !== undefined)
+    throw new BadRequest(`${new URL(disallowed).origin} is not in ruler.allowed_targets`);
+  // The operator's username is removed with its password, unless the tenant supplies a password for
+  // it.
+  const tenantAuthBlocks = keys
+    .filter((key) => SECRET.test(key) && !isInherited(key))
+    .map(topLevelKey);
+  const isKept = (key: string) =>
+    !isInherited(key) ||
+    (!SECRET.test(key) &&
+      !IDENTITY.test(key) &&
+      (!/auth|sigv4|azuread/.test(key) || tenantAuthBlocks.includes(topLevelKey(key))));
+  const http = filterKeys(endpoint.http, isKept);
+  if (hasBlock(http, "sigv4") && http["sigv4.access_key"] === undefined)
+    throw new BadRequest("sigv4: a tenant's own target needs its own access_key");
+  if (hasBlock(http, "azuread") && http["azuread.oauth.client_secret"] === undefined)
+    throw new BadRequest("azuread: a tenant's own target needs its own oauth.client_secret");
+  return {
+    ...target,
+    endpoint: { ...endpoint, http },
+    headers: filterKeys(headers, (name) => isKept(`headers.${name}`)),
+  };
+}
+
+function topLevelKey(key: string): string {
+  return key.split(".")[0]!;
+}
+
+function filterKeys<V>(
+  all: Readonly<Record<string, V>>,
+  isKept: (key: string) => boolean,
+): Record<string, V> {
+  return Object.fromEntries(Object.entries(all).filter(([key]) => isKept(key)));
+}

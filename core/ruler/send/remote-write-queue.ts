@@ -1,0 +1,182 @@
+/**
+ * Batches a tenant's samples for one remote write client, spools them to disk and sends them in
+ * order.
+ */
+import { relabel } from "../../agent/relabel.ts";
+import { labelsOf } from "../../labels/labels.ts";
+import type { ObjectStore } from "../../ports/object-store.ts";
+import { publicErrorMessage } from "../error-message.ts";
+import type { Point } from "../evaluation/context.ts";
+import type { SendDeps } from "./alert-queue.ts";
+import { deliver, type Failure } from "./endpoint.ts";
+import { encodeWriteRequest, WRITE_HEADERS } from "./remote-write-request.ts";
+import type { WriteTarget } from "./remote-write-targets.ts";
+import { Spool, type SpooledRequest } from "./spool.ts";
+
+export interface WriteDeps extends SendDeps {
+  readonly disk: ObjectStore;
+}
+
+/** Beyond this size, the oldest requests are dropped. */
+const SPOOL_BYTES_MAX = 256 * 1024 * 1024;
+const STORAGE = "loki_ruler_wal_prometheus_remote_storage";
+const METRIC = `${STORAGE}_samples`;
+
+export class WriteQueue {
+  /** May be replaced by a target with the same name. */
+  target: WriteTarget;
+  readonly #deps: WriteDeps;
+  readonly #labels: { readonly remote_name: string; readonly tenant: string };
+  readonly #spool: Spool;
+  readonly #closing = new AbortController();
+  readonly #closed = new AbortController();
+  #batch: Point[] = [];
+  #writing: Promise<void> = Promise.resolve();
+  #sending: Promise<void> | undefined;
+
+  constructor(user: string, target: WriteTarget, deps: WriteDeps) {
+    this.target = target;
+    this.#deps = deps;
+    this.#labels = { remote_name: target.name, tenant: user };
+    this.#spool = new Spool(deps.disk, { user, client: target.name });
+    deps.meter.count(`${METRIC}_total`, 0, this.#labels);
+    this.#runDiskTask(() => this.#spool.open());
+  }
+
+  add(points: readonly Point[]): void {
+    const { relabelling, deadlineMs, samplesMax } = this.target;
+    for (const point of points) {
+      const labels =
+        relabelling.length === 0
+          ? point.labels
+          : labelsOf(relabel(new Map(point.labels), relabelling) ?? []);
+      if (labels.length === 0) continue;
+      const count = this.#batch.push({ ...point, labels });
+      if (count >= samplesMax) this.#flush();
+      else if (count === 1)
+        void this.#deps.clock.sleep(deadlineMs, this.#closing.signal).then(() => this.#flush());
+    }
+  }
+
+  /** Requests that are not sent within `waitMs` stay on disk. */
+  async close(waitMs: number): Promise<void> {
+    this.#flush();
+    this.#closing.abort();
+    await this.#writing;
+    await Promise.race([this.#sending, this.#deps.clock.sleep(waitMs, this.#closed.signal)]);
+    this.#closed.abort();
+  }
+
+  #flush(): void {
+    const points = this.#batch;
+    if (points.length === 0) return;
+    this.#batch = [];
+    this.#runDiskTask(() =>
+      this.#spool.put(encodeWriteRequest(points), {
+        samples: points.length,
+        nowMs: this.#deps.clock.nowMs(),
+      }),
+    );
+  }
+
+  #runDiskTask(work: () => Promise<void>): void {
+    this.#writing = this.#writing.then(async () => {
+      const isReady = await work().then(
+        () => true,
+        (err) => this.#diskFailed(err),
+      );
+      this.#deps.meter.gauge("loki_ruler_wal_appender_ready", isReady ? 1 : 0, {
+        tenant: this.#labels.tenant,
+      });
+      this.#reportBacklog();
+      if (this.#spool.pending.size > 0) this.#sending ??= this.#send();
+    });
+  }
+
+  /** Times are those at which batches were queued: dashboards show the newest minus the last sent as lag. */
+  #reportBacklog(): void {
+    const { meter } = this.#deps;
+    const { size, samples, newestMs } = this.#spool;
+    meter.gauge("loki_ruler_wal_disk_size", size, this.#labels);
+    meter.gauge(`${METRIC}_pending`, samples, this.#labels);
+    if (newestMs > 0)
+      meter.gauge(`${STORAGE}_highest_timestamp_in_seconds`, newestMs / 1000, {
+        tenant: this.#labels.tenant,
+      });
+  }
+
+  #diskFailed(err: unknown): void {
+    this.#deps.journal.log("error", "ruler.wal.dir fails, samples wait in memory", {
+      ...this.#labels,
+      err,
+    });
+  }
+
+  async #send(): Promise<void> {
+    const { clock, journal, meter } = this.#deps;
+    for (let backoffMs = 0; this.#spool.pending.size > 0; ) {
+      const first: SpooledRequest = this.#spool.pending.values().next().value!;
+      const { backoffMinMs, backoffMaxMs, retriesOn429 } = this.target;
+      const failure = await this.#post(first).catch((error) => ({
+        status: 0,
+        text: publicErrorMessage(error),
+        isRetryable: false,
+      }));
+      const fields = { ...this.#labels, count: first.samples, err: failure?.text };
+      if (failure !== undefined && isRetried(failure, retriesOn429)) {
+        if (this.#closing.signal.aborted) break;
+        if (backoffMs === 0) journal.log("warn", "Failed to send batch, retrying", fields);
+        meter.count(`${METRIC}_retried_total`, first.samples, this.#labels);
+        backoffMs = Math.min(backoffMaxMs, backoffMs * 2 || backoffMinMs);
+        await clock.sleep(backoffMs, this.#closing.signal);
+      } else {
+        if (failure !== undefined) journal.log("error", "samples are dropped", fields);
+        else
+          meter.gauge(
+            `${STORAGE}_queue_highest_sent_timestamp_seconds`,
+            first.atMs / 1000,
+            this.#labels,
+          );
+        meter.count(
+          `${METRIC}${failure === undefined ? "" : "_failed"}_total`,
+          first.samples,
+          this.#labels,
+        );
+        if (failure?.status !== 0) backoffMs = 0;
+        await this.#spool.remove(first).catch((err) => this.#diskFailed(err));
+      }
+      this.#reportBacklog();
+    }
+    this.#sending = undefined;
+  }
+
+  /** Rejects if the request must be dropped. */
+  async #post(spooled: SpooledRequest): Promise<Failure | undefined> {
+    const { endpoint, addsTenantHeader, ageMaxMs } = this.target;
+    if (ageMaxMs > 0 && this.#deps.clock.nowMs() - spooled.atMs > ageMaxMs)
+      throw new Error("they are older than ruler.wal.max_age");
+    if (this.#spool.size > SPOOL_BYTES_MAX)
+      throw new Error(`more than ${SPOOL_BYTES_MAX} bytes wait`);
+    const customHeaders = Object.entries(this.target.headers).map(([name, value]) => [
+      name.toLowerCase(),
+      value,
+    ]);
+    const headers = {
+      ...Object.fromEntries(customHeaders),
+      ...WRITE_HEADERS,
+      ...(addsTenantHeader && { "x-scope-orgid": this.#labels.tenant }),
+    };
+    return await deliver(
+      endpoint,
+      { headers, body: await this.#spool.read(spooled), signal: this.#closed.signal },
+      this.#deps,
+    );
+  }
+}
+
+/**
+ * An authentication failure is retried, so samples stay on disk until the credentials are fixed.
+ */
+function isRetried({ status, isRetryable }: Failure, retriesOn429: boolean): boolean {
+  return status === 429 ? retriesOn429 : isRetryable || status === 401 || status === 403;
+}

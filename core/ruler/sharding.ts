@@ -1,0 +1,75 @@
+/** Assigns rule groups to rulers, and picks each group's offset within its interval. */
+import { fnv1, fnv1a } from "../bytes/fnv1.ts";
+import { utf8 } from "../bytes/text.ts";
+import type { Tenant } from "../model/tenant.ts";
+import type { Ring } from "../ports/ring.ts";
+import { TokenTable } from "../ring/token-table.ts";
+import type { GroupState } from "./evaluation/group-state.ts";
+import { getRuleIdentity, type StoredGroup } from "./rules/group.ts";
+
+/** The unit of assignment: a group, or a single rule with `by-rule`. */
+export interface RuleShard {
+  readonly id: string;
+  readonly token: number;
+  readonly group: StoredGroup;
+}
+
+export interface Sharding {
+  readonly ring: Ring;
+  /** This ruler's ID in the ring. */
+  readonly self: string;
+  readonly isByRule: boolean;
+  /** The number of rulers per tenant; 0 for all. */
+  sizeOf(tenant: Tenant): number;
+}
+
+export function splitIntoShards(group: StoredGroup, isByRule: boolean): RuleShard[] {
+  const names = [group.tenant, group.namespace, group.name];
+  if (!isByRule) return [createShard(names, group)];
+  const identities = group.rules.map(getRuleIdentity);
+  return [...new Set(identities)].map((identity) =>
+    createShard([...names, identity], {
+      ...group,
+      rules: group.rules.filter((_, at) => identities[at] === identity),
+    }),
+  );
+}
+
+/** A group's token is the same as in Loki. */
+function createShard(names: readonly string[], group: StoredGroup): RuleShard {
+  const bytes = Uint8Array.from(names.flatMap((name) => [0xff, ...utf8(name)])).subarray(1);
+  return { id: JSON.stringify(names), token: fnv1a(bytes), group };
+}
+
+/**
+ * A shard belongs to the next healthy ruler on the ring, so it moves before a dead ruler is
+ * forgotten.
+ */
+export function selectOwnedShards(
+  shards: readonly RuleShard[],
+  { ring, self, sizeOf }: Sharding,
+): RuleShard[] {
+  const all = new TokenTable(ring.healthy("write"));
+  const tables = new Map<Tenant, TokenTable>();
+  const buildTable = (tenant: Tenant) => {
+    const subset = sizeOf(tenant) > 0 ? ring.shard(tenant, sizeOf(tenant)).healthy("write") : [];
+    return subset.length > 0 ? new TokenTable(subset) : all;
+  };
+  return shards.filter(({ token, group: { tenant } }) => {
+    const table = tables.get(tenant) ?? buildTable(tenant);
+    tables.set(tenant, table);
+    const [first] = table.from(token);
+    return first !== undefined && table.instances[first]!.id === self;
+  });
+}
+
+/**
+ * The offset is the same across restarts and rulers. Groups with the same first selector are due
+ * together and share scans; others are spread over the interval.
+ */
+export function computeOffsetMs({ group, rules, intervalMs }: GroupState): number {
+  const streams = rules.find(({ expression }) => expression?.streams)?.expression?.streams;
+  return (
+    fnv1(utf8(`${streams ?? `${group.name} ${group.namespace}`} ${group.tenant}`)) % intervalMs
+  );
+}

@@ -1,0 +1,57 @@
+/** Runs the real querier over the in-memory lines of a rule test. */
+import { portableSearch } from "../../bytes/search.ts";
+import { fingerprint } from "../../labels/fingerprint.ts";
+import { labelsKey } from "../../labels/labels.ts";
+import { compileMatcher, matchesAll } from "../../labels/matcher.ts";
+import type { Entry } from "../../model/block.ts";
+import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
+import { Bug } from "../../model/errors.ts";
+import type { Labels } from "../../model/labels.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { LogSource, StreamSpans } from "../../ports/log-source.ts";
+import { Querier } from "../../query/service.ts";
+import { blockOf } from "../../query/testing/memory-scanner.ts";
+import type { RunQuery } from "../evaluation/queries.ts";
+
+export interface InputLine extends Entry {
+  readonly labels: Labels;
+}
+
+export function createMemoryQuerier(lines: readonly InputLine[], clock: Clock): RunQuery {
+  const byStream = new Map<string, InputLine[]>();
+  for (const line of lines) {
+    const key = labelsKey(line.labels);
+    if (byStream.get(key)?.push(line) === undefined) byStream.set(key, [line]);
+  }
+  const all = [...byStream.values()].map(toStreamSpans);
+  const unsupported = () => Promise.reject(new Bug("rules ask for lines, not for the index"));
+  const source: LogSource = {
+    streams: async ({ matchers }) => {
+      const compiled = matchers.map(compileMatcher);
+      return all.filter(({ stream }) => matchesAll(compiled, stream.labels));
+    },
+    ...{
+      labelNames: unsupported,
+      labelValues: unsupported,
+      series: unsupported,
+      volume: unsupported,
+    },
+  };
+  const limits = { ...DEFAULT_LIMITS, maxQueryBytesRead: 0, maxQuerierBytesRead: 0 };
+  const querier = new Querier({
+    sources: [source],
+    limits: { of: () => limits },
+    search: portableSearch,
+    clock,
+  });
+  return async (tenant, request) =>
+    (await querier.prepare([tenant], request).run(new AbortController().signal)).result;
+}
+
+function toStreamSpans(lines: InputLine[]): StreamSpans {
+  const { labels } = lines[0]!;
+  const block = blockOf(lines.sort((a, b) => Number(a.time - b.time)));
+  const bounds = { minTime: lines[0]!.time, maxTime: lines.at(-1)!.time, bytes: block.text.length };
+  const open = async () => [{ ...bounds, rows: block.rows, read: () => block }];
+  return { stream: { labels, fingerprint: fingerprint(labels) }, spans: [{ ...bounds, open }] };
+}
