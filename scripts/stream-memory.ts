@@ -4,7 +4,7 @@
  */
 import { heapStats } from "bun:jsc";
 import { utf8 } from "../core/bytes/text.ts";
-import { portableCodecs } from "../core/compress/table.ts";
+import { portableCodecs } from "../core/compress/codecs.ts";
 import { Distributor } from "../core/distributor/distributor.ts";
 import { Ingester } from "../core/ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../core/ingester/settings.ts";

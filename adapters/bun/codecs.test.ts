@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fromHex, utf8 } from "../../core/bytes/text.ts";
-import { joined } from "../../core/compress/joined.ts";
-import { portableCodecs } from "../../core/compress/table.ts";
+import { portableCodecs } from "../../core/compress/codecs.ts";
+import { concatBytes } from "../../core/compress/concat.ts";
 import { TooLarge } from "../../core/model/errors.ts";
 import { codecsContract } from "../../core/ports/codecs.contract.ts";
 import { ENCODINGS } from "../../core/ports/codecs.ts";
@@ -50,7 +50,7 @@ test("the limit holds over all members, whatever the last of them tells of its s
 });
 
 function inRow(...parts: Uint8Array[]): Uint8Array {
-  return joined(
+  return concatBytes(
     parts,
     parts.reduce((size, part) => size + part.length, 0),
   );

@@ -6,10 +6,10 @@
 
 import { promisify } from "node:util";
 import * as zlib from "node:zlib";
+import { BUILTIN_CODECS, type Codec, createCodecs } from "../../core/compress/codecs.ts";
+import { concatBytes } from "../../core/compress/concat.ts";
 import { withLokiHeader } from "../../core/compress/deflate.ts";
-import { joined } from "../../core/compress/joined.ts";
-import { type Codec, codecsOf, OWN_CODECS } from "../../core/compress/table.ts";
-import { type ZstdFrame, zstdDecode, zstdFrames } from "../../core/compress/zstd.ts";
+import { readZstdFrames, type ZstdFrame, zstdDecode } from "../../core/compress/zstd.ts";
 import { Corrupt, TooLarge, Unavailable } from "../../core/model/errors.ts";
 import {
   type Codecs,
@@ -35,9 +35,9 @@ function zstdParams(level: number): Record<number, number> {
   };
 }
 
-export const bunCodecs: Codecs = codecsOf(
+export const bunCodecs: Codecs = createCodecs(
   {
-    ...OWN_CODECS,
+    ...BUILTIN_CODECS,
     gzip: {
       compress: (bytes) => withLokiHeader(plain(zlib.gzipSync(bytes))),
       decompress: (bytes, sizeMax, sizeHint) =>
@@ -57,7 +57,7 @@ export const bunCodecs: Codecs = codecsOf(
       decompress: (bytes, sizeMax, sizeHint) => {
         if (!HAS_ZSTD) return zstdDecode(bytes, sizeMax);
         // Bun gives what there is of a frame that is cut short, without an error.
-        const frames = zstdFrames(bytes, sizeMax);
+        const frames = readZstdFrames(bytes, sizeMax);
         const isSized = IS_BUN && frames.length === 1 && isBlock(frames[0]!);
         return isSized ? unzstdSized(bytes) : unzstd(bytes, sizeMax, sizeHint);
       },
@@ -136,7 +136,7 @@ function gzipPieces(): PieceCompressor {
     finish: async () => {
       gzip.end();
       await done;
-      return withLokiHeader(plain(joined(pieces, size)));
+      return withLokiHeader(plain(concatBytes(pieces, size)));
     },
   };
 }

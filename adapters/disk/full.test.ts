@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { utf8 } from "../../core/bytes/text.ts";
-import { portableCodecs } from "../../core/compress/table.ts";
+import { portableCodecs } from "../../core/compress/codecs.ts";
 import { Ingester } from "../../core/ingester/ingester.ts";
 import { IngesterLife } from "../../core/ingester/lifecycle.ts";
 import { DEFAULT_INGESTER } from "../../core/ingester/settings.ts";

@@ -16,7 +16,7 @@ import {
 } from "../query/search-text.ts";
 import { guessedTimeRemarks, missingTimeRemarks } from "../query/time-remarks.ts";
 import { forWrappedLogs } from "../query/wrapped-query.ts";
-import { fileLines } from "../summary/read-lines.ts";
+import { readFileLines } from "../summary/read-lines.ts";
 import type { Source } from "./source.ts";
 
 const ALL_FILES = '{filename=~".+"}';
@@ -82,7 +82,7 @@ export async function fileSource(flags: Flags): Promise<Source> {
           const chosen = texts.filter((text) => name === undefined || text.name === name);
           if (chosen.length === 0)
             throw new Error(`${name} is not among the files: labels with name=filename lists them`);
-          return fileLines(chosen, window);
+          return readFileLines(chosen, window);
         },
         close() {
           for (const stream of streams) stream.close();

@@ -2,7 +2,12 @@ import { openApi } from "../client/loki-api.ts";
 import { listIn } from "../client/response.ts";
 import { withBraces } from "../common/angle-selectors.ts";
 import type { Flags } from "../common/flags.ts";
-import { namesBucket, openRemote, queriedLines, wholeQuery } from "../summary/read-lines.ts";
+import {
+  buildUnlimitedQuery,
+  hasBucketFlag,
+  openRemote,
+  readQueryLines,
+} from "../summary/read-lines.ts";
 import type { Source } from "./source.ts";
 
 /** A bucket is opened anew for each call, so that new lines and deletes show. */
@@ -10,7 +15,7 @@ export async function remoteSource(flags: Flags): Promise<Source> {
   // Wrong flags and a missing bucket fail at the start.
   await openApi(flags);
   return {
-    kind: namesBucket(flags) ? "bucket" : "server",
+    kind: hasBucketFlag(flags) ? "bucket" : "server",
     async open(note) {
       const ask = await openRemote(flags);
       return {
@@ -30,7 +35,7 @@ export async function remoteSource(flags: Flags): Promise<Source> {
           return listIn<string>(body, "data");
         },
         lines: (query = "", window) =>
-          queriedLines(ask, wholeQuery(withBraces(query), window), note),
+          readQueryLines(ask, buildUnlimitedQuery(withBraces(query), window), note),
         close() {},
       };
     },

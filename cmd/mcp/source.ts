@@ -1,6 +1,6 @@
 /** What the MCP tools read from. It is fixed at the start: no argument of a tool is a path, an address or a tenant. */
 import type { Window } from "../common/times.ts";
-import type { Ask, Batches } from "../summary/read-lines.ts";
+import type { Batches, QueryRunner } from "../summary/read-lines.ts";
 
 export interface Source {
   readonly kind: "files" | "bucket" | "server";
@@ -9,7 +9,7 @@ export interface Source {
 }
 
 export interface Session {
-  readonly ask: Ask;
+  readonly ask: QueryRunner;
   /** The names of labels, or the values of one; it may stop after `limit`. */
   labels(name: string | undefined, window: Window, limit: number): Promise<readonly string[]>;
   /** `selection` is the name of a file (all without it), or a log query. */

@@ -11,7 +11,7 @@ import type { OutputEntry } from "../common/output.ts";
 import { lastHour, parseDuration, parseTime, type Window } from "../common/times.ts";
 import { VERSION } from "../common/version.ts";
 import type { UserQuery } from "../query/user-query.ts";
-import { wholeQuery } from "../summary/read-lines.ts";
+import { buildUnlimitedQuery } from "../summary/read-lines.ts";
 import { renderText } from "../summary/render.ts";
 import { summarize } from "../summary/summarize.ts";
 import { runtime } from "../wire/runtime.ts";
@@ -117,7 +117,7 @@ function createServer(source: Source, zone: Zone): McpServer {
     async (input, call) => {
       const step = input.step === undefined ? undefined : parseDuration("step", input.step);
       const query = {
-        ...wholeQuery(withBraces(input.query), windowFor(input)),
+        ...buildUnlimitedQuery(withBraces(input.query), windowFor(input)),
         step,
         direction: input.direction,
         limit: input.limit + 1,
@@ -176,7 +176,7 @@ function createServer(source: Source, zone: Zone): McpServer {
     async (input, call) => {
       const at = time("time", input.time);
       const side = (start: bigint, end: bigint) =>
-        wholeQuery(withBraces(input.query), { start, end });
+        buildUnlimitedQuery(withBraces(input.query), { start, end });
       const before =
         input.before === 0
           ? []

@@ -1,4 +1,4 @@
-/** The lines of files, or of a query on a bucket or server, as a summary takes them. */
+/** Reads the input of a summary from files, or from a query on a bucket or server. */
 
 import { labelValue, printLabels } from "../../core/labels/labels.ts";
 import { LineBounds, rowTexts } from "../../core/logfile/line-pieces.ts";
@@ -16,11 +16,11 @@ import { isMetric } from "../query/user-query.ts";
 
 export type Batches = AsyncIterable<readonly SummaryLine[]>;
 
-/** Pieces and batches are small, so that little is alive at a collection. */
-export const PIECE_BYTES = 1 << 16;
+/** Reads and batches are small, so that few objects survive a garbage collection. */
+export const READ_SIZE_BYTES = 1 << 16;
 
-/** A log without any times is read whole, whatever the window. */
-export async function* fileLines(
+/** A log without timestamps is read in full, regardless of the window. */
+export async function* readFileLines(
   texts: readonly PlainText[],
   { start, end }: Partial<Window>,
   progress?: Progress,
@@ -59,8 +59,8 @@ export async function* fileLines(
   }
 }
 
-/** All lines of a window, oldest first. */
-export function wholeQuery(text: string, { start, end }: Partial<Window>): UserQuery {
+/** Builds a query for all lines of a window, oldest first. */
+export function buildUnlimitedQuery(text: string, { start, end }: Partial<Window>): UserQuery {
   return {
     text,
     start,
@@ -77,26 +77,26 @@ export function wholeQuery(text: string, { start, end }: Partial<Window>): UserQ
   };
 }
 
-export function namesBucket(flags: Flags): boolean {
+export function hasBucketFlag(flags: Flags): boolean {
   return (flags.text("store") ?? flags.text("config.file")) !== undefined;
 }
 
-export type Ask = (query: UserQuery) => Promise<QueryResponse>;
+export type QueryRunner = (query: UserQuery) => Promise<QueryResponse>;
 
 /** Opens the bucket or server that the flags name. */
-export async function openRemote(flags: Flags): Promise<Ask> {
-  if (namesBucket(flags)) return await (await import("../query/bucket.ts")).openToQuery(flags);
+export async function openRemote(flags: Flags): Promise<QueryRunner> {
+  if (hasBucketFlag(flags)) return await (await import("../query/bucket.ts")).openToQuery(flags);
   const quiet: Flags = { ...flags, on: (name) => name === "quiet" || flags.on(name) };
   return (query) => queryServer(query, quiet);
 }
 
-export async function* queriedLines(
-  ask: Ask,
+export async function* readQueryLines(
+  runQuery: QueryRunner,
   query: UserQuery,
-  onTrouble: (text: string) => void,
+  onWarning: (text: string) => void,
   progress?: Progress,
 ): Batches {
-  const response = isMetric(query.text) ? undefined : await ask(query);
+  const response = isMetric(query.text) ? undefined : await runQuery(query);
   if (response?.kind !== "lines")
     throw new UsageError("a summary needs a log query, not a metric query");
   for await (const entries of response.lines) {
@@ -120,5 +120,5 @@ export async function* queriedLines(
     });
     yield lines;
   }
-  for (const warning of new Set(response.diagnostics.warnings)) onTrouble(warning);
+  for (const warning of new Set(response.diagnostics.warnings)) onWarning(warning);
 }

@@ -1,4 +1,4 @@
-/** A summary as text for a terminal, as Markdown, or as JSON lines. */
+/** Renders a summary as terminal text, Markdown or JSON lines. */
 import { formatTime } from "../../core/golang/time-layout.ts";
 import type { Zone } from "../../core/golang/zone.ts";
 import { stripColours } from "../../core/logfile/unwrap.ts";
@@ -9,16 +9,16 @@ import type { Finding, Summary } from "../../core/summary/summarizer.ts";
 import { terminalText } from "../common/terminal-text.ts";
 
 export interface RenderOptions {
-  /** Rows of each list. */
+  /** The maximum number of rows in each list. */
   readonly top: number;
   readonly zone: Zone;
-  /** Rows of lists are cut to it; lines of the cause are not. */
+  /** List rows are truncated to this width; the line of the cause is not. */
   readonly width: number;
   readonly colour?: boolean;
 }
 
-/** A title is always our own text. Whatever comes from the log is in `rows`. */
-interface Part {
+/** Titles never contain log text, which is untrusted. It appears only in `rows`. */
+interface ReportSection {
   readonly title: string;
   readonly rows: readonly string[];
 }
@@ -36,7 +36,7 @@ const BARS = " ▁▂▃▄▅▆▇█";
 export function renderText(summary: Summary, options: RenderOptions): string[] {
   const paint = (code: number, text: string) =>
     options.colour ? `\x1b[${code}m${text}\x1b[0m` : text;
-  return parts(summary, options).flatMap(({ title, rows }, index) => [
+  return buildSections(summary, options).flatMap(({ title, rows }, index) => [
     ...(index === 0 ? [] : [""]),
     paint(1, title),
     // A CI runner obeys `##[…]` anywhere in a line. It obeys `::…` at the start, where no row has log text.
@@ -47,9 +47,9 @@ export function renderText(summary: Summary, options: RenderOptions): string[] {
 }
 
 export function renderMarkdown(summary: Summary, options: RenderOptions): string[] {
-  return parts(summary, options).flatMap(({ title, rows }, index) => {
+  return buildSections(summary, options).flatMap(({ title, rows }, index) => {
     const longest = (rows.join("\n").match(/`+/g) ?? []).reduce(
-      (most, { length }) => Math.max(most, length),
+      (max, { length }) => Math.max(max, length),
       2,
     );
     const fence = "`".repeat(longest + 1);
@@ -84,7 +84,7 @@ export function renderJsonLines(summary: Summary, { top }: RenderOptions): strin
     ...rows.slice(0, top).map((row) => ({ type, ...row })),
     ...(rows.length > top ? [{ type: "omitted", list: name, count: rows.length - top }] : []),
   ];
-  const timed = ({ firstMs, lastMs, ...rest }: PatternCount) => ({
+  const withIsoTimes = ({ firstMs, lastMs, ...rest }: PatternCount) => ({
     ...rest,
     first: iso(firstMs),
     last: iso(lastMs),
@@ -107,11 +107,15 @@ export function renderJsonLines(summary: Summary, { top }: RenderOptions): strin
       list(
         "change",
         name,
-        (summary.changes ?? []).filter(({ change }) => change === name).map(timed),
+        (summary.changes ?? []).filter(({ change }) => change === name).map(withIsoTimes),
       ),
     ),
     ...Object.keys(LEVELS).flatMap((name) =>
-      list("pattern", name, summary.patterns.filter(({ level }) => level === name).map(timed)),
+      list(
+        "pattern",
+        name,
+        summary.patterns.filter(({ level }) => level === name).map(withIsoTimes),
+      ),
     ),
     ...(timeline === undefined ? [] : [{ type: "timeline", ...timeline }]),
     ...list("step", "steps", summary.steps),
@@ -119,15 +123,19 @@ export function renderJsonLines(summary: Summary, { top }: RenderOptions): strin
   ].map((record) => JSON.stringify(record));
 }
 
-function parts(summary: Summary, { top, zone, width }: RenderOptions): Part[] {
+function buildSections(summary: Summary, { top, zone, width }: RenderOptions): ReportSection[] {
   const { firstMs, lastMs = 0, changes, timeline } = summary;
   const format = (ms: number, layout: string) => formatTime(nsOf(ms), layout, zone);
   const layout = lastMs - (firstMs ?? 0) < 86_400_000 ? "15:04:05" : "01-02 15:04";
-  const cut = (row: string) =>
+  const truncate = (row: string) =>
     row.length > width ? `${row.slice(0, width - 1).toWellFormed()}…` : row;
-  const list = <T>(title: string, items: readonly T[], row: (item: T) => string): Part => ({
+  const list = <T>(
+    title: string,
+    items: readonly T[],
+    row: (item: T) => string,
+  ): ReportSection => ({
     title: items.length > top ? `${title} (${top} of ${items.length})` : title,
-    rows: items.slice(0, top).map((item) => cut(row(item))),
+    rows: items.slice(0, top).map((item) => truncate(row(item))),
   });
   const text = ({ count, baselineCount, pattern, example }: PatternCount) =>
     (count || baselineCount) === 1 ? example : pattern;
@@ -138,10 +146,10 @@ function parts(summary: Summary, { top, zone, width }: RenderOptions): Part[] {
   const span =
     firstMs === undefined || firstMs === lastMs
       ? ""
-      : `, ${duration(lastMs - firstMs)} from ${format(firstMs, "2006-01-02T15:04:05Z07:00")}`;
-  const counts = `${counted(summary.errors, "error")}, ${counted(summary.warnings, "warning")} in ${counted(summary.lines, "line")}`;
-  const all: Part[] = [
-    { title: `${STATUS[summary.status]}: ${counts}${span}`, rows: causeRows(summary, cut) },
+      : `, ${formatDuration(lastMs - firstMs)} from ${format(firstMs, "2006-01-02T15:04:05Z07:00")}`;
+  const counts = `${pluralize(summary.errors, "error")}, ${pluralize(summary.warnings, "warning")} in ${pluralize(summary.lines, "line")}`;
+  const all: ReportSection[] = [
+    { title: `${STATUS[summary.status]}: ${counts}${span}`, rows: formatCause(summary, truncate) },
     {
       title: "Baseline",
       rows: changes?.length === 0 ? ["  nothing is new, gone or far more frequent"] : [],
@@ -164,7 +172,7 @@ function parts(summary: Summary, { top, zone, width }: RenderOptions): Part[] {
       ? []
       : [
           {
-            title: `Timeline from ${format(timeline.startMs, layout)}, ${duration(timeline.stepMs)} per column`,
+            title: `Timeline from ${format(timeline.startMs, layout)}, ${formatDuration(timeline.stepMs)} per column`,
             rows: (["lines", "warnings", "errors"] as const).flatMap((name) =>
               sparkline(name, timeline[name]),
             ),
@@ -173,7 +181,7 @@ function parts(summary: Summary, { top, zone, width }: RenderOptions): Part[] {
     list(
       "Slowest steps",
       summary.steps,
-      ({ name, durationMs }) => `${duration(durationMs).padStart(7)}  ${name}`,
+      ({ name, durationMs }) => `${formatDuration(durationMs).padStart(7)}  ${name}`,
     ),
     { title: "Notes", rows: summary.notes.map((note) => `  - ${note}`) },
   ];
@@ -187,9 +195,9 @@ function parts(summary: Summary, { top, zone, width }: RenderOptions): Part[] {
     }));
 }
 
-function causeRows(
+function formatCause(
   { status, cause, firstError, failingStep, failedTest }: Summary,
-  cut: (row: string) => string,
+  truncate: (row: string) => string,
 ): string[] {
   if (cause === undefined) return [];
   const { before, line, after } = cause.excerpt;
@@ -197,19 +205,19 @@ function causeRows(
   const row = (mark: string, { text, number }: TextLine) =>
     `${mark} ${String(number ?? "").padStart(digits)} | ${text}`;
   return [
-    ...(failingStep === undefined ? [] : [cut(`Failing step: ${failingStep}`)]),
-    ...(failedTest === undefined ? [] : [cut(`First failure: ${failedTest}`)]),
-    `${status === "failed" ? "Likely cause" : "First error"}: ${place(cause)}`,
-    ...before.map((each) => cut(row(" ", each))),
+    ...(failingStep === undefined ? [] : [truncate(`Failing step: ${failingStep}`)]),
+    ...(failedTest === undefined ? [] : [truncate(`First failure: ${failedTest}`)]),
+    `${status === "failed" ? "Likely cause" : "First error"}: ${formatLocation(cause)}`,
+    ...before.map((contextLine) => truncate(row(" ", contextLine))),
     row(">", line),
-    ...after.map((each) => cut(row(" ", each))),
+    ...after.map((contextLine) => truncate(row(" ", contextLine))),
     ...(firstError === undefined
       ? []
-      : [cut(`First error: ${place(firstError)}: ${firstError.excerpt.line.text}`)]),
+      : [truncate(`First error: ${formatLocation(firstError)}: ${firstError.excerpt.line.text}`)]),
   ];
 }
 
-function place({ source, labels, excerpt: { line } }: Finding): string {
+function formatLocation({ source, labels, excerpt: { line } }: Finding): string {
   const origin = labels
     .filter(([name]) => name !== "step" && name !== "job")
     .map(([name, value]) => ` ${name}=${value}`);
@@ -217,19 +225,19 @@ function place({ source, labels, excerpt: { line } }: Finding): string {
 }
 
 function sparkline(name: string, counts: readonly number[]): string[] {
-  const most = Math.max(...counts);
-  return most === 0
+  const max = Math.max(...counts);
+  return max === 0
     ? []
     : [
-        `  ${name.padEnd(8)} ${counts.map((count) => BARS[Math.ceil((8 * count) / most)]).join("")} ≤${most}`,
+        `  ${name.padEnd(8)} ${counts.map((count) => BARS[Math.ceil((8 * count) / max)]).join("")} ≤${max}`,
       ];
 }
 
-function counted(count: number, noun: string): string {
+function pluralize(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }
 
-function duration(ms: number): string {
+function formatDuration(ms: number): string {
   if (ms < 60_000) return ms < 1000 ? `${ms}ms` : `${Math.floor(ms / 100) / 10}s`;
   const amounts = [
     ms / 86_400_000,

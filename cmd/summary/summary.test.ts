@@ -83,7 +83,7 @@ test("passing runs do not fail, whatever their tests are called or log", () => {
   assert.equal(summarize(RUNS["go-pass"]!).status, "errors");
 });
 
-test("output is bounded, and log text stays text", () => {
+test("the output is bounded, and log text cannot inject markup or CI commands", () => {
   const lines = Array.from({ length: 300 }, (_, index) => `::error::ERROR: ${"a ".repeat(index)}`);
   const summary = summarize(
     ["ERROR ```` <b> ##[group]x \x07\u202e", "````", "x".repeat(1e5), ...lines].join("\n"),
@@ -107,9 +107,9 @@ test("a pipe against a compressed baseline: known errors are not the cause, and 
   inFolder(async (cwd) => {
     const line = (step: string, second: number, msg: string, level = "error") =>
       `ci\t${step}\t2024-05-14T09:30:${second}Z ${JSON.stringify({ level, msg })}\n`;
-    const usual = line("setup", 10, "cache is cold");
-    writeFileSync(join(cwd, "good.gz"), gzipSync(usual + line("run", 20, "all done", "info")));
-    const stdin = usual + line("run", 40, "lost lease 1") + line("run", 45, "lost lease 2");
+    const knownError = line("setup", 10, "cache is cold");
+    writeFileSync(join(cwd, "good.gz"), gzipSync(knownError + line("run", 20, "all done", "info")));
+    const stdin = knownError + line("run", 40, "lost lease 1") + line("run", 45, "lost lease 2");
     const { stdout, stderr, code } = await lokits(
       ["summary", "--baseline", "good.gz", "-o", "jsonl"],
       { cwd, stdin },

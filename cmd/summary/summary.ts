@@ -20,12 +20,12 @@ import { STORE_ARGS, TIME_FIELD_ARG, TIME_FORMAT_ARG, WINDOW_ARGS } from "../que
 import { guessedTimeRemarks, hasNoTimes } from "../query/time-remarks.ts";
 import { runtime } from "../wire/runtime.ts";
 import {
-  fileLines,
-  namesBucket,
+  buildUnlimitedQuery,
+  hasBucketFlag,
   openRemote,
-  PIECE_BYTES,
-  queriedLines,
-  wholeQuery,
+  READ_SIZE_BYTES,
+  readFileLines,
+  readQueryLines,
 } from "./read-lines.ts";
 import { renderJsonLines, renderMarkdown, renderText } from "./render.ts";
 import { summarize } from "./summarize.ts";
@@ -110,12 +110,12 @@ async function run(flags: Flags): Promise<number> {
   const render = RENDERERS[flags.text("output") as keyof typeof RENDERERS];
   const top = flags.count("top", 1)!;
   if (top > TOP_MAX) throw new UsageError(`--top is ${top}, the limit is ${TOP_MAX}`);
-  const query = remoteQuery(flags);
+  const query = parseQueryArgument(flags);
   const zone = zoneOf(flags);
   const now = runtime.clock.now();
-  const asked = windowOf(flags, now);
-  const window = query === undefined || namesBucket(flags) ? asked : lastHour(asked, now);
-  const earlier = baselineWindow(flags, window, now);
+  const requested = windowOf(flags, now);
+  const window = query === undefined || hasBucketFlag(flags) ? requested : lastHour(requested, now);
+  const earlier = parseBaselineWindow(flags, window, now);
   const progress = new Progress("summary", { quiet: flags.on("quiet") });
   const notes: string[] = [];
   const note = (text: string) => {
@@ -129,7 +129,7 @@ async function run(flags: Flags): Promise<number> {
       zone: zone.name,
       layout: flags.text("time-format"),
       field: flags.text("timestamp-field"),
-      pieceBytes: PIECE_BYTES,
+      pieceBytes: READ_SIZE_BYTES,
       onTrouble: note,
       onRemark: warn,
     });
@@ -137,26 +137,26 @@ async function run(flags: Flags): Promise<number> {
     return texts;
   };
   const texts = query === undefined ? await open(flags.positionals) : [];
-  const ask = query === undefined ? undefined : await openRemote(flags);
+  const runQuery = query === undefined ? undefined : await openRemote(flags);
   const read = (range: Window) =>
-    ask === undefined
-      ? fileLines(texts, range, progress)
-      : queriedLines(ask, wholeQuery(query!, range), note, progress);
-  // A pipe has to be read twice.
+    runQuery === undefined
+      ? readFileLines(texts, range, progress)
+      : readQueryLines(runQuery, buildUnlimitedQuery(query!, range), note, progress);
+  // Both windows read the same input, so a pipe must be buffered.
   if (earlier !== undefined) for (const text of texts) await text.keep();
   const baseline = flags.given("baseline")
-    ? fileLines(await open(flags.list("baseline")), {}, progress)
+    ? readFileLines(await open(flags.list("baseline")), {}, progress)
     : earlier && read(earlier);
   const summary = await summarize(read(window), baseline, earlier?.scale).finally(() =>
     progress.done(),
   );
 
-  const selects = (window.start ?? window.end) !== undefined;
-  if (selects || ["time-format", "timestamp-field"].some(flags.given))
+  const hasWindow = (window.start ?? window.end) !== undefined;
+  if (hasWindow || ["time-format", "timestamp-field"].some(flags.given))
     for (const { name } of texts.filter(hasNoTimes))
       note(`${name}: no time was found in the lines, so all of them were read`);
   guessedTimeRemarks(texts, zone.name, {
-    isZoneGiven: flags.given("timezone") || !selects,
+    isZoneGiven: flags.given("timezone") || !hasWindow,
   }).forEach(warn);
   if (notes.length > NOTES_MAX) notes.push(`and ${notes.splice(NOTES_MAX).length} more, on stderr`);
   const width = Math.max(80, process.stdout.columns ?? PIPED_WIDTH);
@@ -169,8 +169,8 @@ async function run(flags: Flags): Promise<number> {
   return isIncomplete || texts.some(({ isDamaged }) => isDamaged) ? 1 : 0;
 }
 
-/** Undefined when files or standard input are meant. */
-function remoteQuery(flags: Flags): string | undefined {
+/** Returns undefined if the input is files or standard input. */
+function parseQueryArgument(flags: Flags): string | undefined {
   const [first, second] = flags.positionals;
   if (first !== undefined && /\{\s*(\w+\s*[=!]|\})/.test(withBraces(first)) && !existsSync(first)) {
     if (second !== undefined)
@@ -182,14 +182,14 @@ function remoteQuery(flags: Flags): string | undefined {
         warn(`--${name} has no effect on a query`);
     return withBraces(first);
   }
-  if (flags.given("addr") || namesBucket(flags))
+  if (flags.given("addr") || hasBucketFlag(flags))
     throw new UsageError('a bucket or server needs a query, such as {app="shop"}');
   if (first === undefined && fstatSync(0).isCharacterDevice())
     throw new UsageError("name files or a query, or pipe lines in");
   return undefined;
 }
 
-function baselineWindow(
+function parseBaselineWindow(
   flags: Flags,
   { start, end }: Window,
   now: bigint,
@@ -202,17 +202,17 @@ function baselineWindow(
   if (offset === undefined && from === undefined) return undefined;
   if (start === undefined) throw new UsageError("an earlier time range needs --since or --from");
   const length = (end ?? now) - start;
-  const near = { zone: zoneOf(flags), now, isPast: true };
+  const timeContext = { zone: zoneOf(flags), now, isPast: true };
   const first =
     offset === undefined
-      ? parseTime("baseline-from", from!, near)
+      ? parseTime("baseline-from", from!, timeContext)
       : start - parseDuration("baseline-offset", offset);
   const last =
     offset !== undefined
       ? first + length
       : to === undefined
         ? start
-        : parseTime("baseline-to", to, near);
+        : parseTime("baseline-to", to, timeContext);
   if (last <= first) throw new UsageError("the baseline ends before it starts");
   if (last > start && first < start + length)
     throw new UsageError("the baseline overlaps the summarised range, which ends at --to or now");

@@ -1,7 +1,7 @@
 /**
- * Keys and values for a bolt file, one after the other in one piece of memory, and their order. Keys of an index begin
- * with one of few rows, so they are ordered by the number of their row and what follows it; bytes are compared where
- * that says nothing.
+ * Collects the keys and values of a bolt file in one buffer, and sorts them. Index keys start with
+ * one of few row keys, so they are sorted by the row's rank and the next bytes; whole keys are
+ * compared only on a tie.
  */
 import { grown } from "../bytes/copy.ts";
 import { compareText } from "../bytes/text.ts";
@@ -11,26 +11,29 @@ export class EntryList {
   readonly #bytes = new ByteWriter(64 * 1024);
   /** Where each key and each value starts; the next key starts where a value ends. */
   #starts = new Uint32Array(2049);
-  /** The row of each key, and how many of its bytes that takes. */
+  /** The row number of each key, and the length of its row prefix. */
   #rows = new Uint32Array(1024);
   #rowSizes = new Uint32Array(1024);
   readonly #rowNumbers = new Map<string, number>();
   #count = 0;
   #order = new Uint32Array();
 
-  /** After `sort`: each key once. */
+  /** The number of distinct keys. Valid after `sort`. */
   get count(): number {
     return this.#order.length;
   }
 
-  /** The key is the row, a zero byte, and what `place` writes; the value is what `value` writes. */
-  addTo(row: string, place: (out: ByteWriter) => void, value: (out: ByteWriter) => void): void {
+  /** Adds an entry whose key is the row, a zero byte, and the output of `rangeKey`. */
+  addTo(row: string, rangeKey: (out: ByteWriter) => void, value: (out: ByteWriter) => void): void {
     let number = this.#rowNumbers.get(row);
     if (number === undefined) this.#rowNumbers.set(row, (number = this.#rowNumbers.size + 1));
-    this.#add(number, row, place, value);
+    this.#add(number, row, rangeKey, value);
   }
 
-  /** Both write to the end of what they are given. For lists without rows: a list has either. */
+  /**
+   * Adds an entry without a row; the callbacks append to `out`. Do not mix it with `addTo` in one
+   * list.
+   */
   add(key: (out: ByteWriter) => void, value: (out: ByteWriter) => void): void {
     this.#add(0, "", key, value);
   }
@@ -38,7 +41,7 @@ export class EntryList {
   #add(
     number: number,
     row: string,
-    place: (out: ByteWriter) => void,
+    rangeKey: (out: ByteWriter) => void,
     value: (out: ByteWriter) => void,
   ): void {
     const entry = this.#count++;
@@ -54,13 +57,13 @@ export class EntryList {
       this.#bytes.u8(0);
       this.#rowSizes[entry] = this.#bytes.size - this.#starts[at]!;
     }
-    place(this.#bytes);
+    rangeKey(this.#bytes);
     this.#starts[at + 1] = this.#bytes.size;
     value(this.#bytes);
     this.#starts[at + 2] = this.#bytes.size;
   }
 
-  /** Puts keys in the order of their bytes. Of equal ones the first stays: what is added twice is the same. */
+  /** Sorts the keys bytewise. Of duplicate keys the first is kept, since their values are equal. */
   sort(): void {
     const bytes = this.#bytes.view();
     const starts = this.#starts;
@@ -73,29 +76,32 @@ export class EntryList {
       }
       return leftEnd - left - (rightEnd - right);
     };
-    const hints = this.#hints(bytes);
+    const prefixes = this.#buildSortPrefixes(bytes);
     const order = new Uint32Array(this.#count);
     for (let entry = 0; entry < order.length; entry++) order[entry] = entry;
-    order.sort((a, b) => hints[a]! - hints[b]! || compare(a, b) || a - b);
+    order.sort((a, b) => prefixes[a]! - prefixes[b]! || compare(a, b) || a - b);
     this.#order = order.filter((entry, at) => at === 0 || compare(order[at - 1]!, entry) !== 0);
   }
 
-  /** A number for each key, in their order: its row, and the four bytes after that. */
-  #hints(bytes: Uint8Array): Float64Array {
+  /**
+   * Returns an order-preserving prefix of each key: the rank of its row and the next four bytes.
+   */
+  #buildSortPrefixes(bytes: Uint8Array): Float64Array {
     const ranks = new Float64Array(this.#rowNumbers.size + 1);
     const rows = [...this.#rowNumbers].sort(([a], [b]) => compareText(a, b));
     rows.forEach(([, number], rank) => {
       ranks[number] = rank;
     });
-    const hints = new Float64Array(this.#count);
-    for (let entry = 0; entry < hints.length; entry++) {
+    const prefixes = new Float64Array(this.#count);
+    for (let entry = 0; entry < prefixes.length; entry++) {
       const end = this.#starts[2 * entry + 1]!;
       let at = this.#starts[2 * entry]! + this.#rowSizes[entry]!;
-      let hint = ranks[this.#rows[entry]!]!;
-      for (const last = at + 4; at < last; at++) hint = 256 * hint + (at < end ? bytes[at]! : 0);
-      hints[entry] = hint;
+      let prefix = ranks[this.#rows[entry]!]!;
+      for (const last = at + 4; at < last; at++)
+        prefix = 256 * prefix + (at < end ? bytes[at]! : 0);
+      prefixes[entry] = prefix;
     }
-    return hints;
+    return prefixes;
   }
 
   keySize(at: number): number {
@@ -113,7 +119,7 @@ export class EntryList {
     out.slice(this.#bytes.view(), this.#starts[entry]!, this.#starts[entry + 1]!);
   }
 
-  /** The key, and the value right after it. */
+  /** Writes the key, followed by the value. */
   write(at: number, out: ByteWriter): void {
     const entry = 2 * this.#order[at]!;
     out.slice(this.#bytes.view(), this.#starts[entry]!, this.#starts[entry + 2]!);

@@ -1,21 +1,27 @@
-/** The entries that name streams and their chunks in a table of Loki's older index (FORMAT.md). */
+/**
+ * Builds the entries for streams and their chunks in a table of Loki's BoltDB index (FORMAT.md).
+ */
 import type { ByteWriter } from "../bytes/writer.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
 import { type Labels, METRIC_NAME } from "../model/labels.ts";
 import { DAY_MS, type SchemaVersion } from "../model/schema.ts";
 import { EntryList } from "./entry-list.ts";
-import { hashText, METRIC, seriesIdOf, shardOf } from "./series-id.ts";
+import { computeRowShard, computeSeriesId, hashText, METRIC } from "./series-id.ts";
 
-export interface EntryRules {
+export interface EntryOptions {
   readonly schema: SchemaVersion;
   readonly rowShards: number;
-  /** What of time the table has, Unix milliseconds, both ends included: no day outside is named. */
+  /**
+   * The table's time range in Unix milliseconds, both inclusive. Days outside it get no entries.
+   */
   readonly fromMs: number;
   readonly throughMs: number;
-  /** Last moment of the period: for its entries a chunk that goes on ends there. */
+  /**
+   * The last millisecond of the schema period. A chunk that extends past it is indexed up to here.
+   */
   readonly periodEndMs: number;
-  /** A chunk's key, which the period says that it begins in. */
-  readonly keyOf: (tenant: string, fingerprint: bigint, chunk: ChunkRef) => string;
+  /** Formats a chunk's key, using the schema of the period in which the chunk starts. */
+  readonly formatChunkKey: (tenant: string, fingerprint: bigint, chunk: ChunkRef) => string;
 }
 
 export interface TenantStream {
@@ -27,33 +33,33 @@ export interface TenantStream {
 /** Kinds of entry. */
 const [CHUNK, SERIES, LABEL, NAMES] = [3, 7, 8, 9];
 
-const NOTHING = () => {};
+const EMPTY_VALUE = () => {};
 const DASH = (out: ByteWriter) => out.text("-");
 
 export class IndexEntries {
   readonly list = new EntryList();
-  readonly #rules: EntryRules;
-  /** Hashes of label values: most of them come with many streams. */
+  readonly #options: EntryOptions;
+  /** Caches the hashes of label values, most of which occur in many streams. */
   readonly #hashes = new Map<string, string>();
 
-  constructor(rules: EntryRules) {
-    this.#rules = rules;
+  constructor(options: EntryOptions) {
+    this.#options = options;
   }
 
   add(stream: TenantStream, chunks: readonly ChunkRef[]): void {
     const { tenant, labels, fingerprint } = stream;
-    const { fromMs, throughMs, periodEndMs, schema, keyOf } = this.#rules;
-    const id = seriesIdOf(labels);
+    const { fromMs, throughMs, periodEndMs, schema, formatChunkKey } = this.#options;
+    const id = computeSeriesId(labels);
     const days = new Set<number>();
     for (const chunk of chunks) {
-      const key = keyOf(tenant, fingerprint, chunk);
+      const key = formatChunkKey(tenant, fingerprint, chunk);
       const endMs = Math.min(chunk.throughMs, periodEndMs);
       const first = Math.floor(Math.max(chunk.fromMs, fromMs) / DAY_MS);
       for (let day = first; day * DAY_MS <= Math.min(endMs, throughMs); day++) {
         days.add(day);
         const offset = Math.min(DAY_MS, endMs - day * DAY_MS);
-        const place = `${offset.toString(16).padStart(8, "0")}\0\0${key}\0${CHUNK}\0`;
-        this.#add(`${tenant}:d${day}:${id}`, place, schema === "v9" ? NOTHING : DASH);
+        const rangeKey = `${offset.toString(16).padStart(8, "0")}\0\0${key}\0${CHUNK}\0`;
+        this.#add(`${tenant}:d${day}:${id}`, rangeKey, schema === "v9" ? EMPTY_VALUE : DASH);
       }
     }
     for (const day of days) this.#addLabels(`${tenant}:d${day}:${METRIC}`, id, labels);
@@ -63,17 +69,17 @@ export class IndexEntries {
   }
 
   #addLabels(day: string, id: string, labels: Labels): void {
-    const { schema, rowShards } = this.#rules;
-    const row = schema === "v9" ? day : `${shardOf(id, rowShards)}:${day}`;
+    const { schema, rowShards } = this.#options;
+    const row = schema === "v9" ? day : `${computeRowShard(id, rowShards)}:${day}`;
     this.#add(row, `${id}\0\0\0${SERIES}\0`, DASH);
     for (const [name, value] of labels) {
       if (name === METRIC_NAME) continue;
-      const place = `${this.#hashOf(value)}\0${id}\0\0${LABEL}\0`;
-      this.#add(`${row}:${name}`, place, (out) => out.text(value));
+      const rangeKey = `${this.#hashValue(value)}\0${id}\0\0${LABEL}\0`;
+      this.#add(`${row}:${name}`, rangeKey, (out) => out.text(value));
     }
   }
 
-  #hashOf(value: string): string {
+  #hashValue(value: string): string {
     let hash = this.#hashes.get(value);
     if (hash === undefined) this.#hashes.set(value, (hash = hashText(value)));
     return hash;

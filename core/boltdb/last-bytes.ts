@@ -1,9 +1,9 @@
-/** Remembers a piece of a file, to know it again: entries lie in order, so most begin as the one before. */
+/** Detects a repeated byte sequence. Entries are sorted, so most start like the previous one. */
 export class LastBytes {
   #bytes = new Uint8Array(256);
   #size = -1;
 
-  /** Whether `bytes[start, end)` is what was given last. Remembers it. */
+  /** Returns whether `bytes[start, end)` equals the input of the last call, and remembers it. */
   isSame(bytes: Uint8Array, start: number, end: number): boolean {
     const size = end - start;
     let index = size === this.#size ? 0 : size + 1;

@@ -1,13 +1,13 @@
 /**
- * The numbers of a bolt file, and its two meta pages: either of them is enough, and the one of the later transaction
- * counts. FORMAT.md beside this file draws the pages.
+ * The constants of the bolt file format, and its two meta pages. Either page is sufficient; the one
+ * with the later transaction wins. FORMAT.md shows the page layout.
  */
 import { ByteWriter } from "../bytes/writer.ts";
 import { Corrupt } from "../model/errors.ts";
 
 export const PAGE_HEADER_BYTES = 16;
 export const ELEMENT_BYTES = 16;
-/** Root page and sequence, in front of a bucket. */
+/** The size of a bucket header: root page and sequence. */
 export const BUCKET_BYTES = 16;
 
 /** Kinds of page. */
@@ -21,28 +21,28 @@ export const IS_BUCKET = 1;
 
 const MAGIC = 0xed0cdaed;
 const VERSION = 2;
-/** What is checked of a meta page, and the checksum after it. */
+/** The bytes of a meta page that its checksum covers. The checksum follows them. */
 const CHECKED_BYTES = 56;
 const PAGE_SIZE_MIN = 512;
 const PAGE_SIZE_MAX = 65_536;
-/** So much of a file has both meta pages, whatever the size of its pages is. */
+/** This many bytes contain both meta pages at any page size. */
 export const HEAD_BYTES = PAGE_SIZE_MAX + PAGE_HEADER_BYTES + CHECKED_BYTES + 8;
 
 export interface Meta {
   readonly pageSize: number;
-  /** Root page of the bucket that has the others. */
+  /** The root page of the top-level bucket. */
   readonly root: number;
   /** Pages in use: no page has this number or a higher one. */
   readonly pages: number;
   readonly transaction: bigint;
 }
 
-/** Takes the beginning of a file, `HEAD_BYTES` of it or all. Throws Corrupt. */
+/** `head` is the first `HEAD_BYTES` of the file, or all of a shorter one. Throws Corrupt. */
 export function readMeta(head: Uint8Array): Meta {
-  const first = metaAt(head, 0);
-  // With the first page damaged nothing says where the second one is.
+  const first = parseMetaPage(head, 0);
+  // If the first page is damaged, the page size is unknown, so try each.
   const sizes = first === undefined ? allPageSizes() : [first.pageSize];
-  const second = sizes.map((size) => metaAt(head, size)).find((meta) => meta !== undefined);
+  const second = sizes.map((size) => parseMetaPage(head, size)).find((meta) => meta !== undefined);
   const newest = first === undefined || isNewer(second, first) ? second : first;
   if (newest === undefined) throw new Corrupt("no bolt file: neither of its meta pages is valid");
   return newest;
@@ -58,8 +58,8 @@ function allPageSizes(): number[] {
   return sizes;
 }
 
-function metaAt(head: Uint8Array, pageAt: number): Meta | undefined {
-  const at = pageAt + PAGE_HEADER_BYTES;
+function parseMetaPage(head: Uint8Array, pageOffset: number): Meta | undefined {
+  const at = pageOffset + PAGE_HEADER_BYTES;
   if (at + CHECKED_BYTES + 8 > head.length) return undefined;
   const view = new DataView(head.buffer, head.byteOffset + at, CHECKED_BYTES + 8);
   if (view.getUint32(0, true) !== MAGIC || view.getUint32(4, true) !== VERSION) return undefined;
@@ -67,7 +67,8 @@ function metaAt(head: Uint8Array, pageAt: number): Meta | undefined {
     return undefined;
   }
   const pageSize = view.getUint32(8, true);
-  if (!allPageSizes().includes(pageSize) || (pageAt !== 0 && pageAt !== pageSize)) return undefined;
+  if (!allPageSizes().includes(pageSize) || (pageOffset !== 0 && pageOffset !== pageSize))
+    return undefined;
   return {
     pageSize,
     root: Number(view.getBigUint64(16, true)),
@@ -76,8 +77,8 @@ function metaAt(head: Uint8Array, pageAt: number): Meta | undefined {
   };
 }
 
-/** The whole page `number`, with the free list on page 2. */
-export function metaPage(number: 0 | 1, meta: Omit<Meta, "transaction">): Uint8Array {
+/** Encodes meta page 0 or 1, with the free list on page 2. */
+export function encodeMetaPage(number: 0 | 1, meta: Omit<Meta, "transaction">): Uint8Array {
   const out = new ByteWriter(meta.pageSize);
   writePageHeader(out, { number, kind: META, count: 0, overflow: 0 });
   const start = out.size;
@@ -85,7 +86,7 @@ export function metaPage(number: 0 | 1, meta: Omit<Meta, "transaction">): Uint8A
   out.u32le(VERSION);
   out.u32le(meta.pageSize);
   out.u32le(0);
-  for (const value of [meta.root, 0, 2, meta.pages, number]) u64le(out, value);
+  for (const value of [meta.root, 0, 2, meta.pages, number]) writeU64le(out, value);
   const sum = checksum(out.view(start));
   out.u32le(Number(sum & 0xffffffffn));
   out.u32le(Number(sum >> 32n));
@@ -103,13 +104,13 @@ export function writePageHeader(
     readonly overflow: number;
   },
 ): void {
-  u64le(out, page.number);
+  writeU64le(out, page.number);
   out.u32le(page.kind | (page.count << 16));
   out.u32le(page.overflow);
 }
 
-/** Of a whole number below 2^53. */
-export function u64le(out: ByteWriter, value: number): void {
+/** `value` is an integer below 2^53. */
+export function writeU64le(out: ByteWriter, value: number): void {
   out.u32le(value % 2 ** 32);
   out.u32le(Math.floor(value / 2 ** 32));
 }

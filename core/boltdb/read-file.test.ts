@@ -1,4 +1,4 @@
-/** Files that bbolt has written to for a while, with pages of several sizes. */
+/** Reads files that bbolt has modified repeatedly, with several page sizes. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
@@ -9,30 +9,33 @@ import { readBoltFile } from "./read-file.ts";
 
 const FIXTURES = resolve(import.meta.dirname, "../../fixtures/boltdb");
 
-/** How many keys each bucket has, and a sum over all bytes in the order of keys, as bbolt gave both. */
-const WANTED = { index: [555, 305_676], "team-a": [566, 574_247] };
+/** Each bucket's key count and checksum in key order, as read by bbolt. */
+const EXPECTED = { index: [555, 305_676], "team-a": [566, 574_247] };
 
-test("readBoltFile() reads what is in use and nothing older, whatever size pages have", async () => {
+test("readBoltFile() reads live entries and ignores freed pages at every page size", async () => {
   for (const pageSize of [1024, 4096, 65_536]) {
     const file = gunzipSync(readFileSync(resolve(FIXTURES, `churned-${pageSize}.gz`)));
     for (const size of [file.length, 10_000]) {
-      const pieces = function* () {
+      const source = function* () {
         for (let at = 0; at < file.length; at += size) yield file.subarray(at, at + size);
       };
       const buckets = new Map<string, string[]>();
-      await readBoltFile(pieces, (bucket, { bytes, keyAt, end }) => {
+      await readBoltFile(source, (bucket, { bytes, keyAt, end }) => {
         const entries = buckets.get(bucket) ?? [];
         buckets.set(bucket, entries);
         entries.push(fromUtf8(bytes, keyAt, end));
       });
-      const found = [...buckets].map(([name, entries]) => [name, [entries.length, sumOf(entries)]]);
-      assert.deepEqual(Object.fromEntries(found), WANTED, `pages of ${pageSize}`);
+      const found = [...buckets].map(([name, entries]) => [
+        name,
+        [entries.length, checksum(entries)],
+      ]);
+      assert.deepEqual(Object.fromEntries(found), EXPECTED, `pages of ${pageSize}`);
     }
   }
 });
 
-/** Keys have one length, so entries are in the order of keys. */
-function sumOf(entries: readonly string[]): number {
+/** All keys have the same length, so sorting the entries sorts by key. */
+function checksum(entries: readonly string[]): number {
   let sum = 0;
   for (const entry of entries.toSorted()) {
     for (let at = 0; at < entry.length; at++) sum = (sum * 31 + entry.charCodeAt(at)) % 1_000_003;

@@ -1,6 +1,6 @@
 /**
- * Reads a bolt file page by page, so that one of a gigabyte takes the memory of its branches. It is gone through
- * twice: pages that are not in use any more keep their old content, and only the tree says which these are.
+ * Reads a bolt file page by page, holding only its branch pages in memory. It takes two passes,
+ * because freed pages keep their old content and only the tree identifies the live ones.
  */
 import { fromUtf8 } from "../bytes/text.ts";
 import { Corrupt } from "../model/errors.ts";
@@ -15,9 +15,9 @@ import {
   PAGE_HEADER_BYTES,
   readMeta,
 } from "./meta.ts";
-import { eachPage, headerOf, type Pieces } from "./page-runs.ts";
+import { type ByteSource, readPageHeader, scanPages } from "./scan-pages.ts";
 
-/** A key and its value as they lie in a page; the same object for each, good until the next. */
+/** The offsets of a key and value in a page. The object is reused for the next entry. */
 export interface BoltEntry {
   bytes: Uint8Array;
   keyAt: number;
@@ -25,42 +25,42 @@ export interface BoltEntry {
   end: number;
 }
 
-/** Gives every entry of every bucket once, in the order of pages. Throws Corrupt. */
+/** Visits every entry of every bucket once, in page order. Throws Corrupt. */
 export async function readBoltFile(
-  pieces: Pieces,
+  source: ByteSource,
   visit: (bucket: string, entry: BoltEntry) => void,
 ): Promise<void> {
-  const meta = readMeta(await headOf(pieces));
-  const tree = new Tree(meta, await keptPages(pieces, meta));
+  const meta = readMeta(await readHead(source));
+  const tree = new Tree(meta, await readTreePages(source, meta));
   const entry: BoltEntry = { bytes: new Uint8Array(), keyAt: 0, valueAt: 0, end: 0 };
   const buckets = tree.buckets();
   for (const { name, inline } of buckets) {
     if (inline !== undefined)
-      eachEntry(inline, entry, (isBucket) => void (isBucket || visit(name, entry)));
+      forEachEntry(inline, entry, (isBucket) => void (isBucket || visit(name, entry)));
   }
-  let left = tree.leaves.size;
-  if (left === 0) return;
-  await eachPage(pieces, {
+  let remaining = tree.leaves.size;
+  if (remaining === 0) return;
+  await scanPages(source, {
     ...meta,
     wants: (_, number) => tree.leaves.has(number),
     visit: (page, number) => {
-      left--;
-      const { kind } = headerOf(page);
+      remaining--;
+      const { kind } = readPageHeader(page);
       if (kind !== LEAF) throw new Corrupt(`page ${number} is of kind ${kind}, want a leaf`);
       const { name } = buckets[tree.leaves.get(number)!]!;
-      eachEntry(page, entry, (isBucket) => void (isBucket || visit(name, entry)));
+      forEachEntry(page, entry, (isBucket) => void (isBucket || visit(name, entry)));
     },
   });
-  if (left > 0) throw new Corrupt(`${left} pages run on after the last one`);
+  if (remaining > 0) throw new Corrupt(`${remaining} pages run on after the last one`);
 }
 
-async function headOf(pieces: Pieces): Promise<Uint8Array> {
+async function readHead(source: ByteSource): Promise<Uint8Array> {
   const head = new Uint8Array(HEAD_BYTES);
   let size = 0;
-  for await (const piece of pieces()) {
-    // Fast path: most files are one piece.
-    if (size === 0 && piece.length >= HEAD_BYTES) return piece;
-    const part = piece.subarray(0, HEAD_BYTES - size);
+  for await (const buffer of source()) {
+    // Fast path: most files arrive as one buffer.
+    if (size === 0 && buffer.length >= HEAD_BYTES) return buffer;
+    const part = buffer.subarray(0, HEAD_BYTES - size);
     head.set(part, size);
     size += part.length;
     if (size === HEAD_BYTES) break;
@@ -68,48 +68,48 @@ async function headOf(pieces: Pieces): Promise<Uint8Array> {
   return head.subarray(0, size);
 }
 
-/** The pages that say where others are: branches, and leaves that have buckets. */
-async function keptPages(pieces: Pieces, meta: Meta): Promise<Map<number, Uint8Array>> {
-  const kept = new Map<number, Uint8Array>();
-  await eachPage(pieces, {
+/** Reads the pages that point to others: branches, and leaves that contain buckets. */
+async function readTreePages(source: ByteSource, meta: Meta): Promise<Map<number, Uint8Array>> {
+  const treePages = new Map<number, Uint8Array>();
+  await scanPages(source, {
     ...meta,
     wants: (page, number) => {
-      const { kind, count, number: own } = headerOf(page);
+      const { kind, count, number: storedNumber } = readPageHeader(page);
       if (number === meta.root) return true;
-      if (own !== number) return false;
+      if (storedNumber !== number) return false;
       if (kind === BRANCH) return true;
       return kind === LEAF && count > 0 && page[PAGE_HEADER_BYTES] === IS_BUCKET;
     },
-    visit: (page, number) => void kept.set(number, page.slice()),
+    visit: (page, number) => void treePages.set(number, page.slice()),
   });
-  return kept;
+  return treePages;
 }
 
 interface Bucket {
   readonly name: string;
-  /** The only page of a small bucket, which lies where it is named. */
+  /** The only page of a small bucket, stored inline in its parent. */
   readonly inline?: Uint8Array;
 }
 
 class Tree {
-  /** Leaves with entries, and the place of their bucket in `buckets()`. */
+  /** Maps each data leaf's page number to the index of its bucket in `buckets()`. */
   readonly leaves = new Map<number, number>();
   readonly #meta: Meta;
-  readonly #kept: ReadonlyMap<number, Uint8Array>;
+  readonly #treePages: ReadonlyMap<number, Uint8Array>;
   readonly #seen = new Set<number>();
 
-  constructor(meta: Meta, kept: ReadonlyMap<number, Uint8Array>) {
+  constructor(meta: Meta, treePages: ReadonlyMap<number, Uint8Array>) {
     this.#meta = meta;
-    this.#kept = kept;
+    this.#treePages = treePages;
   }
 
   buckets(): readonly Bucket[] {
     const buckets: Bucket[] = [];
     const entry: BoltEntry = { bytes: new Uint8Array(), keyAt: 0, valueAt: 0, end: 0 };
     for (const number of this.#leavesBelow(this.#meta.root)) {
-      const page = this.#kept.get(number);
+      const page = this.#treePages.get(number);
       if (page === undefined) throw new Corrupt(`page ${number} has no buckets`);
-      eachEntry(page, entry, (isBucket) => {
+      forEachEntry(page, entry, (isBucket) => {
         const { bytes, keyAt, valueAt, end } = entry;
         const name = fromUtf8(bytes, keyAt, valueAt);
         if (!isBucket || end - valueAt < BUCKET_BYTES) throw new Corrupt(`${name} is no bucket`);
@@ -119,34 +119,34 @@ class Tree {
           buckets.push({ name, inline: bytes.subarray(valueAt + BUCKET_BYTES, end) });
           return;
         }
-        const place = buckets.push({ name }) - 1;
-        for (const leaf of this.#leavesBelow(root)) this.leaves.set(leaf, place);
+        const bucketIndex = buckets.push({ name }) - 1;
+        for (const leaf of this.#leavesBelow(root)) this.leaves.set(leaf, bucketIndex);
       });
     }
     return buckets;
   }
 
-  /** Each page once: one that is met again would lead round for ever. */
+  /** Rejects a page that is reached twice, since a cycle would never end. */
   #leavesBelow(root: number): number[] {
     const leaves: number[] = [];
-    const waiting = [root];
-    while (waiting.length > 0) {
-      const number = waiting.pop()!;
+    const stack = [root];
+    while (stack.length > 0) {
+      const number = stack.pop()!;
       if (number < 2 || number >= this.#meta.pages) {
         throw new Corrupt(`page ${number} is wanted, ${this.#meta.pages} are in use`);
       }
       if (this.#seen.has(number)) throw new Corrupt(`page ${number} is in the tree twice`);
       this.#seen.add(number);
-      const page = this.#kept.get(number);
-      if (page === undefined || headerOf(page).kind !== BRANCH) leaves.push(number);
-      else waiting.push(...childrenOf(page).reverse());
+      const page = this.#treePages.get(number);
+      if (page === undefined || readPageHeader(page).kind !== BRANCH) leaves.push(number);
+      else stack.push(...readChildren(page).reverse());
     }
     return leaves;
   }
 }
 
-function childrenOf(page: Uint8Array): number[] {
-  const { count } = headerOf(page);
+function readChildren(page: Uint8Array): number[] {
+  const { count } = readPageHeader(page);
   checkCount(page, count);
   const view = new DataView(page.buffer, page.byteOffset, page.length);
   return Array.from({ length: count }, (_, index) =>
@@ -154,9 +154,13 @@ function childrenOf(page: Uint8Array): number[] {
   );
 }
 
-function eachEntry(page: Uint8Array, entry: BoltEntry, visit: (isBucket: boolean) => void): void {
+function forEachEntry(
+  page: Uint8Array,
+  entry: BoltEntry,
+  visit: (isBucket: boolean) => void,
+): void {
   if (page.length < PAGE_HEADER_BYTES) throw new Corrupt(`a page has ${page.length} bytes`);
-  const { count } = headerOf(page);
+  const { count } = readPageHeader(page);
   checkCount(page, count);
   const view = new DataView(page.buffer, page.byteOffset, page.length);
   entry.bytes = page;

@@ -17,10 +17,10 @@ import { readBoltIndex } from "./read-index.ts";
 import { writeBoltFile } from "./write-file.ts";
 
 const FIXTURES = resolve(import.meta.dirname, "../../fixtures/boltdb");
-const recorded = (name: string) => gunzipSync(readFileSync(resolve(FIXTURES, name)));
+const readFixture = (name: string) => gunzipSync(readFileSync(resolve(FIXTURES, name)));
 
-/** Key and value in hex. */
-async function entriesOf(file: Uint8Array): Promise<string[]> {
+/** Returns each key and value in hex. */
+async function readEntries(file: Uint8Array): Promise<string[]> {
   const entries: string[] = [];
   await readBoltFile(
     () => [file],
@@ -33,50 +33,50 @@ async function entriesOf(file: Uint8Array): Promise<string[]> {
   return entries.sort();
 }
 
-async function fileOf(entries: EntryList): Promise<Uint8Array> {
+async function encodeFile(entries: EntryList): Promise<Uint8Array> {
   entries.sort();
   const pieces: Uint8Array[] = [];
   await writeBoltFile([{ name: "index", entries }], (piece) => void pieces.push(piece.slice()));
   return Buffer.concat(pieces);
 }
 
-interface Place {
+interface TableOptions {
   readonly schema: SchemaVersion;
   readonly day: number;
   readonly periodEndMs?: number;
 }
 
-/** The streams and chunks of a file, written again. */
-async function again(file: Uint8Array, { schema, day, periodEndMs = Infinity }: Place) {
+/** Reads the streams and chunks of a file and writes them to a new one. */
+async function rewrite(file: Uint8Array, { schema, day, periodEndMs = Infinity }: TableOptions) {
   const entries = new IndexEntries({
     schema,
     rowShards: 16,
     fromMs: day * DAY_MS,
     throughMs: (day + 1) * DAY_MS - 1,
     periodEndMs,
-    keyOf: (tenant, fingerprint, chunk) => chunkKey(schema, tenant, fingerprint, chunk),
+    formatChunkKey: (tenant, fingerprint, chunk) => chunkKey(schema, tenant, fingerprint, chunk),
   });
   const { bytes } = await readBoltIndex(() => [file]);
   for (const { labels, fingerprint, chunks } of IndexReader.open(bytes).wholeSeries()) {
     const tenant = labelValue(labels, TENANT_LABEL);
     entries.add({ tenant, labels: withoutTenant(labels), fingerprint }, chunks);
   }
-  return await fileOf(entries.list);
+  return await encodeFile(entries.list);
 }
 
-test("what Loki's ingester and compactor wrote comes out entry for entry when it is written again", async () => {
-  const f = async (name: string, place: Partial<Place> = {}) => {
-    const file = recorded(name);
-    const written = await again(file, { schema: "v11", day: 19658, ...place });
-    assert.deepEqual(await entriesOf(written), await entriesOf(file), name);
+test("files from Loki's ingester and compactor are rewritten with identical entries", async () => {
+  const check = async (name: string, options: Partial<TableOptions> = {}) => {
+    const file = readFixture(name);
+    const written = await rewrite(file, { schema: "v11", day: 19658, ...options });
+    assert.deepEqual(await readEntries(written), await readEntries(file), name);
   };
-  await f("v11.gz");
-  await f("v11-compacted.gz");
-  await f("v11-two-days.gz", { periodEndMs: 19659 * DAY_MS - 1 });
-  await f("v12-tenant-buckets.gz", { schema: "v12" });
+  await check("v11.gz");
+  await check("v11-compacted.gz");
+  await check("v11-two-days.gz", { periodEndMs: 19659 * DAY_MS - 1 });
+  await check("v12-tenant-buckets.gz", { schema: "v12" });
 });
 
-test("so do the entries of all its schemas, and the file says which it is", async () => {
+test("entries of every schema version round-trip, and the version is detected", async () => {
   const text = readFileSync(resolve(FIXTURES, "entries.json"), "utf8");
   const tables: { schema: SchemaVersion; table: string; entries: string[] }[] = JSON.parse(text);
   assert.equal(tables.length, 10);
@@ -89,16 +89,16 @@ test("so do the entries of all its schemas, and the file says which it is", asyn
         (out) => out.raw(value!),
       );
     }
-    const file = await fileOf(list);
-    const written = await again(file, { schema, day: tableNumber(table)! });
-    assert.deepEqual(await entriesOf(written), entries.toSorted(), `${schema} ${table}`);
+    const file = await encodeFile(list);
+    const written = await rewrite(file, { schema, day: tableNumber(table)! });
+    assert.deepEqual(await readEntries(written), entries.toSorted(), `${schema} ${table}`);
     const read = await readBoltIndex(() => [file]);
     assert.equal(read.schema, schema === "v13" ? "v12" : schema);
   }
 });
 
 test("readBoltIndex() gives one tenant's streams without the others", async () => {
-  const file = recorded("v12-tenant-buckets.gz");
+  const file = readFixture("v12-tenant-buckets.gz");
   for (const tenant of ["team-a", "team-b"]) {
     const { bytes } = await readBoltIndex(() => [file], tenant);
     const reader = IndexReader.open(bytes);
@@ -107,24 +107,27 @@ test("readBoltIndex() gives one tenant's streams without the others", async () =
   }
 });
 
-test("an entry that is none of an index is named", async () => {
-  const f = async (key: string, message: RegExp) => {
+test("readBoltIndex() names an invalid entry in its error", async () => {
+  const check = async (key: string, message: RegExp) => {
     const list = new EntryList();
     list.add(
       (out) => out.text(key),
       (out) => out.text("-"),
     );
-    const file = await fileOf(list);
+    const file = await encodeFile(list);
     await assert.rejects(
       readBoltIndex(() => [file]),
       (error) => error instanceof Corrupt && message.test(error.message),
     );
   };
-  await f("markers", /markers is no entry/);
+  await check("markers", /markers is no entry/);
   const id = "8wpNsAX1FtsBxqc3aHVYuxLZchGZBsnjn2Bc9qHE9qo";
-  await f(
+  await check(
     `fake:d1:${id}\x00029331e8\0\0fake/nothex:1:2:3\x003\0`,
     /fake\/nothex:1:2:3 is no chunk/,
   );
-  await f(`fake:d1:${id}\x00029331e8\0\0fake/1:1:2:3\x003\0`, /a stream of fake has chunks and no/);
+  await check(
+    `fake:d1:${id}\x00029331e8\0\0fake/1:1:2:3\x003\0`,
+    /a stream of fake has chunks and no/,
+  );
 });

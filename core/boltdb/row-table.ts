@@ -1,4 +1,4 @@
-/** Rows of numbers that come in any order and are wanted by the first of them, without an object for each. */
+/** A table of numbers in one typed array, whose rows can be grouped by their first column. */
 import { grown } from "../bytes/copy.ts";
 import { release } from "../bytes/release.ts";
 
@@ -9,13 +9,12 @@ export class RowTable {
   #cells: Cells;
   #count = 0;
 
-  /** `make` is the kind of its numbers. */
-  constructor(width: number, make: new (size: number) => Cells) {
+  constructor(width: number, ArrayType: new (size: number) => Cells) {
     this.#width = width;
-    this.#cells = new make(1024);
+    this.#cells = new ArrayType(1024);
   }
 
-  /** As many numbers as a row has. They come one by one: a list for each row is what this is there to avoid. */
+  /** Takes the cells as separate arguments, to avoid allocating an array for each row. */
   add(first: number, second: number, third = 0, fourth = 0, fifth = 0, sixth = 0): void {
     const [at, width] = [this.#width * this.#count++, this.#width];
     if (at + width > this.#cells.length) {
@@ -32,7 +31,7 @@ export class RowTable {
     if (width > 5) cells[at + 5] = sixth;
   }
 
-  /** Gives its memory back. Nothing can be read afterwards. */
+  /** Releases the memory. The table cannot be read afterwards. */
   free(): void {
     release(new Uint8Array(this.#cells.buffer));
   }
@@ -41,8 +40,8 @@ export class RowTable {
     return this.#cells[this.#width * row + column]!;
   }
 
-  /** The rows whose first number is each of those below `count`, in the order in which they came. */
-  grouped(count: number): (first: number) => Uint32Array {
+  /** Returns a lookup from a first-column value below `count` to its rows, in insertion order. */
+  groupByFirstColumn(count: number): (first: number) => Uint32Array {
     const ends = new Uint32Array(count + 1);
     for (let row = 0; row < this.#count; row++) ends[this.cell(row, 0) + 1]!++;
     for (let first = 0; first < count; first++) ends[first + 1]! += ends[first]!;

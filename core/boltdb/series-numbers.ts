@@ -1,10 +1,10 @@
 /**
- * Numbers for the series of a file, by tenant and id. An id is a hash: twenty of its characters tell it from all others,
- * and no text is made of any.
+ * Assigns consecutive numbers to the series of a file, by tenant and id, without allocating
+ * strings. An id is a hash, so its first twenty characters are enough to identify it.
  */
 import { grown } from "../bytes/copy.ts";
 
-/** Of the tenant, and of the id four characters a word. */
+/** The words of a key: one for the tenant, and five with four id characters each. */
 const WORDS = 6;
 
 export class SeriesNumbers {
@@ -18,17 +18,19 @@ export class SeriesNumbers {
     return this.#count;
   }
 
-  /** The id begins at `at`. New ones have the number that `count` was before. */
-  of(tenant: number, bytes: Uint8Array, at: number): number {
+  /**
+   * Returns the number of the series whose id starts at `at`, assigning the next one if it is new.
+   */
+  intern(tenant: number, bytes: Uint8Array, at: number): number {
     const key = this.#key;
     key[0] = tenant;
     for (let word = 1; word < WORDS; word++, at += 4) {
       key[word] =
         (bytes[at]! << 21) | (bytes[at + 1]! << 14) | (bytes[at + 2]! << 7) | bytes[at + 3]!;
     }
-    const slot = this.#slotOf(key, 0);
-    const known = this.#slots[slot]!;
-    if (known > 0) return known - 1;
+    const slot = this.#findSlot(key, 0);
+    const stored = this.#slots[slot]!;
+    if (stored > 0) return stored - 1;
     const number = this.#count++;
     if (WORDS * this.#count > this.#keys.length) this.#keys = grown(this.#keys);
     this.#keys.set(key, WORDS * number);
@@ -37,12 +39,12 @@ export class SeriesNumbers {
     return number;
   }
 
-  tenantOf(number: number): number {
+  getTenant(number: number): number {
     return this.#keys[WORDS * number]!;
   }
 
-  /** Where the key that begins at `from` is, or would be put. */
-  #slotOf(key: Uint32Array, from: number): number {
+  /** Returns the slot that holds the key starting at `from`, or the free slot for it. */
+  #findSlot(key: Uint32Array, from: number): number {
     const mask = this.#slots.length - 1;
     const hash = Math.imul(
       key[from + 1]! ^ Math.imul(key[from + 2]! + key[from]!, 0x9e3779b1),
@@ -50,11 +52,11 @@ export class SeriesNumbers {
     );
     for (let slot = (hash ^ (hash >>> 15)) & mask; ; slot = (slot + 1) & mask) {
       const number = this.#slots[slot]! - 1;
-      if (number < 0 || this.#is(number, key, from)) return slot;
+      if (number < 0 || this.#hasKey(number, key, from)) return slot;
     }
   }
 
-  #is(number: number, key: Uint32Array, from: number): boolean {
+  #hasKey(number: number, key: Uint32Array, from: number): boolean {
     for (let word = 0; word < WORDS; word++) {
       if (this.#keys[WORDS * number + word] !== key[from + word]) return false;
     }
@@ -64,7 +66,7 @@ export class SeriesNumbers {
   #rehash(): void {
     this.#slots = new Uint32Array(2 * this.#slots.length);
     for (let number = 0; number < this.#count; number++) {
-      this.#slots[this.#slotOf(this.#keys, WORDS * number)] = number + 1;
+      this.#slots[this.#findSlot(this.#keys, WORDS * number)] = number + 1;
     }
   }
 }

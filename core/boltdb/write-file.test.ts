@@ -8,13 +8,13 @@ import { bbolt, WITHOUT_BBOLT } from "../../scripts/services/bbolt.ts";
 import { fromUtf8, utf8 } from "../bytes/text.ts";
 import { Corrupt } from "../model/errors.ts";
 import { EntryList } from "./entry-list.ts";
-import type { Pieces } from "./page-runs.ts";
 import { readBoltFile } from "./read-file.ts";
+import type { ByteSource } from "./scan-pages.ts";
 import { writeBoltFile } from "./write-file.ts";
 
 type Content = ReadonlyMap<string, ReadonlyMap<string, string>>;
 
-async function written(content: Content): Promise<Uint8Array> {
+async function encodeFile(content: Content): Promise<Uint8Array> {
   const buckets = [...content].map(([name, pairs]) => {
     const entries = new EntryList();
     for (const [key, value] of pairs) {
@@ -31,7 +31,7 @@ async function written(content: Content): Promise<Uint8Array> {
   return new Uint8Array(await new Blob(pieces as BlobPart[]).arrayBuffer());
 }
 
-async function read(pieces: Pieces): Promise<Content> {
+async function read(pieces: ByteSource): Promise<Content> {
   const content = new Map<string, Map<string, string>>();
   await readBoltFile(pieces, (bucket, { bytes, keyAt, valueAt, end }) => {
     const pairs = content.get(bucket) ?? new Map<string, string>();
@@ -43,8 +43,8 @@ async function read(pieces: Pieces): Promise<Content> {
   return content;
 }
 
-/** Many short keys, few long ones; values that are longer than a page among them. */
-function made(count: number, seed: number): ReadonlyMap<string, string> {
+/** Generates mostly short keys and some long ones. Some values are longer than a page. */
+function generatePairs(count: number, seed: number): ReadonlyMap<string, string> {
   const pairs = new Map<string, string>();
   let state = seed;
   const next = (below: number) => {
@@ -60,17 +60,17 @@ function made(count: number, seed: number): ReadonlyMap<string, string> {
 
 const SAMPLES: readonly Content[] = [
   new Map([["index", new Map([["a", "1"]])]]),
-  new Map([["index", made(3000, 7)]]),
+  new Map([["index", generatePairs(3000, 7)]]),
   new Map([
-    ["team-a", made(200, 1)],
-    ["team-b", made(1, 2)],
-    ["index", made(9000, 3)],
+    ["team-a", generatePairs(200, 1)],
+    ["team-b", generatePairs(1, 2)],
+    ["index", generatePairs(9000, 3)],
   ]),
 ];
 
-test("readBoltFile() gives back what writeBoltFile() wrote, whatever pieces it comes in", async () => {
+test("readBoltFile() reads what writeBoltFile() wrote, at any buffer size", async () => {
   for (const content of SAMPLES) {
-    const bytes = await written(content);
+    const bytes = await encodeFile(content);
     assert.equal(bytes.length % 4096, 0);
     for (const size of [bytes.length, 4096, 5000]) {
       const pieces = function* () {
@@ -81,12 +81,12 @@ test("readBoltFile() gives back what writeBoltFile() wrote, whatever pieces it c
   }
 });
 
-test("readBoltFile() takes any keys back, in any number", async () => {
+test("arbitrary keys and values round-trip through a bolt file", async () => {
   const key = fc.string({ minLength: 1, maxLength: 300, unit: "binary-ascii" });
   const pairs = fc.array(fc.tuple(key, fc.string({ unit: "binary-ascii" })), { minLength: 1 });
   const property = fc.asyncProperty(pairs, async (list) => {
     const content = new Map([["index", new Map(list)]]);
-    const bytes = await written(content);
+    const bytes = await encodeFile(content);
     assert.deepEqual(await read(() => [bytes]), content);
   });
   await fc.assert(property, { seed: 16, numRuns: 60 });
@@ -99,7 +99,7 @@ test("bbolt finds nothing wrong with what writeBoltFile() wrote", {
   try {
     for (const [index, content] of SAMPLES.entries()) {
       const path = join(folder, `${index}.db`);
-      writeFileSync(path, await written(content));
+      writeFileSync(path, await encodeFile(content));
       assert.equal(bbolt("check", path), "OK\n");
       const keys = bbolt("keys", path, "index");
       assert.equal(keys.trim().split("\n").length, content.get("index")!.size);
@@ -109,25 +109,31 @@ test("bbolt finds nothing wrong with what writeBoltFile() wrote", {
   }
 });
 
-test("a damaged bolt file is read by its other meta page, or refused in a sentence", async () => {
+test("a damaged bolt file is read through its other meta page, or rejected with a reason", async () => {
   const content = SAMPLES[1]!;
-  const whole = await written(content);
-  const f = async (damage: (bytes: Uint8Array) => Uint8Array | undefined) => {
-    const bytes = whole.slice();
+  const intact = await encodeFile(content);
+  const readDamaged = async (damage: (bytes: Uint8Array) => Uint8Array | undefined) => {
+    const bytes = intact.slice();
     const damaged = damage(bytes) ?? bytes;
     return await read(() => [damaged]);
   };
-  assert.deepEqual(await f((bytes) => void bytes.fill(0, 0, 4096)), content);
-  assert.deepEqual(await f((bytes) => void bytes.fill(0, 4096, 8192)), content);
-  const refused = async (damage: Parameters<typeof f>[0], message: RegExp) =>
+  assert.deepEqual(await readDamaged((bytes) => void bytes.fill(0, 0, 4096)), content);
+  assert.deepEqual(await readDamaged((bytes) => void bytes.fill(0, 4096, 8192)), content);
+  const expectCorrupt = async (damage: Parameters<typeof readDamaged>[0], message: RegExp) =>
     await assert.rejects(
-      f(damage),
+      readDamaged(damage),
       (error) => error instanceof Corrupt && message.test(error.message),
     );
-  await refused((bytes) => void bytes.fill(0, 0, 8192), /neither of its meta pages/);
-  await refused((bytes) => bytes.subarray(0, 50_000), /file is cut: \d+ pages are in use, 12 are/);
-  await refused(() => utf8("no bolt at all"), /neither of its meta pages/);
-  await refused(() => new Uint8Array(), /neither of its meta pages/);
-  // The first leaf counts more than it can have.
-  await refused((bytes) => void bytes.fill(0xff, 3 * 4096 + 10, 3 * 4096 + 12), /entries claimed/);
+  await expectCorrupt((bytes) => void bytes.fill(0, 0, 8192), /neither of its meta pages/);
+  await expectCorrupt(
+    (bytes) => bytes.subarray(0, 50_000),
+    /file is cut: \d+ pages are in use, 12 are/,
+  );
+  await expectCorrupt(() => utf8("no bolt at all"), /neither of its meta pages/);
+  await expectCorrupt(() => new Uint8Array(), /neither of its meta pages/);
+  // The first leaf claims more entries than fit in it.
+  await expectCorrupt(
+    (bytes) => void bytes.fill(0xff, 3 * 4096 + 10, 3 * 4096 + 12),
+    /entries claimed/,
+  );
 });

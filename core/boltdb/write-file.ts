@@ -1,6 +1,6 @@
 /**
- * Writes a bolt file at one go: leaves one after the other, the branches over them, at last the page that names the
- * buckets. Nothing in it is free, and bbolt can go on writing to it.
+ * Writes a bolt file in one pass: the leaves, their branches, and finally the root page that lists
+ * the buckets. The file has no free pages, and bbolt can continue writing to it.
  */
 import { compareText, utf8 } from "../bytes/text.ts";
 import { ByteWriter } from "../bytes/writer.ts";
@@ -9,41 +9,41 @@ import {
   BRANCH,
   BUCKET_BYTES,
   ELEMENT_BYTES,
+  encodeMetaPage,
   FREE_LIST,
   IS_BUCKET,
   LEAF,
-  metaPage,
   PAGE_HEADER_BYTES,
-  u64le,
   writePageHeader,
+  writeU64le,
 } from "./meta.ts";
 
 const PAGE_SIZE = 4096;
-/** Meta, meta, free list. */
+/** Pages 0 and 1 are the meta pages, and page 2 is the free list. */
 const FIRST_PAGE = 3;
-/** What a page can count. */
+/** A page's element count has 16 bits. */
 const ELEMENTS_MAX = 0xffff;
 
 export interface NewBucket {
   readonly name: string;
-  /** Sorted. */
+  /** The list must be sorted. */
   readonly entries: EntryList;
 }
 
-/** Takes a piece of the file; the bytes are its own until it resolves. */
+/** Receives part of the file. The bytes are valid until the call resolves. */
 export type Sink = (piece: Uint8Array) => void | Promise<void>;
 
-const PIECE_BYTES = 1 << 20;
+const FLUSH_BYTES = 1 << 20;
 
-/** A page to be: its elements, and how many pages it takes. */
-interface Plan {
+/** The layout of a page that is yet to be written. */
+interface PagePlan {
   readonly kind: typeof LEAF | typeof BRANCH;
-  /** Of a leaf its entries, of a branch its children in the level below. */
+  /** The range of a leaf's entries, or of a branch's children in the level below. */
   readonly first: number;
   readonly end: number;
   readonly number: number;
   readonly size: number;
-  /** The entry whose key is the first below it. */
+  /** The first entry in this page's subtree. */
   readonly firstEntry: number;
 }
 
@@ -54,118 +54,121 @@ export async function writeBoltFile(buckets: readonly NewBucket[], sink: Sink): 
     .map(({ name, entries }) => {
       const levels = planLevels(entries, next);
       const root = levels.at(-1)![0]!;
-      next = root.number + pagesOf(root);
+      next = root.number + countPages(root);
       return { name, entries, levels, root: root.number };
     });
-  const top = topPage(planned, next);
-  const pages = next + top.length / PAGE_SIZE;
-  const out = new ByteWriter(PIECE_BYTES + 2 * PAGE_SIZE);
-  out.raw(metaPage(0, { pageSize: PAGE_SIZE, root: next, pages }));
-  out.raw(metaPage(1, { pageSize: PAGE_SIZE, root: next, pages }));
+  const rootPage = encodeRootPage(planned, next);
+  const pages = next + rootPage.length / PAGE_SIZE;
+  const out = new ByteWriter(FLUSH_BYTES + 2 * PAGE_SIZE);
+  out.raw(encodeMetaPage(0, { pageSize: PAGE_SIZE, root: next, pages }));
+  out.raw(encodeMetaPage(1, { pageSize: PAGE_SIZE, root: next, pages }));
   writePageHeader(out, { number: 2, kind: FREE_LIST, count: 0, overflow: 0 });
-  fill(out);
+  padToPage(out);
   for (const { entries, levels } of planned) {
     for (const [level, plans] of levels.entries()) {
       for (const plan of plans) {
         if (plan.kind === LEAF) writeLeaf(out, plan, entries);
         else writeBranch(out, plan, entries, levels[level - 1]!);
-        if (out.size < PIECE_BYTES) continue;
+        if (out.size < FLUSH_BYTES) continue;
         await sink(out.view());
         out.reset();
       }
     }
   }
-  out.raw(top);
+  out.raw(rootPage);
   await sink(out.view());
 }
 
-/** Leaves, and branches over them until one page is left. */
-function planLevels(entries: EntryList, firstNumber: number): readonly (readonly Plan[])[] {
+/** Plans the leaves, then levels of branches until one root remains. */
+function planLevels(entries: EntryList, firstNumber: number): readonly (readonly PagePlan[])[] {
   let number = firstNumber;
-  const take = (plan: Omit<Plan, "number">): Plan => {
-    const whole = { ...plan, number };
-    number += pagesOf(whole);
-    return whole;
+  const allocate = (plan: Omit<PagePlan, "number">): PagePlan => {
+    const numbered = { ...plan, number };
+    number += countPages(numbered);
+    return numbered;
   };
-  const sizeOf = (at: number) => ELEMENT_BYTES + entries.keySize(at) + entries.valueSize(at);
-  const leaves = filled(entries.count, sizeOf, 1).map(({ first, end, size }) =>
-    take({ kind: LEAF, first, end, size, firstEntry: first }),
+  const elementSize = (at: number) => ELEMENT_BYTES + entries.keySize(at) + entries.valueSize(at);
+  const leaves = splitIntoPages(entries.count, elementSize, 1).map(({ first, end, size }) =>
+    allocate({ kind: LEAF, first, end, size, firstEntry: first }),
   );
   const levels = [leaves];
   for (let below = leaves; below.length > 1; below = levels.at(-1)!) {
     const childSize = (at: number) => ELEMENT_BYTES + entries.keySize(below[at]!.firstEntry);
-    const branches = filled(below.length, childSize, 2).map(({ first, end, size }) =>
-      take({ kind: BRANCH, first, end, size, firstEntry: below[first]!.firstEntry }),
+    const branches = splitIntoPages(below.length, childSize, 2).map(({ first, end, size }) =>
+      allocate({ kind: BRANCH, first, end, size, firstEntry: below[first]!.firstEntry }),
     );
     levels.push(branches);
   }
   return levels;
 }
 
-/** Pages filled in order; each has `least` elements, be they longer than a page, and the last one is not left alone. */
-function filled(
+/**
+ * Fills pages in order. Each, including the last, gets at least `minElements`, even if it
+ * overflows.
+ */
+function splitIntoPages(
   count: number,
-  sizeOf: (at: number) => number,
-  least: number,
+  elementSize: (at: number) => number,
+  minElements: number,
 ): { first: number; end: number; size: number }[] {
   const pages: { first: number; end: number; size: number }[] = [];
   let [first, size] = [0, PAGE_HEADER_BYTES];
   for (let at = 0; at < count; at++) {
-    const own = sizeOf(at);
-    const isFull = size + own > PAGE_SIZE || at - first === ELEMENTS_MAX;
-    if (isFull && at - first >= least && count - at >= least) {
+    const elementBytes = elementSize(at);
+    const isFull = size + elementBytes > PAGE_SIZE || at - first === ELEMENTS_MAX;
+    if (isFull && at - first >= minElements && count - at >= minElements) {
       pages.push({ first, end: at, size });
       [first, size] = [at, PAGE_HEADER_BYTES];
     }
-    size += own;
+    size += elementBytes;
   }
   pages.push({ first, end: count, size });
   return pages;
 }
 
-function pagesOf({ size }: Pick<Plan, "size">): number {
+function countPages({ size }: Pick<PagePlan, "size">): number {
   return Math.ceil(size / PAGE_SIZE);
 }
 
-function writeLeaf(out: ByteWriter, plan: Plan, entries: EntryList): void {
+function writeLeaf(out: ByteWriter, plan: PagePlan, entries: EntryList): void {
   const { first, end, number } = plan;
   const count = end - first;
-  writePageHeader(out, { number, kind: LEAF, count, overflow: pagesOf(plan) - 1 });
+  writePageHeader(out, { number, kind: LEAF, count, overflow: countPages(plan) - 1 });
   let position = ELEMENT_BYTES * count;
   for (let at = first; at < end; at++) {
     const [keySize, valueSize] = [entries.keySize(at), entries.valueSize(at)];
     for (const value of [0, position, keySize, valueSize]) out.u32le(value);
-    // Positions count from their own element.
+    // A position is relative to its own element.
     position += keySize + valueSize - ELEMENT_BYTES;
   }
   for (let at = first; at < end; at++) entries.write(at, out);
-  fill(out);
+  padToPage(out);
 }
 
 function writeBranch(
   out: ByteWriter,
-  plan: Plan,
+  plan: PagePlan,
   entries: EntryList,
-  below: readonly Plan[],
+  below: readonly PagePlan[],
 ): void {
   const children = below.slice(plan.first, plan.end);
   const { number } = plan;
-  const overflow = pagesOf(plan) - 1;
+  const overflow = countPages(plan) - 1;
   writePageHeader(out, { number, kind: BRANCH, count: children.length, overflow });
   let position = ELEMENT_BYTES * children.length;
   for (const child of children) {
     const keySize = entries.keySize(child.firstEntry);
     out.u32le(position);
     out.u32le(keySize);
-    u64le(out, child.number);
+    writeU64le(out, child.number);
     position += keySize - ELEMENT_BYTES;
   }
   for (const child of children) entries.writeKey(child.firstEntry, out);
-  fill(out);
+  padToPage(out);
 }
 
-/** The page that names the buckets; of very many tenants it is a long one. */
-function topPage(
+/** Encodes the page that lists the buckets. With many tenants it overflows. */
+function encodeRootPage(
   buckets: readonly { readonly name: string; readonly root: number }[],
   number: number,
 ): Uint8Array {
@@ -176,7 +179,7 @@ function topPage(
     PAGE_HEADER_BYTES,
   );
   const out = new ByteWriter(size + PAGE_SIZE);
-  writePageHeader(out, { number, kind: LEAF, count, overflow: pagesOf({ size }) - 1 });
+  writePageHeader(out, { number, kind: LEAF, count, overflow: countPages({ size }) - 1 });
   let position = ELEMENT_BYTES * count;
   for (const name of names) {
     for (const value of [IS_BUCKET, position, name.length, BUCKET_BYTES]) out.u32le(value);
@@ -184,14 +187,13 @@ function topPage(
   }
   buckets.forEach(({ root }, index) => {
     out.raw(names[index]!);
-    u64le(out, root);
-    u64le(out, 0);
+    writeU64le(out, root);
+    writeU64le(out, 0);
   });
-  fill(out);
+  padToPage(out);
   return out.take();
 }
 
-/** Zeros up to the next page. */
-function fill(out: ByteWriter): void {
+function padToPage(out: ByteWriter): void {
   out.zeros(PAGE_SIZE * Math.ceil(out.size / PAGE_SIZE) - out.size);
 }

@@ -1,4 +1,4 @@
-/** Makes a file of Loki's older index of one of ours, for tables of periods that are written so. */
+/** Converts a TSDB index to a BoltDB index file, for schema periods that use that format. */
 import { chunkKey } from "../chunk/keys.ts";
 import type { IndexReader } from "../index/reader.ts";
 import { type Table, TENANT_LABEL, withoutTenant } from "../index/table.ts";
@@ -8,13 +8,13 @@ import { periodAt, reachOf, type Schema } from "../model/schema.ts";
 import { IndexEntries } from "./index-entries.ts";
 import { type Sink, writeBoltFile } from "./write-file.ts";
 
-/** Loki's `row_shards` where nothing else is said. */
+/** Loki's default for `row_shards`. */
 const ROW_SHARDS = 16;
 
 export interface BoltTable {
   readonly table: Table;
   readonly schema: Schema;
-  /** Whose index it is; without one its series say it by their label. */
+  /** The tenant of the index. Without it, each series has a tenant label. */
   readonly tenant?: string | undefined;
 }
 
@@ -31,7 +31,7 @@ export async function writeBoltIndex(
     fromMs: Math.max(fromMs, reach.fromMs),
     throughMs,
     periodEndMs: reach.endMs - 1,
-    keyOf: (owner: string, fingerprint: bigint, chunk: ChunkRef) =>
+    formatChunkKey: (owner: string, fingerprint: bigint, chunk: ChunkRef) =>
       chunkKey(periodAt(schema, chunk.fromMs)!.schema, owner, fingerprint, chunk),
   });
   for (const { labels, fingerprint, chunks } of reader.wholeSeries()) {

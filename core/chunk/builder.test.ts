@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { blockOf, type GivenRow, rowsOf } from "../../fixtures/chunk/rows.ts";
-import { portableCodecs } from "../compress/table.ts";
+import { portableCodecs } from "../compress/codecs.ts";
 import { Bug, Unavailable } from "../model/errors.ts";
 import { type Codecs, ENCODINGS } from "../ports/codecs.ts";
 import { ChunkBuilder, type ChunkOptions, encodeChunk } from "./builder.ts";

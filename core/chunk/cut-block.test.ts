@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { takeBuffer } from "../bytes/spare.ts";
 import { fromUtf8 } from "../bytes/text.ts";
-import { portableCodecs } from "../compress/table.ts";
+import { portableCodecs } from "../compress/codecs.ts";
 import { ENCODINGS } from "../ports/codecs.ts";
 import { blockOf } from "../query/testing/memory-scanner.ts";
 import { ChunkBuilder } from "./builder.ts";

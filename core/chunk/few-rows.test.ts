@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { blockOf, rowsOf } from "../../fixtures/chunk/rows.ts";
-import { portableCodecs } from "../compress/table.ts";
+import { portableCodecs } from "../compress/codecs.ts";
 import { ENCODINGS } from "../ports/codecs.ts";
 import { ChunkBuilder } from "./builder.ts";
 import { HeadBlock } from "./head.ts";

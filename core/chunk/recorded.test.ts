@@ -9,7 +9,7 @@ import { test } from "node:test";
 import { blockOf, fixture, fixtureJson, type GivenRow, rowsOf } from "../../fixtures/chunk/rows.ts";
 import { BUCKETS, recordedLines } from "../../fixtures/golden/recordings.ts";
 import { toHex } from "../bytes/text.ts";
-import { portableCodecs } from "../compress/table.ts";
+import { portableCodecs } from "../compress/codecs.ts";
 import { fingerprint } from "../labels/fingerprint.ts";
 import { labelsOf, printLabels } from "../labels/labels.ts";
 import type { Block } from "../model/block.ts";

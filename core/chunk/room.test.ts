@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { blockOf, type GivenRow } from "../../fixtures/chunk/rows.ts";
-import { portableCodecs as codecs } from "../compress/table.ts";
+import { portableCodecs as codecs } from "../compress/codecs.ts";
 import { ENCODINGS } from "../ports/codecs.ts";
 import { ChunkBuilder } from "./builder.ts";
 

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { blockOf, fixtureJson, type GivenRow, rowsOf } from "../../fixtures/chunk/rows.ts";
 import { crc32c } from "../bytes/crc32c.ts";
 import { fromHex, toHex } from "../bytes/text.ts";
-import { portableCodecs } from "../compress/table.ts";
+import { portableCodecs } from "../compress/codecs.ts";
 import { fingerprint } from "../labels/fingerprint.ts";
 import { labelsOf } from "../labels/labels.ts";
 import { ENCODINGS, type Encoding, type EncodingName } from "../ports/codecs.ts";

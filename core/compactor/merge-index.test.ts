@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { joined } from "../compress/joined.ts";
+import { concatBytes } from "../compress/concat.ts";
 import { withTenant } from "../index/table.ts";
 import { writeIndex } from "../index/write-merged.ts";
 import { IndexWriter } from "../index/writer.ts";
@@ -28,7 +28,7 @@ async function merged(
     version,
     (piece) => void pieces.push(piece.slice()),
   );
-  return joined(
+  return concatBytes(
     pieces,
     pieces.reduce((sum, piece) => sum + piece.length, 0),
   );

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { portableCodecs } from "../compress/table.ts";
+import { portableCodecs } from "../compress/codecs.ts";
 import { IndexReader } from "../index/reader.ts";
 import { indexKey, ingesterFileName, TENANT_LABEL, withTenant } from "../index/table.ts";
 import { IndexWriter } from "../index/writer.ts";

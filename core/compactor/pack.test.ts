@@ -9,7 +9,7 @@ import {
   smallBucket,
   WRITTEN_MS,
 } from "../../fixtures/repair/small-bucket.ts";
-import { portableCodecs } from "../compress/table.ts";
+import { portableCodecs } from "../compress/codecs.ts";
 import { DAY_MS, type Schema } from "../model/schema.ts";
 import { nsOf } from "../model/time.ts";
 import { type Codecs, ENCODINGS } from "../ports/codecs.ts";

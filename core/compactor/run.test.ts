@@ -9,7 +9,7 @@ import { test } from "node:test";
 import { gunzipSync, gzipSync } from "node:zlib";
 import fc from "fast-check";
 import { BUCKETS } from "../../fixtures/golden/recordings.ts";
-import { portableCodecs } from "../compress/table.ts";
+import { portableCodecs } from "../compress/codecs.ts";
 import { IndexReader } from "../index/reader.ts";
 import { tenantMatcher, withoutTenant, withTenant } from "../index/table.ts";
 import { IndexWriter } from "../index/writer.ts";

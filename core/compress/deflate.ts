@@ -1,54 +1,60 @@
 /**
- * Gzip and raw deflate by the streams that every runtime of the web has. They are slow for small
- * blocks: where a runtime has a synchronous zlib, its adapter takes that.
+ * Gzip and raw deflate through the web compression streams. They are slow for small blocks, so
+ * adapters use a synchronous zlib where the runtime has one.
  */
 
 import { Corrupt, TooLarge } from "../model/errors.ts";
 import type { PieceCompressor } from "../ports/codecs.ts";
-import { joined } from "./joined.ts";
+import { concatBytes } from "./concat.ts";
 
 export type DeflateFormat = "gzip" | "deflate-raw";
 
 /**
- * The header that Loki's gzip writer makes: a zero time of Go's, no level, system unknown. Readers
- * take any; ours is the same so that equal text has equal bytes wherever the deflate is the same.
+ * The header that Loki's gzip writer produces: Go's zero time, no level, unknown OS. Readers accept
+ * any; using the same gives identical bytes whenever the deflate output is identical.
  */
 const GZIP_HEADER = Uint8Array.of(0x1f, 0x8b, 0x08, 0, 0, 0x09, 0x6e, 0x88, 0, 0xff);
 
-/** Input is handed over in pieces of this: a runtime may inflate a whole piece, 1032 times its size, before we can look. */
-const PIECE_SIZE = 16_384;
+/**
+ * Input is written in small slices: a runtime may inflate a whole slice 1032-fold before the size
+ * can be checked.
+ */
+const SLICE_SIZE = 16_384;
 
-/** Puts Loki's header over the plain one that a gzip writer made. */
+/** Overwrites the header of a gzip member with Loki's. */
 export function withLokiHeader(member: Uint8Array): Uint8Array {
   member.set(GZIP_HEADER);
   return member;
 }
 
 export async function deflate(format: DeflateFormat, bytes: Uint8Array): Promise<Uint8Array> {
-  const packed = await collect(new CompressionStream(format), bytes, Number.POSITIVE_INFINITY);
-  return format === "gzip" ? withLokiHeader(packed) : packed;
+  const compressed = await collect(new CompressionStream(format), bytes, Number.POSITIVE_INFINITY);
+  return format === "gzip" ? withLokiHeader(compressed) : compressed;
 }
 
-/** One member out of pieces. What the stream gives is taken while it is fed, so it never holds much. */
-export function gzipPieces(): PieceCompressor {
+/**
+ * Builds one gzip member incrementally. Output is drained during writes, so the stream buffers
+ * little.
+ */
+export function createStreamingGzip(): PieceCompressor {
   const { readable, writable }: Transform = new CompressionStream("gzip");
   const writer = writable.getWriter();
-  const packed = taken(readable, () => {});
-  // Whoever writes sees the same failure.
-  packed.catch(() => {});
+  const compressed = readAll(readable, () => {});
+  // The writer sees the same failure.
+  compressed.catch(() => {});
   return {
-    // Node says that it took a piece before it has read it.
-    write: (piece) => feedPieces(writer, piece.slice()),
+    // Copy, because Node resolves a write before it has read the bytes.
+    write: (piece) => writeSlices(writer, piece.slice()),
     finish: async () => {
       await writer.close();
-      return withLokiHeader(await packed);
+      return withLokiHeader(await compressed);
     },
   };
 }
 
 /**
- * Corrupt on damage and as soon as the text passes `sizeMax`. Raw deflate has no checksum, and Deno
- * gives what there is when it is cut short: the checksums of chunks are what notices that.
+ * Throws Corrupt on damage, and as soon as the output exceeds `sizeMax`. Raw deflate has no
+ * checksum and Deno returns partial output for truncated input; chunk checksums detect that.
  */
 export async function inflate(
   format: DeflateFormat,
@@ -63,18 +69,18 @@ export async function inflate(
   }
 }
 
-/** What a gzip file holds, piece by piece, for what is too large to be held. Damage is Corrupt. */
-export async function* gunzipPieces(
-  packed: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+/** Decompresses a gzip file that is too large for memory. Throws Corrupt on damage. */
+export async function* gunzipStream(
+  compressed: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array> {
   const { readable, writable }: Transform = new DecompressionStream("gzip");
   const writer = writable.getWriter();
   const reader = readable.getReader();
   const feeding = (async () => {
-    for await (const piece of packed) await feedPieces(writer, piece);
+    for await (const piece of compressed) await writeSlices(writer, piece);
     await writer.close();
   })();
-  // The reader sees the same failure, or has had enough.
+  // The reader sees the same failure, or has stopped early.
   feeding.catch((error: unknown) => writer.abort(error).catch(() => {}));
   try {
     for (;;) {
@@ -83,7 +89,7 @@ export async function* gunzipPieces(
       yield value;
     }
   } catch (error) {
-    // Every runtime calls damage a TypeError; what else ends it is that the rest could not be fetched.
+    // Every runtime reports damage as a TypeError. Other errors come from fetching the input.
     if (!(error instanceof TypeError)) throw error;
     throw new Corrupt("gzip data is damaged", { cause: error });
   } finally {
@@ -95,17 +101,17 @@ type Transform = ReadableWritablePair<Uint8Array, BufferSource>;
 
 async function collect(transform: Transform, bytes: Uint8Array, sizeMax: number) {
   const feeding = feed(transform.writable.getWriter(), bytes);
-  // The reader sees the same failure. Without this, the second sight of it would be unhandled.
+  // The reader sees the same failure. This prevents an unhandled rejection.
   feeding.catch(() => {});
-  const text = await taken(transform.readable, (size) => {
+  const output = await readAll(transform.readable, (size) => {
     if (size > sizeMax) throw new TooLarge(`${bytes.length} bytes hold over ${sizeMax}`);
   });
   await feeding;
-  return text;
+  return output;
 }
 
-/** All that a stream gives. `check` is told the size so far, and ends the stream by throwing. */
-async function taken(
+/** `check` receives the size so far, and can cancel the stream by throwing. */
+async function readAll(
   readable: ReadableStream<Uint8Array>,
   check: (size: number) => void,
 ): Promise<Uint8Array> {
@@ -114,7 +120,7 @@ async function taken(
   let size = 0;
   for (;;) {
     const { done, value } = await reader.read();
-    if (done) return joined(pieces, size);
+    if (done) return concatBytes(pieces, size);
     size += value.length;
     try {
       check(size);
@@ -127,12 +133,12 @@ async function taken(
 }
 
 async function feed(writer: WritableStreamDefaultWriter<BufferSource>, bytes: Uint8Array) {
-  await feedPieces(writer, bytes);
+  await writeSlices(writer, bytes);
   await writer.close();
 }
 
-async function feedPieces(writer: WritableStreamDefaultWriter<BufferSource>, bytes: Uint8Array) {
-  for (let at = 0; at < bytes.length; at += PIECE_SIZE) {
-    await writer.write(bytes.subarray(at, at + PIECE_SIZE) as Uint8Array<ArrayBuffer>);
+async function writeSlices(writer: WritableStreamDefaultWriter<BufferSource>, bytes: Uint8Array) {
+  for (let at = 0; at < bytes.length; at += SLICE_SIZE) {
+    await writer.write(bytes.subarray(at, at + SLICE_SIZE) as Uint8Array<ArrayBuffer>);
   }
 }

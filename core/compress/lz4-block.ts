@@ -8,7 +8,10 @@
  */
 import { Corrupt } from "../model/errors.ts";
 
-/** The size of the text of bytes[start, end), found by walking the tokens: so that memory is taken knowingly. */
+/**
+ * Computes the decoded size of bytes[start, end) from its tokens, so it can be checked before
+ * allocating.
+ */
 export function lz4BlockSize(bytes: Uint8Array, start: number, end: number): number {
   let size = 0;
   for (let at = start; at < end; ) {
@@ -16,26 +19,26 @@ export function lz4BlockSize(bytes: Uint8Array, start: number, end: number): num
     let literals = token >>> 4;
     if (literals === 15) {
       let byte = 255;
-      for (; byte === 255; literals += byte) byte = at < end ? bytes[at++]! : cut(at);
+      for (; byte === 255; literals += byte) byte = at < end ? bytes[at++]! : throwTruncated(at);
     }
     at += literals;
     size += literals;
     if (at === end) return size;
-    if (at + 2 > end) cut(at);
+    if (at + 2 > end) throwTruncated(at);
     at += 2;
     let match = (token & 15) + 4;
     if (match === 19) {
       let byte = 255;
-      for (; byte === 255; match += byte) byte = at < end ? bytes[at++]! : cut(at);
+      for (; byte === 255; match += byte) byte = at < end ? bytes[at++]! : throwTruncated(at);
     }
     size += match;
   }
-  return cut(end);
+  return throwTruncated(end);
 }
 
 /**
- * Decodes bytes[start, end), whose lengths `lz4BlockSize` has walked, to out[at…]; gives the end. A
- * match may reach back as far as out[base].
+ * Decodes bytes[start, end), which `lz4BlockSize` has validated, to out[at…] and returns the end
+ * offset. A match may reach back as far as out[base].
  */
 export function lz4DecodeBlock(
   bytes: Uint8Array,
@@ -87,14 +90,14 @@ const LOOP_SIZE_MAX = 32;
 const HASH_BITS = 14;
 const OFFSET_MAX = 65_535;
 const MATCH_SIZE_MIN = 4;
-/** No match starts in these last bytes of a block, */
+/** No match starts within this many bytes of the end of a block. */
 const LAST_MATCH_START = 12;
-/** and none covers one of these. */
+/** This many bytes at the end of a block are always literals. */
 const LAST_LITERALS = 5;
 
-const seenAt = new Int32Array(1 << HASH_BITS);
+const hashTable = new Int32Array(1 << HASH_BITS);
 
-/** Bytes that encoding may take at worst. */
+/** Returns the worst-case encoded size. */
 export function lz4SizeMax(size: number): number {
   return size + Math.ceil(size / 255) + 16;
 }
@@ -109,33 +112,38 @@ export function lz4EncodeBlock(
 ): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const limit = end - LAST_MATCH_START;
-  seenAt.fill(-1);
+  hashTable.fill(-1);
   let literal = start;
   let misses = 0;
-  for (let here = start; here < limit; ) {
-    const word = view.getInt32(here, true);
+  for (let position = start; position < limit; ) {
+    const word = view.getInt32(position, true);
     const slot = Math.imul(word, 0x9e3779b1) >>> (32 - HASH_BITS);
-    const seen = seenAt[slot]!;
-    seenAt[slot] = here;
-    if (seen < 0 || here - seen > OFFSET_MAX || view.getInt32(seen, true) !== word) {
-      here += 1 + (misses++ >>> 6); // The longer nothing is found, the larger the steps.
+    const candidate = hashTable[slot]!;
+    hashTable[slot] = position;
+    if (
+      candidate < 0 ||
+      position - candidate > OFFSET_MAX ||
+      view.getInt32(candidate, true) !== word
+    ) {
+      position += 1 + (misses++ >>> 6); // The longer nothing is found, the larger the steps.
       continue;
     }
     misses = 0;
-    const size = matchSize(bytes, seen, here, end - LAST_LITERALS);
-    at = writeSequence(out, at, bytes, literal, here, here - seen, size);
-    here += size;
-    literal = here;
-    if (here < limit) {
-      seenAt[Math.imul(view.getInt32(here - 2, true), 0x9e3779b1) >>> (32 - HASH_BITS)] = here - 2;
+    const size = matchSize(bytes, candidate, position, end - LAST_LITERALS);
+    at = writeSequence(out, at, bytes, literal, position, position - candidate, size);
+    position += size;
+    literal = position;
+    if (position < limit) {
+      hashTable[Math.imul(view.getInt32(position - 2, true), 0x9e3779b1) >>> (32 - HASH_BITS)] =
+        position - 2;
     }
   }
   return writeLiterals(out, at, bytes, literal, end, 0);
 }
 
-function matchSize(bytes: Uint8Array, seen: number, here: number, end: number): number {
+function matchSize(bytes: Uint8Array, candidate: number, position: number, end: number): number {
   let size = MATCH_SIZE_MIN;
-  while (here + size < end && bytes[seen + size] === bytes[here + size]) size++;
+  while (position + size < end && bytes[candidate + size] === bytes[position + size]) size++;
   return size;
 }
 
@@ -152,21 +160,21 @@ function writeSequence(
   at = writeLiterals(out, at, bytes, start, end, Math.min(rest, 15));
   out[at++] = offset;
   out[at++] = offset >>> 8;
-  return rest >= 15 ? writeRest(out, at, rest - 15) : at;
+  return rest >= 15 ? writeExtendedLength(out, at, rest - 15) : at;
 }
 
-/** The token, whose lower half is given, and the literals bytes[start, end). */
+/** Writes the token and the literals bytes[start, end). */
 function writeLiterals(
   out: Uint8Array,
   at: number,
   bytes: Uint8Array,
   start: number,
   end: number,
-  half: number,
+  matchNibble: number,
 ): number {
   const size = end - start;
-  out[at++] = (Math.min(size, 15) << 4) | half;
-  if (size >= 15) at = writeRest(out, at, size - 15);
+  out[at++] = (Math.min(size, 15) << 4) | matchNibble;
+  if (size >= 15) at = writeExtendedLength(out, at, size - 15);
   if (size > LOOP_SIZE_MAX) {
     out.set(bytes.subarray(start, end), at);
     return at + size;
@@ -175,12 +183,12 @@ function writeLiterals(
   return at;
 }
 
-function writeRest(out: Uint8Array, at: number, rest: number): number {
+function writeExtendedLength(out: Uint8Array, at: number, rest: number): number {
   for (; rest >= 255; rest -= 255) out[at++] = 255;
   out[at++] = rest;
   return at;
 }
 
-function cut(at: number): never {
+function throwTruncated(at: number): never {
   throw new Corrupt(`lz4 block ends within a sequence at ${at}`);
 }

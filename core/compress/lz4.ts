@@ -15,7 +15,7 @@ import { lz4BlockSize, lz4DecodeBlock, lz4EncodeBlock, lz4SizeMax } from "./lz4-
 import { xxhash32 } from "./xxhash32.ts";
 
 const MAGIC = 0x184d2204;
-/** The upper 28 bits of the sixteen magics of frames to skip. */
+/** The upper 28 bits of the sixteen magic numbers of skippable frames. */
 const SKIPPABLE = 0x184d2a5;
 const STORED = 0x80000000;
 /** Version 01, independent blocks, nothing else. */
@@ -32,27 +32,30 @@ const DICTIONARY = 0x01;
 /** The largest block by its number in BD: 64 KiB, 256 KiB, 1 MiB, 4 MiB. */
 export type Lz4BlockId = 4 | 5 | 6 | 7;
 
-/** One frame of the bytes. */
+/** Encodes the bytes as one frame. */
 export function lz4Frame(bytes: Uint8Array, blockId: Lz4BlockId): Uint8Array {
-  const blockSize = blockSizeOf(blockId);
+  const blockSize = maxBlockSize(blockId);
   const out = new ByteWriter(Math.ceil(bytes.length / 2) + 32);
   const descriptor = Uint8Array.of(FLAGS_WRITTEN, blockId << 4);
   out.u32le(MAGIC);
   out.raw(descriptor);
   out.u8(headerChecksum(descriptor, 0, 2));
-  const packed = new Uint8Array(lz4SizeMax(Math.min(blockSize, bytes.length)));
+  const compressed = new Uint8Array(lz4SizeMax(Math.min(blockSize, bytes.length)));
   for (let start = 0; start < bytes.length; start += blockSize) {
     const end = Math.min(start + blockSize, bytes.length);
-    const size = lz4EncodeBlock(bytes, start, end, packed, 0);
+    const size = lz4EncodeBlock(bytes, start, end, compressed, 0);
     const stored = size >= end - start;
     out.u32le(stored ? STORED + (end - start) : size);
-    out.raw(stored ? bytes.subarray(start, end) : packed.subarray(0, size));
+    out.raw(stored ? bytes.subarray(start, end) : compressed.subarray(0, size));
   }
   out.u32le(0);
   return out.take();
 }
 
-/** The text of the frames. Corrupt on damage, or before any memory is taken when it passes `sizeMax`. */
+/**
+ * Decodes all frames. Throws Corrupt on damage, and before allocating if the output exceeds
+ * `sizeMax`.
+ */
 export function lz4Unframe(bytes: Uint8Array, sizeMax: number): Uint8Array {
   const frames = readFrames(bytes, sizeMax);
   const out = new Uint8Array(frames.reduce((sum, frame) => sum + frame.size, 0));
@@ -67,14 +70,14 @@ export function lz4Unframe(bytes: Uint8Array, sizeMax: number): Uint8Array {
         at = lz4DecodeBlock(bytes, start, end, out, at, frame.independent ? at : base);
       }
     }
-    if (frame.checksum !== undefined) checkSum(out, base, at, frame.checksum);
+    if (frame.checksum !== undefined) verifyChecksum(out, base, at, frame.checksum);
   }
   return out;
 }
 
 interface Frame {
   readonly blocks: readonly Block[];
-  /** Bytes of its text. */
+  /** The decoded size in bytes. */
   readonly size: number;
   readonly independent: boolean;
   readonly checksum: number | undefined;
@@ -114,11 +117,12 @@ function readFrame(cursor: ByteCursor, sizeMax: number): Frame {
     const start = cursor.at;
     cursor.skip(stored ? word - STORED : word);
     const end = cursor.at;
-    const text = stored ? end - start : lz4BlockSize(cursor.bytes, start, end);
-    if (text > blockSize) throw new Corrupt(`lz4 block holds ${text} bytes, limit ${blockSize}`);
-    size += text;
+    const decodedSize = stored ? end - start : lz4BlockSize(cursor.bytes, start, end);
+    if (decodedSize > blockSize)
+      throw new Corrupt(`lz4 block holds ${decodedSize} bytes, limit ${blockSize}`);
+    size += decodedSize;
     if (size > sizeMax) throw new TooLarge(`lz4 frame holds over ${sizeMax} bytes`);
-    if (flags & BLOCK_CHECKSUM) checkSum(cursor.bytes, start, end, cursor.u32le());
+    if (flags & BLOCK_CHECKSUM) verifyChecksum(cursor.bytes, start, end, cursor.u32le());
     blocks.push({ start, end, stored });
   }
   if (declared !== undefined && declared !== size) {
@@ -143,10 +147,10 @@ function readDescriptor(cursor: ByteCursor): {
   const want = headerChecksum(cursor.bytes, start, cursor.at);
   const got = cursor.u8();
   if (got !== want) throw new Corrupt(`lz4 header checksum is ${got}, not ${want}`);
-  return { flags, blockSize: blockSizeOf(blockId), declared };
+  return { flags, blockSize: maxBlockSize(blockId), declared };
 }
 
-function blockSizeOf(blockId: number): number {
+function maxBlockSize(blockId: number): number {
   return 1 << (8 + 2 * blockId);
 }
 
@@ -154,7 +158,7 @@ function headerChecksum(bytes: Uint8Array, start: number, end: number): number {
   return (xxhash32(bytes, start, end) >>> 8) & 0xff;
 }
 
-function checkSum(bytes: Uint8Array, start: number, end: number, want: number): void {
+function verifyChecksum(bytes: Uint8Array, start: number, end: number, want: number): void {
   const got = xxhash32(bytes, start, end);
   if (got !== want) throw new Corrupt(`lz4 checksum is ${got}, not ${want}`);
 }

@@ -1,19 +1,17 @@
 /**
- * Snappy's two inner loops in WebAssembly, with CRC-32C beside them because the framed format wants
- * one of every piece. Text with its checksum is decoded at twice the speed of the best JavaScript we
- * wrote, and encoded at three times that of snappyjs; every line of a query passes through the one,
- * every line pushed through the other.
+ * Snappy's encode and decode loops in WebAssembly, with the CRC-32C that each frame needs. Decoding
+ * with the checksum is twice as fast as our best JavaScript, and encoding three times as fast as
+ * snappyjs. Every queried or pushed line passes through them.
  *
- * A block is a sequence of elements; the low two bits of the first byte say what kind:
+ * A block is a sequence of elements. The low two bits of the first byte give the kind:
  *
  *   00  literal   length - 1 in the upper six bits; 60 to 63: in the next 1 to 4 bytes
  *   01  copy      length - 4 in three bits, offset in 3 + 8 bits
  *   10  copy      length - 1 in six bits, offset in two bytes
  *   11  copy      length - 1 in six bits, offset in four bytes
  *
- * Both loops move 16 bytes at a time and may write up to 15 bytes past the end of their output (the
- * next element overwrites them), and read as many past the end of their input: `SLOP` keeps that
- * inside of what is ours.
+ * Both loops move 16 bytes at a time, so they may read and write up to 15 bytes past the end (the
+ * next element overwrites them). `SLOP` reserves space for that.
  *
  *   memory:  crc tables 16 KiB | tags 2 KiB | hash table 32 KiB | input, SLOP, output, SLOP
  */
@@ -29,18 +27,23 @@ export interface SnappyKernel {
   encode(at: number, end: number, out: number): number;
   /** CRC-32C of memory[at, end). */
   crc32c(at: number, end: number): number;
-  /** The memory, long enough to hold `size` bytes at `INPUT`. Views from before are void. */
+  /**
+   * Grows the memory to hold `size` bytes at `INPUT` and returns it. Earlier views become invalid.
+   */
   reserve(size: number): Uint8Array;
 }
 
 /**
- * What a first byte says, in eight bytes for each: the size of its element, the bytes that it takes of the input, a mask for the
- * two behind the tag, and what is added to those to make the offset.
+ * The offset of the tag table. Each tag has four u16 fields: the element's output size, its input
+ * size, a mask for the two bytes after the tag, and the value added to them to get the copy offset.
  */
 export const TAGS = CRC32C_TABLES_SIZE;
 const TAGS_END = TAGS + 8 * 256;
 
-/** A literal has its size for an offset, which passes for one; a tag that is not usual has 0, which does not. */
+/**
+ * A literal gets its size as a dummy offset, which passes the offset check. A rare tag gets 0,
+ * which fails it.
+ */
 function installTags(memory: Uint8Array): void {
   const view = viewOf(memory);
   for (let tag = 0; tag < 256; tag++) {
@@ -69,16 +72,16 @@ export const SLOP = 64;
 /** Below this an element could be read or compared past the end of the input. */
 const ENCODE_SIZE_MIN = 16;
 
-/** The most memory that the kernel takes: it never gives any back. */
+/** The limit on the kernel's memory, which never shrinks. */
 const MEMORY_SIZE_MAX = 32 * 1024 * 1024;
 
-let shared: SnappyKernel | null | undefined;
+let instance: SnappyKernel | null | undefined;
 
 /** The kernel for work on `size` bytes, or undefined where there is no WebAssembly or `size` is beyond it. */
 export function snappyKernel(size: number): SnappyKernel | undefined {
   if (size > MEMORY_SIZE_MAX) return undefined;
-  if (shared === undefined) shared = start() ?? null;
-  return shared ?? undefined;
+  if (instance === undefined) instance = instantiate() ?? null;
+  return instance ?? undefined;
 }
 
 interface Exports {
@@ -88,7 +91,7 @@ interface Exports {
   crc32c(at: number, end: number, crc: number): number;
 }
 
-function start(): SnappyKernel | undefined {
+function instantiate(): SnappyKernel | undefined {
   const started = startKernel(SNAPPY_WASM) as Exports | undefined;
   if (started === undefined) return undefined;
   const { memory, decode, encode, crc32c } = started;
@@ -111,8 +114,8 @@ function start(): SnappyKernel | undefined {
 }
 
 /**
- * Bits of a table with about an entry a byte: clearing a big one for a small input costs more than it
- * finds. 0 for an input so short that it is a literal as it stands.
+ * Sizes the hash table at about one entry per input byte: clearing a large table for a small input
+ * costs more than it gains. Returns 0 for an input so short that it becomes one literal.
  */
 function hashBits(size: number): number {
   if (size < ENCODE_SIZE_MIN) return 0;

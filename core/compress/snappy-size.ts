@@ -1,4 +1,4 @@
-/** How much a raw snappy block says it holds: a varint of at most 32 bits before the elements. */
+/** Reads the declared size of a raw snappy block: a leading varint of at most 32 bits. */
 import { Corrupt } from "../model/errors.ts";
 
 /** The declared size, and where the elements start. */

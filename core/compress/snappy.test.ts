@@ -1,6 +1,6 @@
 /**
- * Snappy by both of its ways, the kernel and snappyjs: each must read what the other wrote, and both must
- * agree on what is damaged. Then the framing, byte by byte.
+ * Compares the WebAssembly kernel with snappyjs: each must read the other's output, and both must
+ * reject the same damage. Also tests the framing.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -12,7 +12,7 @@ import { Random } from "../sim/random.ts";
 import { snappyDecodeBlock, snappyEncodeBlock } from "./snappy.ts";
 import { snappyFrame, snappyUnframe } from "./snappy-frame.ts";
 import { snappyKernel } from "./snappy-kernel.ts";
-import { decodePlain, encodePlain } from "./snappy-plain.ts";
+import { decodePortable, encodePortable } from "./snappy-portable.ts";
 
 const SIZE_MAX = 1 << 22;
 
@@ -21,25 +21,25 @@ test("snappyKernel() starts on this runtime", () => {
   assert.equal(snappyKernel(2 ** 31), undefined);
 });
 
-test("snappyDecodeBlock() and snappyEncodeBlock() understand snappyjs, and it them", () => {
-  for (const text of texts()) {
-    const [ours, theirs] = [snappyEncodeBlock(text), encodePlain(text)];
+test("the kernel and snappyjs decode each other's blocks", () => {
+  for (const text of sampleInputs()) {
+    const [ours, theirs] = [snappyEncodeBlock(text), encodePortable(text)];
     for (const block of [ours, theirs]) {
       assert.deepEqual(snappyDecodeBlock(block, SIZE_MAX), text, `${text.length} bytes`);
-      assert.deepEqual(decodePlain(block), text, `${text.length} bytes`);
+      assert.deepEqual(decodePortable(block), text, `${text.length} bytes`);
     }
     if (text.length > 0) assert.deepEqual(new Uint8Array(uncompress(ours)), text);
   }
 });
 
-test("a block too large for the kernel goes by snappyjs", () => {
+test("a block too large for the kernel falls back to snappyjs", () => {
   const text = new Uint8Array(40_000_000).fill(0x61);
   const block = snappyEncodeBlock(text);
   assert.ok(block.length < 2_000_000);
   assert.equal(Buffer.compare(snappyDecodeBlock(block, 40_000_000), text), 0);
 });
 
-test("both decoders agree on every damaged bit and every cut", () => {
+test("both decoders agree on every bit flip and every truncation", () => {
   const block = snappyEncodeBlock(utf8(`${"a line that repeats; ".repeat(9)}${"x".repeat(200)}`));
   const damaged = [
     ...Array.from({ length: 8 * block.length }, (_, bit) =>
@@ -49,7 +49,7 @@ test("both decoders agree on every damaged bit and every cut", () => {
   ];
   for (const bytes of damaged) {
     const fast = unlessCorrupt(() => snappyDecodeBlock(bytes, 4096));
-    const plain = unlessCorrupt(() => plainWithin(bytes, 4096));
+    const plain = unlessCorrupt(() => decodePortableBounded(bytes, 4096));
     assert.deepEqual(fast, plain);
   }
 });
@@ -59,15 +59,15 @@ test("both decoders agree on damage far from the ends of a long block", () => {
   const lines = Array.from({ length: 400 }, (_, at) => `n=${at * at} ${"ab".repeat(at % 47)} ok`);
   const text = utf8(lines.join("\n"));
   const block = snappyEncodeBlock(text);
-  let taken = 0;
+  let accepted = 0;
   for (let round = 0; round < 2000; round++) {
     const bytes = block.with(random.int(3, block.length), random.int(0, 256));
     const fast = unlessCorrupt(() => snappyDecodeBlock(bytes, text.length));
-    const plain = unlessCorrupt(() => plainWithin(bytes, text.length));
+    const plain = unlessCorrupt(() => decodePortableBounded(bytes, text.length));
     assert.ok(fast && plain ? sameBytes(fast, plain) : fast === plain, `round ${round}`);
-    if (fast !== undefined) taken++;
+    if (fast !== undefined) accepted++;
   }
-  assert.ok(taken > 200 && taken < 1800, `${taken} were still blocks`);
+  assert.ok(accepted > 200 && accepted < 1800, `${accepted} were still blocks`);
 });
 
 function unlessCorrupt(decode: () => Uint8Array): Uint8Array | undefined {
@@ -80,42 +80,42 @@ function unlessCorrupt(decode: () => Uint8Array): Uint8Array | undefined {
 }
 
 test("both decoders read copies of every kind", () => {
-  const given = (hex: string, want: string) => {
+  const check = (hex: string, want: string) => {
     assert.deepEqual(snappyDecodeBlock(fromHex(hex), 100), utf8(want), hex);
-    assert.deepEqual(decodePlain(fromHex(hex)), utf8(want), hex);
+    assert.deepEqual(decodePortable(fromHex(hex)), utf8(want), hex);
   };
-  given("00", "");
-  given("09086162630903", "abcabcabc");
-  given("0908616263160300", "abcabcabc");
-  given("09086162631703000000", "abcabcabc");
-  given("0b0061260100", "aaaaaaaaaaa");
-  given("04f00361626364", "abcd");
-  given("04fc0300000061626364", "abcd");
+  check("00", "");
+  check("09086162630903", "abcabcabc");
+  check("0908616263160300", "abcabcabc");
+  check("09086162631703000000", "abcabcabc");
+  check("0b0061260100", "aaaaaaaaaaa");
+  check("04f00361626364", "abcd");
+  check("04fc0300000061626364", "abcd");
   const near = Array.from({ length: 16 }, (_, index) => index + 1);
   for (const offset of near) {
     const start = "abcdefghijklmnop".slice(0, offset);
     const hex = [40 + offset, (offset - 1) << 2, ...utf8(start), 0x02 | (39 << 2), offset, 0];
-    given(toHex(Uint8Array.from(hex)), start.repeat(60).slice(0, 40 + offset));
+    check(toHex(Uint8Array.from(hex)), start.repeat(60).slice(0, 40 + offset));
   }
 });
 
-test("snappyDecodeBlock() is Corrupt on lies about sizes and offsets", () => {
-  const given = (title: string, hex: string) =>
+test("snappyDecodeBlock() throws Corrupt for invalid sizes and offsets", () => {
+  const check = (title: string, hex: string) =>
     assert.throws(() => snappyDecodeBlock(fromHex(hex), 1 << 20), Corrupt, title);
-  given("no size", "");
-  given("a size without end", "ffffffffff01");
-  given("a size over 32 bits", "ffffffff7f");
-  given("a size over the limit", "8080800100");
-  given("fewer bytes than declared", "050061");
-  given("more bytes than declared", "0108616263");
-  given("a literal past the end", "05106162");
-  given("a literal of 2^32 bytes", "05fcffffffff61");
-  given("a copy from before the start", "0500610105");
-  given("a copy of offset 0", "0500610100");
-  given("a copy without its offset", "05006101");
+  check("no size", "");
+  check("a size without end", "ffffffffff01");
+  check("a size over 32 bits", "ffffffff7f");
+  check("a size over the limit", "8080800100");
+  check("fewer bytes than declared", "050061");
+  check("more bytes than declared", "0108616263");
+  check("a literal past the end", "05106162");
+  check("a literal of 2^32 bytes", "05fcffffffff61");
+  check("a copy from before the start", "0500610105");
+  check("a copy of offset 0", "0500610100");
+  check("a copy without its offset", "05006101");
 });
 
-test("snappyFrame() stores what does not shrink, and writes nothing for nothing", () => {
+test("snappyFrame() stores incompressible data, and encodes empty input as no bytes", () => {
   assert.equal(snappyFrame(new Uint8Array(0)).length, 0);
   assert.deepEqual(
     snappyFrame(utf8("\x07traceID\x03abc\x04user\x03bob")),
@@ -126,37 +126,40 @@ test("snappyFrame() stores what does not shrink, and writes nothing for nothing"
   assert.ok(frame.length < 100);
 });
 
-test("snappyUnframe() skips what may be skipped and refuses the rest", () => {
+test("snappyUnframe() skips skippable frames and rejects invalid ones", () => {
   const frame = snappyFrame(utf8("hello"));
   const identifier = frame.slice(0, 10);
   const data = frame.slice(10);
   const bytes = (...parts: Uint8Array[]) => Uint8Array.from(parts.flatMap((part) => [...part]));
-  const reads = (input: Uint8Array, want: string) =>
+  const expectDecoded = (input: Uint8Array, want: string) =>
     assert.deepEqual(snappyUnframe(input, 100), utf8(want));
-  reads(bytes(identifier, fromHex("80020000ffff"), data, fromHex("fe000000"), data), "hellohello");
-  reads(bytes(identifier, data, identifier, data), "hellohello");
-  reads(identifier, "");
-  const refuses = (title: string, input: Uint8Array) =>
+  expectDecoded(
+    bytes(identifier, fromHex("80020000ffff"), data, fromHex("fe000000"), data),
+    "hellohello",
+  );
+  expectDecoded(bytes(identifier, data, identifier, data), "hellohello");
+  expectDecoded(identifier, "");
+  const expectCorrupt = (title: string, input: Uint8Array) =>
     assert.throws(() => snappyUnframe(input, 100), Corrupt, title);
-  refuses("no identifier", data);
-  refuses("type 02", bytes(identifier, fromHex("02000000")));
-  refuses("type 7f", bytes(identifier, fromHex("7f000000")));
-  refuses("identifier damaged", bytes(identifier.with(5, 0x4f), data));
-  refuses("crc damaged", bytes(identifier, data.with(5, data[5]! ^ 1)));
-  refuses("text damaged", bytes(identifier, data.with(9, data[9]! ^ 1)));
-  refuses("too short for a crc", bytes(identifier, fromHex("01030000aabbcc")));
-  refuses("over 64 KiB in a frame", bytes(identifier, fromHex("0008000000000000818004ff")));
+  expectCorrupt("no identifier", data);
+  expectCorrupt("type 02", bytes(identifier, fromHex("02000000")));
+  expectCorrupt("type 7f", bytes(identifier, fromHex("7f000000")));
+  expectCorrupt("identifier damaged", bytes(identifier.with(5, 0x4f), data));
+  expectCorrupt("crc damaged", bytes(identifier, data.with(5, data[5]! ^ 1)));
+  expectCorrupt("text damaged", bytes(identifier, data.with(9, data[9]! ^ 1)));
+  expectCorrupt("too short for a crc", bytes(identifier, fromHex("01030000aabbcc")));
+  expectCorrupt("over 64 KiB in a frame", bytes(identifier, fromHex("0008000000000000818004ff")));
   assert.throws(() => snappyUnframe(bytes(identifier, data, data), 9), Corrupt);
 });
 
-function plainWithin(bytes: Uint8Array, sizeMax: number): Uint8Array {
-  const text = decodePlain(bytes);
+function decodePortableBounded(bytes: Uint8Array, sizeMax: number): Uint8Array {
+  const text = decodePortable(bytes);
   if (text.length > sizeMax) throw new Corrupt("over the limit");
   return text;
 }
 
-/** Texts around every size at which the encoder changes its ways, of every kind from noise to one byte. */
-function texts(): Uint8Array[] {
+/** Inputs around every size threshold of the encoder, from noise to one repeated byte. */
+function sampleInputs(): Uint8Array[] {
   const sizes = [0, 1, 14, 15, 16, 17, 59, 60, 61, 62, 64, 65, 68, 255, 256, 257, 300, 5000];
   const large = [65_535, 65_536, 65_537, 131_072, 200_000];
   return [...sizes, ...large].flatMap((size) =>

@@ -4,25 +4,25 @@
  */
 import { Corrupt } from "../model/errors.ts";
 import { INPUT, SLOP, snappyKernel } from "./snappy-kernel.ts";
-import { decodePlain, encodePlain } from "./snappy-plain.ts";
+import { decodePortable, encodePortable } from "./snappy-portable.ts";
 import { readBlockSize } from "./snappy-size.ts";
 
-/** Blocks are encoded in pieces of this, so that an offset fits into two bytes. */
-export const PIECE_SIZE = 65_536;
+/** Blocks are encoded in fragments of this size, so that an offset fits in two bytes. */
+export const FRAGMENT_SIZE = 65_536;
 
 /**
- * The bytes of a raw block. Corrupt on damage, or before any memory is taken when it declares more than `sizeMax`. `take` may be
- * asked for the memory, and gives at least so much.
+ * Decodes a raw block. Throws Corrupt on damage, and before allocating if it declares more than
+ * `sizeMax`. `allocate` may be used for the output, and must return at least the requested size.
  */
 export function snappyDecodeBlock(
   bytes: Uint8Array,
   sizeMax: number,
-  take?: (size: number) => Uint8Array,
+  allocate?: (size: number) => Uint8Array,
 ): Uint8Array {
   const { size, at } = readBlockSize(bytes);
   if (size > sizeMax) throw new Corrupt(`snappy block holds ${size} bytes, limit ${sizeMax}`);
   const kernel = snappyKernel(bytes.length + size + 2 * SLOP);
-  if (kernel === undefined) return decodePlain(bytes);
+  if (kernel === undefined) return decodePortable(bytes);
 
   const output = INPUT + bytes.length + SLOP;
   const memory = kernel.reserve(bytes.length + size + 2 * SLOP);
@@ -30,43 +30,46 @@ export function snappyDecodeBlock(
   if (!kernel.decode(INPUT + at, INPUT + bytes.length, output, output + size)) {
     throw new Corrupt(`snappy block of ${bytes.length} bytes is damaged`);
   }
-  if (take === undefined) return memory.slice(output, output + size);
-  const decoded = take(size).subarray(0, size);
+  if (allocate === undefined) return memory.slice(output, output + size);
+  const decoded = allocate(size).subarray(0, size);
   decoded.set(memory.subarray(output, output + size));
   return decoded;
 }
 
-/** Blocks are made here and copied out: fresh memory of the worst size costs a third as much as encoding. */
-let kept: Uint8Array | undefined;
-const KEPT_SIZE = 2 << 20;
+/** A reused output buffer: allocating the worst-case size costs a third as much as encoding. */
+let scratch: Uint8Array | undefined;
+const SCRATCH_SIZE = 2 << 20;
 
-/** A raw block of the bytes. */
+/** Encodes a raw block. */
 export function snappyEncodeBlock(bytes: Uint8Array): Uint8Array {
-  const kernel = snappyKernel(PIECE_MEMORY);
-  if (kernel === undefined) return encodePlain(bytes);
+  const kernel = snappyKernel(FRAGMENT_MEMORY);
+  if (kernel === undefined) return encodePortable(bytes);
 
-  const memory = kernel.reserve(PIECE_MEMORY);
+  const memory = kernel.reserve(FRAGMENT_MEMORY);
   const sizeMax = 5 + encodedSizeMax(bytes.length);
-  const out = sizeMax > KEPT_SIZE ? new Uint8Array(sizeMax) : (kept ??= new Uint8Array(KEPT_SIZE));
+  const out =
+    sizeMax > SCRATCH_SIZE ? new Uint8Array(sizeMax) : (scratch ??= new Uint8Array(SCRATCH_SIZE));
   let at = writeSize(out, 0, bytes.length);
-  for (let start = 0; start < bytes.length; start += PIECE_SIZE) {
-    const piece = bytes.subarray(start, start + PIECE_SIZE);
-    memory.set(piece, INPUT);
-    const end = kernel.encode(INPUT, INPUT + piece.length, PIECE_OUTPUT);
-    out.set(memory.subarray(PIECE_OUTPUT, end), at);
-    at += end - PIECE_OUTPUT;
+  for (let start = 0; start < bytes.length; start += FRAGMENT_SIZE) {
+    const fragment = bytes.subarray(start, start + FRAGMENT_SIZE);
+    memory.set(fragment, INPUT);
+    const end = kernel.encode(INPUT, INPUT + fragment.length, FRAGMENT_OUTPUT);
+    out.set(memory.subarray(FRAGMENT_OUTPUT, end), at);
+    at += end - FRAGMENT_OUTPUT;
   }
   return out.slice(0, at);
 }
 
-/** Bytes that encoding may take at worst: literals and their tags. */
+/** Returns the worst-case encoded size: literals and their tags. */
 export function encodedSizeMax(size: number): number {
   return 32 + size + Math.ceil(size / 6);
 }
 
-/** Where the output of a piece starts in the kernel's memory, and the memory that a piece needs. */
-export const PIECE_OUTPUT = INPUT + PIECE_SIZE + SLOP;
-export const PIECE_MEMORY = PIECE_SIZE + SLOP + encodedSizeMax(PIECE_SIZE) + SLOP;
+/**
+ * The offset of a fragment's output in the kernel's memory, and the memory that a fragment needs.
+ */
+export const FRAGMENT_OUTPUT = INPUT + FRAGMENT_SIZE + SLOP;
+export const FRAGMENT_MEMORY = FRAGMENT_SIZE + SLOP + encodedSizeMax(FRAGMENT_SIZE) + SLOP;
 
 /** Writes the declared size of a block; gives the offset after it. */
 export function writeSize(out: Uint8Array, at: number, size: number): number {

@@ -1,59 +1,62 @@
 /**
- * Reading zstd without help of the runtime. fzstd decompresses only, but does so in a few kilobytes of
- * plain code, which an edge worker needs to read chunks that others wrote; writing zstd is left to
- * runtimes that have it. fzstd takes memory as headers tell it, and looks at no checksum, so frames
- * are taken apart and bounded here and their checksums compared (RFC 8878).
+ * Decodes zstd without runtime support. fzstd is a few kilobytes of JavaScript, which lets an edge
+ * worker read zstd chunks; encoding is left to runtimes that have it. fzstd allocates what headers
+ * declare and ignores checksums, so this file parses, bounds and verifies frames (RFC 8878).
  *
- *   magic u32 le | descriptor u8 | (window u8) | (dictionary id) | (content size) | blocks | (checksum)
+ *   magic u32 le | descriptor u8 | (window u8) | (dictionary id) | (content size)
+ *     | blocks | (checksum)
  *   a block: header u24 le: bit 0 the last one, bits 1-2 the type, then the size | data
  */
 import { Decompress } from "fzstd";
 import { ByteCursor } from "../bytes/cursor.ts";
 import { xxhash64 } from "../bytes/xxhash64.ts";
 import { Corrupt, TooLarge } from "../model/errors.ts";
-import { joined } from "./joined.ts";
+import { concatBytes } from "./concat.ts";
 
 const MAGIC = 0xfd2fb528;
 const MAGIC_SIZE = 4;
-/** The upper 28 bits of the sixteen magics of frames to skip. */
+/** The upper 28 bits of the sixteen magic numbers of skippable frames. */
 const SKIPPABLE = 0x184d2a5;
 
-/** Largest window taken, beyond that of the text allowed: zstd's own default for decoders is 8 MiB. */
+/**
+ * A window up to this size is accepted even if it exceeds `sizeMax`; 8 MiB is zstd's usual decoder
+ * limit.
+ */
 const WINDOW_SIZE_MAX = 8 * 1024 * 1024;
 
 const RLE_BLOCK = 1;
 const RESERVED_BLOCK = 3;
 
-/** The text of the frames. Corrupt on damage and as soon as it passes `sizeMax`. */
+/** Decodes all frames. Throws Corrupt on damage, and as soon as the output exceeds `sizeMax`. */
 export function zstdDecode(bytes: Uint8Array, sizeMax: number): Uint8Array {
-  const texts: Uint8Array[] = [];
+  const outputs: Uint8Array[] = [];
   let total = 0;
-  for (const { start, end, declared, checksum } of zstdFrames(bytes, sizeMax)) {
-    const text = decodeFrame(bytes.subarray(start, end), sizeMax - total);
-    if (declared !== undefined && declared !== text.length) {
-      throw new Corrupt(`zstd frame holds ${text.length} bytes, not ${declared}`);
+  for (const { start, end, declared, checksum } of readZstdFrames(bytes, sizeMax)) {
+    const output = decodeFrame(bytes.subarray(start, end), sizeMax - total);
+    if (declared !== undefined && declared !== output.length) {
+      throw new Corrupt(`zstd frame holds ${output.length} bytes, not ${declared}`);
     }
-    const sum = checksum === undefined ? undefined : Number(xxhash64(text) & 0xffffffffn);
+    const sum = checksum === undefined ? undefined : Number(xxhash64(output) & 0xffffffffn);
     if (sum !== checksum) throw new Corrupt(`zstd checksum is ${sum}, not ${checksum}`);
-    texts.push(text);
-    total += text.length;
+    outputs.push(output);
+    total += output.length;
   }
-  return joined(texts, total);
+  return concatBytes(outputs, total);
 }
 
 export interface ZstdFrame {
   readonly start: number;
   readonly end: number;
-  /** The size of the text, where the header says it. */
+  /** The decoded size, if the header declares it. */
   readonly declared: number | undefined;
   readonly checksum: number | undefined;
 }
 
 /**
- * The frames, found by walking the headers of their blocks: each is whole, takes a window that we
- * grant, and declares no more than `sizeMax`.
+ * Lists the frames by walking their block headers. It checks that each is complete, has an
+ * acceptable window, and declares at most `sizeMax`.
  */
-export function zstdFrames(bytes: Uint8Array, sizeMax: number): ZstdFrame[] {
+export function readZstdFrames(bytes: Uint8Array, sizeMax: number): ZstdFrame[] {
   const cursor = new ByteCursor(bytes);
   const frames: ZstdFrame[] = [];
   while (cursor.left > 0) {
@@ -79,10 +82,10 @@ function decodeFrame(frame: Uint8Array, sizeMax: number): Uint8Array {
     if (error instanceof Corrupt) throw error;
     throw new Corrupt(`zstd frame of ${frame.length} bytes is damaged`, { cause: error });
   }
-  return joined(parts, size);
+  return concatBytes(parts, size);
 }
 
-/** Walks a frame behind its magic to its end. */
+/** Reads a frame from after its magic number to its end. */
 function readFrame(cursor: ByteCursor, sizeMax: number): ZstdFrame {
   const start = cursor.at - MAGIC_SIZE;
   const { window, declared, hasChecksum } = readHeader(cursor);

@@ -6,8 +6,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ProtoWriter } from "../bytes/proto.ts";
 import { utf8 } from "../bytes/text.ts";
+import { portableCodecs } from "../compress/codecs.ts";
 import { snappyEncodeBlock } from "../compress/snappy.ts";
-import { portableCodecs } from "../compress/table.ts";
 import { BadRequest } from "../model/errors.ts";
 import { openBody } from "./body.ts";
 import {

@@ -1,7 +1,7 @@
 /** Full chunks do not wait for the next check when they take much memory. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { portableCodecs } from "../compress/table.ts";
+import { portableCodecs } from "../compress/codecs.ts";
 import { labelsOf, printLabels } from "../labels/labels.ts";
 import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import { SINGLE_TENANT } from "../model/tenant.ts";

@@ -6,7 +6,7 @@ import { portableSearch as search } from "../bytes/search.ts";
 import { BufferLoan, takeBuffer } from "../bytes/spare.ts";
 import { HeadBlock } from "../chunk/head.ts";
 import { SymbolTable } from "../chunk/symbols.ts";
-import { portableCodecs as codecs } from "../compress/table.ts";
+import { portableCodecs as codecs } from "../compress/codecs.ts";
 import { EPOCH, elsewhere, SECOND } from "../http/testing/kept-lines.ts";
 import { labelsOf, printLabels } from "../labels/labels.ts";
 import { DEFAULT_LIMITS } from "../model/default-limits.ts";

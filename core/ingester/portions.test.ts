@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fromUtf8 } from "../bytes/text.ts";
 import { pairsOf, textsOf } from "../chunk/same-entry.ts";
-import { portableCodecs } from "../compress/table.ts";
+import { portableCodecs } from "../compress/codecs.ts";
 import { labelsOf, printLabels } from "../labels/labels.ts";
 import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import { Unavailable } from "../model/errors.ts";

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { blockOf, rowsOf } from "../../fixtures/chunk/rows.ts";
 import { portableSearch as search } from "../bytes/search.ts";
 import { releaseUnwanted, takeSharedCopy } from "../bytes/spare.ts";
-import { portableCodecs as codecs } from "../compress/table.ts";
+import { portableCodecs as codecs } from "../compress/codecs.ts";
 import { EPOCH, elsewhere, SECOND } from "../http/testing/kept-lines.ts";
 import { labelsOf, printLabels } from "../labels/labels.ts";
 import { DEFAULT_LIMITS } from "../model/default-limits.ts";

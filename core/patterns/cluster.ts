@@ -1,42 +1,42 @@
-/** A group of similar lines and its pattern: where they differ, their pattern has `<_>`. */
+/** A group of similar lines and their pattern, which has `<_>` where they differ. */
 import { fromUtf8 } from "../bytes/text.ts";
-import type { Counts } from "./counts.ts";
+import type { BucketCounts } from "./bucket-counts.ts";
 import type { Tokens } from "./tokens.ts";
 
-const CAPTURE = "<_>";
+const WILDCARD = "<_>";
 
-/** Where a line lies in its text. */
+/** The offsets of a line in its buffer. */
 export interface LineBounds {
   readonly start: number;
   readonly end: number;
 }
 
 export class Cluster {
-  readonly counts: Counts;
-  /** Bytes that it keeps, without the counts. */
+  readonly counts: BucketCounts;
+  /** The estimated memory in bytes, excluding the counts. */
   readonly size: number;
-  /** The first line, up to the last token that counts. */
+  /** The first line, up to the last token that was read. */
   readonly #text: Uint8Array;
   readonly #starts: Int32Array;
   readonly #ends: Int32Array;
   readonly #hashes: Int32Array;
-  /** 1 where lines differ. */
+  /** 1 for each token in which the lines differ. */
   readonly #variable: Uint8Array;
   readonly #open: boolean;
   #pattern: string | undefined;
 
-  constructor(tokens: Tokens, text: Uint8Array, { start, end }: LineBounds, counts: Counts) {
-    const { count, open } = tokens;
+  constructor(tokens: Tokens, text: Uint8Array, { start, end }: LineBounds, counts: BucketCounts) {
+    const { count, isTruncated } = tokens;
     this.counts = counts;
-    this.#text = text.slice(start, open ? tokens.ends[count - 1]! : end);
+    this.#text = text.slice(start, isTruncated ? tokens.ends[count - 1]! : end);
     this.#starts = tokens.starts.slice(0, count).map((at) => at - start);
     this.#ends = tokens.ends.slice(0, count).map((at) => at - start);
     this.#hashes = tokens.hashes.slice(0, count);
     this.#variable = tokens.masked.slice(0, count);
-    this.#open = open;
+    this.#open = isTruncated;
     for (let index = 0; index < count; index++) {
-      // A pattern is text: what is none can only be a wildcard.
-      if (!this.#isText(index)) this.#variable[index] = 1;
+      // A pattern is a string, so a token with invalid UTF-8 must be a wildcard.
+      if (!this.#isValidUtf8(index)) this.#variable[index] = 1;
     }
     this.size = this.#text.length + 13 * count + 400;
   }
@@ -47,28 +47,28 @@ export class Cluster {
   }
 
   /**
-   * How much of a line of this shape is said here, too: the part of its words that are equal; all where the
-   * pattern finds the line as it is. Numbers on both sides tell nothing.
+   * Returns the fraction of a line's words that equal this cluster's, or 1 if the pattern already
+   * matches the line. Tokens that are variable on both sides are ignored.
    */
-  similarity({ count, masked, aside, hashes }: Tokens): number {
-    const own = this.#hashes;
-    if (count !== own.length) return -1;
+  similarity({ count, masked, ignored, hashes }: Tokens): number {
+    const clusterHashes = this.#hashes;
+    if (count !== clusterHashes.length) return -1;
     const variable = this.#variable;
     let counted = 0;
     let equal = 0;
-    let isFound = true;
+    let matches = true;
     for (let index = 0; index < count; index++) {
-      if (aside[index] === 1) continue;
+      if (ignored[index] === 1) continue;
       if (variable[index] === 0) {
         counted++;
-        if (own[index] === hashes[index]) equal++;
-        else isFound = false;
+        if (clusterHashes[index] === hashes[index]) equal++;
+        else matches = false;
       } else if (masked[index] === 0) counted++;
     }
-    return counted === 0 || (isFound && equal > 0) ? 1 : equal / counted;
+    return counted === 0 || (matches && equal > 0) ? 1 : equal / counted;
   }
 
-  /** Takes a line in: where it differs, there is a wildcard from now on. */
+  /** Adds a line. Each token in which it differs becomes a wildcard. */
   join(tokens: Tokens, text: Uint8Array): void {
     for (let index = 0; index < tokens.count; index++) {
       if (this.#variable[index] === 1 || this.#isSameToken(tokens, text, index)) continue;
@@ -77,25 +77,25 @@ export class Cluster {
     }
   }
 
-  /** As `|>` takes it. */
+  /** The pattern in the syntax of the `|>` filter. */
   get pattern(): string {
-    this.#pattern ??= this.#print();
+    this.#pattern ??= this.#format();
     return this.#pattern;
   }
 
-  #print(): string {
+  #format(): string {
     let pattern = "";
     let at = 0;
     for (let index = 0; index < this.#starts.length; index++) {
       if (this.#variable[index] === 0) continue;
-      pattern += fromUtf8(this.#text, at, this.#starts[index]!) + CAPTURE;
+      pattern += fromUtf8(this.#text, at, this.#starts[index]!) + WILDCARD;
       at = this.#ends[index]!;
     }
     pattern += fromUtf8(this.#text, at, this.#text.length);
-    return this.#open && !pattern.endsWith(CAPTURE) ? pattern + CAPTURE : pattern;
+    return this.#open && !pattern.endsWith(WILDCARD) ? pattern + WILDCARD : pattern;
   }
 
-  #isText(index: number): boolean {
+  #isValidUtf8(index: number): boolean {
     const [start, end] = [this.#starts[index]!, this.#ends[index]!];
     for (let at = start; at < end; at++) {
       if (this.#text[at]! >= 0x80) return !fromUtf8(this.#text, start, end).includes("\ufffd");
@@ -113,9 +113,9 @@ export class Cluster {
     return true;
   }
 
-  /** Compares what stands before, between and after the tokens: shapes that differ may have one hash. */
+  /** Compares the separators around the tokens, because different shapes may have the same hash. */
   isSameShape(tokens: Tokens, text: Uint8Array, { start, end }: LineBounds): boolean {
-    if (tokens.count !== this.#hashes.length || tokens.open !== this.#open) return false;
+    if (tokens.count !== this.#hashes.length || tokens.isTruncated !== this.#open) return false;
     let own = 0;
     let other = start;
     for (let index = 0; index < tokens.count; index++) {

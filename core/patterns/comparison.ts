@@ -24,7 +24,7 @@ export interface PatternCount {
   readonly baselineCount: number;
   /** The first current line, or the first of the baseline if there is none. */
   readonly example: string;
-  /** Of the current lines. */
+  /** The time range of the current lines. */
   readonly firstMs: number | undefined;
   readonly lastMs: number | undefined;
 }

@@ -1,4 +1,4 @@
-/** What kind of value a field has, from its texts: so that Grafana offers `>` for numbers, and units. */
+/** Infers the type of a field from its values, so that Grafana can offer comparisons and units. */
 import { parseByteSize, printByteSize } from "../golang/bytes-size.ts";
 import { goDurationSeconds } from "../golang/duration.ts";
 import { parseGoFloat } from "../golang/float.ts";
@@ -7,13 +7,13 @@ export type FieldType = "string" | "int" | "float" | "boolean" | "duration" | "b
 
 const INTEGER = /^[+-]?\d{1,19}$/;
 const BOOLEAN = /^(?:true|false)$/i;
-/** `inf` and `nan` are floats to Go and words to everybody else. */
+/** Excludes `inf` and `nan`, which Go parses as floats but which are usually words. */
 const HAS_DIGIT = /\d/;
-/** Longer texts are no numbers that anybody wrote. */
+/** Longer values are always strings. */
 const CHARS_MAX = 64;
 
 /** The narrowest type that a text fits: a size and a duration need a unit, or they are numbers. */
-export function typeOfValue(text: string): FieldType {
+export function inferFieldType(text: string): FieldType {
   if (BOOLEAN.test(text)) return "boolean";
   if (text.length > CHARS_MAX || !HAS_DIGIT.test(text)) return "string";
   if (INTEGER.test(text)) return "int";
@@ -22,14 +22,14 @@ export function typeOfValue(text: string): FieldType {
   return parseByteSize(text) === undefined ? "string" : "bytes";
 }
 
-/** A value as Loki offers it: sizes are in one notation, so `1KB` is `1.0kB`. */
-export function offeredValue(text: string): string {
-  const isSize = text.endsWith("B") && typeOfValue(text) === "bytes";
+/** Formats sizes in one notation, as Loki does: `1KB` becomes `1.0kB`. */
+export function normalizeFieldValue(text: string): string {
+  const isSize = text.endsWith("B") && inferFieldType(text) === "bytes";
   return isSize ? printByteSize(parseByteSize(text)!) : text;
 }
 
 /** The type that values of both types fit. */
-export function joinTypes(a: FieldType | undefined, b: FieldType): FieldType {
+export function mergeFieldTypes(a: FieldType | undefined, b: FieldType): FieldType {
   if (a === undefined || a === b) return b;
   return isNumber(a) && isNumber(b) ? "float" : "string";
 }

@@ -1,26 +1,26 @@
-/** By which keys one comes to the fields of a JSON line: `a_b` is `["a", "b"]`. */
+/** Maps the flattened field names of a JSON line to their key paths: `a_b` to `["a", "b"]`. */
 import { joinNames } from "../logql/stages/sanitize.ts";
 
-/** As deep as `| json` goes. */
+/** The same depth limit as `| json`. */
 const DEPTH_MAX = 128;
 
-/** Empty for a line that is no JSON. Of two ways to one name the first counts. */
-export function pathsIn(line: string): ReadonlyMap<string, readonly string[]> {
+/** The result is empty for invalid JSON. If two paths give one name, the first wins. */
+export function findJsonPaths(line: string): ReadonlyMap<string, readonly string[]> {
   const paths = new Map<string, readonly string[]>();
   let root: unknown;
   try {
     root = JSON.parse(line);
   } catch {
-    return paths; // What the lenient parser of queries takes need not be JSON.
+    return paths; // The lenient `json` stage accepts lines that JSON.parse rejects.
   }
-  const waiting: [name: string, path: readonly string[], value: unknown][] = [["", [], root]];
-  for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
+  const stack: [name: string, path: readonly string[], value: unknown][] = [["", [], root]];
+  for (let next = stack.pop(); next !== undefined; next = stack.pop()) {
     const [prefix, path, value] = next;
     if (typeof value !== "object" || value === null || Array.isArray(value)) {
       if (!paths.has(prefix)) paths.set(prefix, path);
     } else if (path.length < DEPTH_MAX) {
       for (const [key, inner] of Object.entries(value).reverse()) {
-        waiting.push([joinNames(prefix, key), [...path, key], inner]);
+        stack.push([joinNames(prefix, key), [...path, key], inner]);
       }
     }
   }

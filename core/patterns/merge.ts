@@ -1,16 +1,15 @@
 /**
- * Patterns of many streams as one answer, the most frequent first. What few lines have in common in one
- * stream many have over all: so patterns are grouped once more, as their lines were. Lines that differ in
- * what some of them have and others lack came to patterns of their own; of these one that finds the lines of
- * another takes it in:
+ * Merges the patterns of many streams into one result, the most frequent first. A stream with few
+ * lines has overly specific patterns, so the patterns themselves are clustered again. Lines with
+ * optional fields get separate patterns; a pattern that matches another then absorbs it:
  *
- *     took=<_> trace=<_>                 finds all of     took=<_> err="<_> <_>" trace=<_>
+ *     took=<_> trace=<_>     absorbs     took=<_> err="<_> <_>" trace=<_>
  */
 import { compareText, utf8 } from "../bytes/text.ts";
 import { PatternFilter } from "../logql/stages/pattern-filter.ts";
 import type { PatternRequest, PatternSeries } from "../ports/patterns.ts";
+import { BUCKET_MS } from "./bucket-counts.ts";
 import type { Cluster } from "./cluster.ts";
-import { BUCKET_MS } from "./counts.ts";
 import { Drain } from "./drain.ts";
 import { Tokens } from "./tokens.ts";
 
@@ -19,21 +18,24 @@ export interface LevelCluster {
   readonly cluster: Cluster;
 }
 
-/** Patterns of a level that may take in others: those of the most lines. */
-const WIDE_MAX = 40;
+/** Only this many of a level's most frequent patterns can absorb others. */
+const ABSORBERS_MAX = 40;
 
 type StepTimes = Pick<PatternRequest, "startMs" | "endMs" | "stepMs">;
 
-/** Lines of one pattern, by the start of each step. */
-export interface Sum {
+/** The line counts of one pattern, by the start of each step. */
+export interface PatternSum {
   readonly pattern: string;
   readonly level: string;
   readonly steps: Map<number, number>;
   total: number;
 }
 
-/** Of the clusters that have lines within the bounds. */
-export function* sumClusters(clusters: Iterable<LevelCluster>, bounds: StepTimes): Generator<Sum> {
+/** Skips clusters that have no lines within the bounds. */
+export function* sumClusters(
+  clusters: Iterable<LevelCluster>,
+  bounds: StepTimes,
+): Generator<PatternSum> {
   for (const { level, cluster } of clusters) {
     const steps = new Map<number, number>();
     const total = cluster.counts.sum(bounds, steps);
@@ -41,58 +43,59 @@ export function* sumClusters(clusters: Iterable<LevelCluster>, bounds: StepTimes
   }
 }
 
-export function mergePatterns(found: Iterable<Sum>, stepMs: number): PatternSeries[] {
-  const groups = new Groups();
-  for (const sum of found) addTo(groups.of(sum.level, sum.pattern), sum);
-  const sums = new Map<string, Sum>();
-  for (const { level, pattern, ...own } of groups.all()) {
+export function mergePatterns(found: Iterable<PatternSum>, stepMs: number): PatternSeries[] {
+  const groups = new PatternGroups();
+  for (const sum of found) addTo(groups.get(sum.level, sum.pattern), sum);
+  const sums = new Map<string, PatternSum>();
+  for (const { level, pattern, ...counts } of groups.all()) {
     const key = `${level} ${pattern}`;
-    const known = sums.get(key);
-    if (known === undefined) sums.set(key, { level, pattern, ...own });
-    else addTo(known, own);
+    const existing = sums.get(key);
+    if (existing === undefined) sums.set(key, { level, pattern, ...counts });
+    else addTo(existing, counts);
   }
-  return widest([...sums.values()])
+  return absorbNarrowPatterns([...sums.values()])
     .sort(compareSums)
-    .map((sum) => seriesOf(sum, stepMs));
+    .map((sum) => toSeries(sum, stepMs));
 }
 
-type Total = Pick<Sum, "steps" | "total">;
+type Total = Pick<PatternSum, "steps" | "total">;
 
-/** Patterns that are lines to a second look: in them a wildcard is a value as any other. */
-class Groups {
+/** Clusters patterns as if they were lines, treating a wildcard like any other value. */
+class PatternGroups {
   readonly #tokens = new Tokens();
   readonly #drains = new Map<string, Drain>();
-  /** Many streams have the same ones. */
-  readonly #known = new Map<string, Total>();
+  /** Caches the group of each pattern, since many streams have the same patterns. */
+  readonly #cache = new Map<string, Total>();
   readonly #groups = new Map<Cluster, Total & { readonly level: string }>();
-  readonly #open: Sum[] = [];
+  readonly #open: PatternSum[] = [];
 
-  of(level: string, pattern: string): Total {
+  get(level: string, pattern: string): Total {
     const key = `${level} ${pattern}`;
-    let total = this.#known.get(key);
-    if (total === undefined) this.#known.set(key, (total = this.#groupOf(level, pattern)));
+    let total = this.#cache.get(key);
+    if (total === undefined) this.#cache.set(key, (total = this.#findGroup(level, pattern)));
     return total;
   }
 
-  #groupOf(level: string, pattern: string): Total {
-    const none = { level, steps: new Map<number, number>(), total: 0 };
-    if (OPEN.test(pattern)) {
-      const sum = { ...none, pattern };
+  #findGroup(level: string, pattern: string): Total {
+    const empty = { level, steps: new Map<number, number>(), total: 0 };
+    if (OPEN_ENDED.test(pattern)) {
+      const sum = { ...empty, pattern };
       this.#open.push(sum);
       return sum;
     }
-    const cluster = this.#clusterOf(level, pattern);
-    const known = this.#groups.get(cluster) ?? none;
-    this.#groups.set(cluster, known);
-    return known;
+    const cluster = this.#cluster(level, pattern);
+    const existing = this.#groups.get(cluster) ?? empty;
+    this.#groups.set(cluster, existing);
+    return existing;
   }
 
-  *all(): Generator<Sum> {
+  *all(): Generator<PatternSum> {
     yield* this.#open;
-    for (const [{ pattern }, total] of this.#groups) yield { ...total, pattern: plainer(pattern) };
+    for (const [{ pattern }, total] of this.#groups)
+      yield { ...total, pattern: simplifyPattern(pattern) };
   }
 
-  #clusterOf(level: string, pattern: string): Cluster {
+  #cluster(level: string, pattern: string): Cluster {
     let drain = this.#drains.get(level);
     if (drain === undefined) this.#drains.set(level, (drain = new Drain({ bucketsMax: 1 })));
     const text = utf8(pattern);
@@ -101,28 +104,31 @@ class Groups {
   }
 }
 
-/** A pattern whose lines go on after a word: its last wildcard is no value. */
-const OPEN = /[^\s=,:;"'()[\]{}|]<_>$/;
+/** Matches a pattern whose last wildcard stands for the rest of the line instead of a value. */
+const OPEN_ENDED = /[^\s=,:;"'()[\]{}|]<_>$/;
 
 /**
- * Wildcards with nothing but punctuation between them are one: `<_>:<_>.<_>` says no more than `<_>`. So are
- * the values of a key that is now text, now none: `"id":"<_>"` and `"id":<_>`.
+ * Collapses wildcards that only punctuation separates (`<_>:<_>.<_>` to `<_>`), and unifies quoted
+ * and unquoted JSON values (`"id":"<_>"` to `"id":<_>`).
  */
-function plainer(pattern: string): string {
-  const plain = pattern
+function simplifyPattern(pattern: string): string {
+  const simplified = pattern
     .replace(/<_>(?:[:,.;|+/]+<_>)+/g, "<_>")
     .replace(/":"<_>"(?=[,}])/g, '":<_>');
-  // Where the end of the one wildcard would be found too early, all stay.
-  return plain === pattern || finds(plain, pattern) ? plain : pattern;
+  // Keep the original if the collapsed wildcard would end too early to match it.
+  return simplified === pattern || matches(simplified, pattern) ? simplified : pattern;
 }
 
-/** Takes into each pattern those of the same level whose lines it finds, beginning with the largest. */
-function widest(sums: readonly Sum[]): Sum[] {
-  const kept: Sum[] = [];
-  const wide = new Map<string, { readonly sum: Sum; readonly filter: PatternFilter }[]>();
+/** Merges each pattern into the most frequent pattern of its level that matches it. */
+function absorbNarrowPatterns(sums: readonly PatternSum[]): PatternSum[] {
+  const kept: PatternSum[] = [];
+  const absorbers = new Map<
+    string,
+    { readonly sum: PatternSum; readonly filter: PatternFilter }[]
+  >();
   for (const sum of [...sums].sort(compareSums)) {
-    let others = wide.get(sum.level);
-    if (others === undefined) wide.set(sum.level, (others = []));
+    let others = absorbers.get(sum.level);
+    if (others === undefined) absorbers.set(sum.level, (others = []));
     const text = utf8(sum.pattern);
     const wider = others.find(({ filter }) => filter.test(text, 0, text.length));
     if (wider !== undefined) {
@@ -130,12 +136,12 @@ function widest(sums: readonly Sum[]): Sum[] {
       continue;
     }
     kept.push(sum);
-    if (others.length < WIDE_MAX) others.push({ sum, filter: new PatternFilter(sum.pattern) });
+    if (others.length < ABSORBERS_MAX) others.push({ sum, filter: new PatternFilter(sum.pattern) });
   }
   return kept;
 }
 
-function finds(pattern: string, line: string): boolean {
+function matches(pattern: string, line: string): boolean {
   const text = utf8(line);
   return new PatternFilter(pattern).test(text, 0, text.length);
 }
@@ -145,12 +151,14 @@ function addTo(sum: Total, { steps, total }: Total): void {
   for (const [time, count] of steps) sum.steps.set(time, (sum.steps.get(time) ?? 0) + count);
 }
 
-function compareSums(a: Sum, b: Sum): number {
+function compareSums(a: PatternSum, b: PatternSum): number {
   return b.total - a.total || compareText(a.pattern, b.pattern);
 }
 
-/** Between the first line and the last a step without lines has a 0, but for the shortest steps: so it is in Loki. */
-function seriesOf({ pattern, level, steps }: Sum, stepMs: number): PatternSeries {
+/**
+ * As in Loki, empty steps between the first and last line are zero, except at the smallest step.
+ */
+function toSeries({ pattern, level, steps }: PatternSum, stepMs: number): PatternSeries {
   const times = [...steps.keys()].sort((a, b) => a - b);
   if (stepMs > BUCKET_MS) {
     const [first, last] = [times[0]!, times.at(-1)!];

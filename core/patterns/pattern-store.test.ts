@@ -1,4 +1,4 @@
-/** Counts of patterns by stream, level and time, and the bounds on what is kept. */
+/** Tests pattern counts by stream, level and time, and the limits of the store. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../bytes/text.ts";
@@ -12,7 +12,7 @@ import { DEFAULT_PATTERNS, type PatternSettings, PatternStore } from "./pattern-
 const START_S = 1_700_000_000;
 const START = BigInt(START_S) * 1_000_000_000n;
 
-function blockOf(lines: readonly (readonly [second: number, line: string])[]): Block {
+function createBlock(lines: readonly (readonly [second: number, line: string])[]): Block {
   const texts = lines.map(([, line]) => utf8(line));
   const ends = new Uint32Array(texts.length);
   texts.reduce((end, { length }, row) => (ends[row] = end + length), 0);
@@ -25,7 +25,7 @@ function blockOf(lines: readonly (readonly [second: number, line: string])[]): B
   };
 }
 
-function given(settings: Partial<PatternSettings> = {}) {
+function setUp(settings: Partial<PatternSettings> = {}) {
   const clock = new SimClock(START);
   const store = new PatternStore({ ...DEFAULT_PATTERNS, ...settings }, clock);
   const streams = new Map<string, StreamId>();
@@ -35,14 +35,14 @@ function given(settings: Partial<PatternSettings> = {}) {
     add(
       labels: Record<string, string>,
       lines: readonly (readonly [number, string])[],
-      taken?: Uint32Array,
+      accepted?: Uint32Array,
     ) {
       const key = JSON.stringify(labels);
       const stream = streams.get(key) ?? { labels: labelsOf(labels), fingerprint: 1n };
       streams.set(key, stream);
-      store.observe(SINGLE_TENANT, stream, blockOf(lines), taken);
+      store.observe(SINGLE_TENANT, stream, createBlock(lines), accepted);
     },
-    async ask(
+    async query(
       stepS = 10,
       matchers: readonly Matcher[] = [],
       range = [0, 3600],
@@ -64,41 +64,41 @@ function given(settings: Partial<PatternSettings> = {}) {
 }
 
 test("lines are counted by ten seconds, and by longer steps", async () => {
-  const { add, ask } = given();
+  const { add, query } = setUp();
   add({ a: "1" }, [
     [0, "took 1ms"],
     [9, "took 2ms"],
     [10, "took 3ms"],
     [65, "took 4ms"],
   ]);
-  assert.deepEqual(await ask(), [["unknown", "took <_>", "0:2", "10:1", "60:1"]]);
-  assert.deepEqual(await ask(60), [["unknown", "took <_>", "-20:3", "40:1"]]);
-  assert.deepEqual(await ask(1), await ask(10));
-  assert.deepEqual(await ask(25), [["unknown", "took <_>", "0:3", "25:0", "50:1"]]);
-  assert.deepEqual(await ask(10, [], [10, 59]), [["unknown", "took <_>", "10:1"]]);
-  assert.deepEqual(await ask(10, [], [100, 200]), []);
+  assert.deepEqual(await query(), [["unknown", "took <_>", "0:2", "10:1", "60:1"]]);
+  assert.deepEqual(await query(60), [["unknown", "took <_>", "-20:3", "40:1"]]);
+  assert.deepEqual(await query(1), await query(10));
+  assert.deepEqual(await query(25), [["unknown", "took <_>", "0:3", "25:0", "50:1"]]);
+  assert.deepEqual(await query(10, [], [10, 59]), [["unknown", "took <_>", "10:1"]]);
+  assert.deepEqual(await query(10, [], [100, 200]), []);
 });
 
-test("equal patterns of several streams are one, others are apart, the most frequent first", async () => {
-  const { add, ask } = given();
+test("equal patterns of several streams are merged, and the most frequent comes first", async () => {
+  const { add, query } = setUp();
   add({ a: "1" }, [[0, "took 1ms"]]);
   add({ a: "2" }, [
     [0, "took 2ms"],
     [1, "done"],
   ]);
-  assert.deepEqual(await ask(), [
+  assert.deepEqual(await query(), [
     ["unknown", "took <_>", "0:2"],
     ["unknown", "done", "0:1"],
   ]);
-  assert.deepEqual(await ask(10, [{ name: "a", op: "=", value: "1" }]), [
+  assert.deepEqual(await query(10, [{ name: "a", op: "=", value: "1" }]), [
     ["unknown", "took <_>", "0:1"],
   ]);
-  assert.deepEqual(await ask(10, [{ name: "a", op: "=", value: "3" }]), []);
-  assert.deepEqual(await ask(10, [], [0, 3600], "other" as Tenant), []);
+  assert.deepEqual(await query(10, [{ name: "a", op: "=", value: "3" }]), []);
+  assert.deepEqual(await query(10, [], [0, 3600], "other" as Tenant), []);
 });
 
-test("levels keep lines apart: of metadata, else of the line, else of the stream", async () => {
-  const { add, ask, store } = given();
+test("patterns are split by level, taken from metadata, then the line, then the stream", async () => {
+  const { add, query, store } = setUp();
   add({ a: "1" }, [
     [0, "level=info took=1"],
     [0, "level=error took=2"],
@@ -111,14 +111,14 @@ test("levels keep lines apart: of metadata, else of the line, else of the stream
     firsts: Uint32Array.of(0, 1, 2, 2),
     pairs: Uint32Array.of(3, 1, 0, 2),
   };
-  const block = blockOf([
+  const block = createBlock([
     [0, "info a"],
     [0, "info b"],
     [0, "info c"],
   ]);
   const stream = { labels: labelsOf({ b: "1" }), fingerprint: 2n };
   store.observe(SINGLE_TENANT, stream, { ...block, metadata }, undefined);
-  assert.deepEqual((await ask()).sort(), [
+  assert.deepEqual((await query()).sort(), [
     ["error", "ERROR: took <_>", "0:1"],
     ["error", "level=error took=<_>", "0:1"],
     ["fatal", "info a", "0:1"],
@@ -130,8 +130,8 @@ test("levels keep lines apart: of metadata, else of the line, else of the stream
   ]);
 });
 
-test("only rows that were taken count; empty and long lines do not", async () => {
-  const { add, ask } = given({ lineBytesMax: 10 });
+test("only accepted rows are counted, and empty or long lines are not", async () => {
+  const { add, query } = setUp({ lineBytesMax: 10 });
   add(
     { a: "1" },
     [
@@ -143,11 +143,11 @@ test("only rows that were taken count; empty and long lines do not", async () =>
     ],
     Uint32Array.of(0, 2, 3, 4),
   );
-  assert.deepEqual((await ask()).map(([, pattern]) => pattern).sort(), ["one", "three"]);
+  assert.deepEqual((await query()).map(([, pattern]) => pattern).sort(), ["one", "three"]);
 });
 
-test("late and early lines find their bucket, very old ones do not", async () => {
-  const { add, ask } = given({ retainMs: 100_000 });
+test("out-of-order lines are counted unless they are older than the retention", async () => {
+  const { add, query } = setUp({ retainMs: 100_000 });
   add({ a: "1" }, [[200, "x"]]);
   add({ a: "1" }, [
     [150, "x"],
@@ -157,47 +157,47 @@ test("late and early lines find their bucket, very old ones do not", async () =>
     [211, "x"],
     [290, "x"],
   ]);
-  assert.deepEqual(await ask(), [["unknown", "x", "210:1", "290:1", "300:1"]]);
+  assert.deepEqual(await query(), [["unknown", "x", "210:1", "290:1", "300:1"]]);
 });
 
-test("patterns are forgotten when they are old", async () => {
-  const { add, ask, clock, store } = given({ retainMs: 60_000 });
+test("old patterns expire", async () => {
+  const { add, query, clock, store } = setUp({ retainMs: 60_000 });
   add({ a: "1" }, [[0, "old"]]);
-  assert.equal((await ask()).length, 1);
+  assert.equal((await query()).length, 1);
   await clock.advance(120_000);
   add({ a: "2" }, [[120, "new"]]);
-  assert.deepEqual(await ask(), [["unknown", "new", "120:1"]]);
+  assert.deepEqual(await query(), [["unknown", "new", "120:1"]]);
   const before = store.bytes;
   await clock.advance(600_000);
   add({ a: "3" }, [[720, "neu"]]);
   assert.ok(store.bytes <= before, `${store.bytes} ${before}`);
 });
 
-test("a stream keeps so many patterns, those that came last", async () => {
-  const { add, ask } = given({ clustersMax: 10 });
+test("a stream over its cluster limit keeps the most recent patterns", async () => {
+  const { add, query } = setUp({ clustersMax: 10 });
   const word = (n: number) => String.fromCharCode(97 + (n % 26), 97 + Math.floor(n / 26));
   for (let index = 0; index < 200; index++) {
     add({ a: "1" }, [[index * 10, `${word(index)}(${"[".repeat(index % 7)}x`]]);
   }
-  const found = await ask(10, [], [0, 3600]);
+  const found = await query(10, [], [0, 3600]);
   assert.ok(found.length <= 10 && found.length >= 5, String(found.length));
   assert.ok(found.some(([, pattern]) => pattern!.startsWith(word(199))));
 });
 
-test("memory has a bound, whatever comes", async () => {
+test("memory stays bounded for any input", async () => {
   const bytesMax = 1 << 20;
-  const { add, store, ask } = given({ bytesMax, clustersMax: 1000 });
-  let most = 0;
+  const { add, store, query } = setUp({ bytesMax, clustersMax: 1000 });
+  let peakBytes = 0;
   for (let index = 0; index < 300; index++) {
     const lines = Array.from({ length: 40 }, (_, row): [number, string] => [
       index,
       `${"(".repeat(row)}w${index.toString(36)} ${"z".repeat(row * 10)}`.replace(/\d/g, "q"),
     ]);
     add({ s: String(index) }, lines);
-    most = Math.max(most, store.bytes);
+    peakBytes = Math.max(peakBytes, store.bytes);
   }
-  // A push may go over it; then room is made.
-  assert.ok(most < 2 * bytesMax, String(most));
+  // One push may exceed the limit before eviction runs.
+  assert.ok(peakBytes < 2 * bytesMax, String(peakBytes));
   assert.ok(store.bytes <= bytesMax);
-  assert.ok((await ask()).length > 0);
+  assert.ok((await query()).length > 0);
 });

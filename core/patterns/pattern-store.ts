@@ -1,7 +1,7 @@
 /**
- * The patterns of all tenants' lines, for a few hours, within a bound of memory. Lines come from the
- * ingester as it takes them; patterns are kept by stream and level, so a query for some streams gets
- * theirs. Nothing here is stored: after a restart patterns begin anew.
+ * Holds the recent patterns of all tenants within a memory limit. The ingester passes it the lines
+ * that it accepts. Patterns are kept by stream and level, so that a query can select streams.
+ * Nothing is persisted across restarts.
  */
 
 import { lanesOf } from "../bytes/lanes.ts";
@@ -13,17 +13,17 @@ import type { Tenant } from "../model/tenant.ts";
 import { nsOf } from "../model/time.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { PatternRequest, PatternSeries, PatternSource } from "../ports/patterns.ts";
+import { BUCKET_MS } from "./bucket-counts.ts";
 import type { Cluster } from "./cluster.ts";
-import { BUCKET_MS } from "./counts.ts";
 import { Drain } from "./drain.ts";
-import { type LevelCluster, mergePatterns, type Sum, sumClusters } from "./merge.ts";
+import { type LevelCluster, mergePatterns, type PatternSum, sumClusters } from "./merge.ts";
 import { LevelReader } from "./row-level.ts";
 import { Tokens } from "./tokens.ts";
 
 export interface PatternSettings {
-  /** `pattern_ingester.max_clusters`: patterns of one stream. */
+  /** `pattern_ingester.max_clusters`: the limit on patterns per stream. */
   readonly clustersMax: number;
-  /** `pattern_ingester.max_allowed_line_length`: longer lines are not looked at, bytes. */
+  /** `pattern_ingester.max_allowed_line_length`: lines with more bytes are ignored. */
   readonly lineBytesMax: number;
   /** `pattern_ingester.retain_for`. */
   readonly retainMs: number;
@@ -38,9 +38,9 @@ export const DEFAULT_PATTERNS: PatternSettings = {
   bytesMax: 128 << 20,
 };
 
-/** What is left when room had to be made, as a part of what was allowed. */
-const KEPT = 0.75;
-/** A stream and its trees without a cluster. */
+/** The fraction of clusters that remains after an eviction. */
+const RETAINED_RATIO = 0.75;
+/** The estimated overhead of a stream, excluding its clusters. */
 const STREAM_BYTES = 1000;
 
 interface StreamPatterns {
@@ -51,8 +51,8 @@ interface StreamPatterns {
 
 interface StreamSums {
   readonly stream: StreamId;
-  /** Computed as it is read, once. */
-  readonly sums: Iterable<Sum>;
+  /** Computed lazily; it can be iterated only once. */
+  readonly sums: Iterable<PatternSum>;
 }
 
 export class PatternStore implements PatternSource {
@@ -70,39 +70,47 @@ export class PatternStore implements PatternSource {
     this.#clock = clock;
   }
 
-  /** Roughly what is held. */
+  /** The estimated memory in use. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** Takes in the rows of a push that were taken; undefined stands for all. Their bytes are not kept. */
-  observe(tenant: Tenant, stream: StreamId, rows: Block, taken: Uint32Array | undefined): void {
+  /**
+   * Adds the accepted rows of a push; undefined means all rows. It retains no reference to their
+   * bytes.
+   */
+  observe(tenant: Tenant, stream: StreamId, rows: Block, accepted: Uint32Array | undefined): void {
     const { lineBytesMax } = this.#settings;
     const { text, starts, ends } = rows;
-    const own = this.#streamOf(tenant, stream);
+    const state = this.#getOrCreateStream(tenant, stream);
     const lanes = lanesOf(rows.times);
     const tokens = this.#tokens;
     this.#levels.start(rows, stream.labels);
-    const count = taken?.length ?? rows.rows;
+    const count = accepted?.length ?? rows.rows;
     for (let index = 0; index < count; index++) {
-      const row = taken?.[index] ?? index;
+      const row = accepted?.[index] ?? index;
       const start = starts[row]!;
       const end = ends[row]!;
       if (end === start || end - start > lineBytesMax) continue;
       tokens.read(text, start, end);
-      const level = this.#levels.of(row, tokens.level);
-      const { cluster, isNew } = drainOf(own, level, this.#bucketsMax).add(tokens, text, {
-        start,
-        end,
-      });
+      const level = this.#levels.read(row, tokens.level);
+      const { cluster, isNew } = getOrCreateDrain(state, level, this.#bucketsMax).add(
+        tokens,
+        text,
+        {
+          start,
+          end,
+        },
+      );
       const before = cluster.counts.bytes;
       cluster.counts.add(bucketAt(lanes, row));
       this.#bytes += cluster.counts.bytes - (isNew ? 0 : before);
       if (!isNew) continue;
       this.#bytes += cluster.size;
-      if (++own.clusters > this.#settings.clustersMax) this.#shrink([own], own.clusters * KEPT);
+      if (++state.clusters > this.#settings.clustersMax)
+        this.#shrink([state], state.clusters * RETAINED_RATIO);
     }
-    this.#makeRoom();
+    this.#evict();
   }
 
   async patterns(tenant: Tenant, request: PatternRequest): Promise<readonly PatternSeries[]> {
@@ -113,28 +121,31 @@ export class PatternStore implements PatternSource {
     return mergePatterns(all(), Math.max(BUCKET_MS, request.stepMs));
   }
 
-  /** Not merged, so that a querier can drop replicas. A stream that left memory and came back is there twice. */
+  /**
+   * Returns unmerged counts, so that a querier can drop replicas. A stream that was evicted and
+   * recreated appears twice.
+   */
   async byStream(tenant: Tenant, request: PatternRequest): Promise<StreamSums[]> {
     const matchers = request.matchers.map(compileMatcher);
     const stepMs = Math.max(BUCKET_MS, request.stepMs);
     const filter = await this.#deletes?.of(tenant);
     return [...(this.#tenants.get(tenant)?.values() ?? [])]
       .filter(({ stream }) => matchesAll(matchers, stream.labels))
-      .map((own) => ({
-        stream: own.stream,
-        sums: sumClusters(visibleClusters(own, filter), { ...request, stepMs }),
+      .map((state) => ({
+        stream: state.stream,
+        sums: sumClusters(visibleClusters(state, filter), { ...request, stepMs }),
       }));
   }
 
-  /** From now on, answers leave out the patterns that may quote lines of active delete requests. */
+  /** From now on, results omit patterns that may quote lines of active delete requests. */
   hideDeleted(deletes: DeleteFilters | undefined): void {
     this.#deletes = deletes;
   }
 
-  /** Removes such patterns for good. */
+  /** Permanently removes the patterns that may quote deleted lines. */
   forget(tenant: Tenant, filter: DeleteFilter): void {
-    for (const own of this.#tenants.get(tenant)?.values() ?? []) {
-      this.#remove([own], (cluster) => mayQuoteDeleted(cluster, own.stream, filter));
+    for (const state of this.#tenants.get(tenant)?.values() ?? []) {
+      this.#remove([state], (cluster) => mayQuoteDeleted(cluster, state.stream, filter));
     }
     this.#dropEmpty();
   }
@@ -143,19 +154,21 @@ export class PatternStore implements PatternSource {
     return Math.max(1, Math.ceil(this.#settings.retainMs / BUCKET_MS));
   }
 
-  #streamOf(tenant: Tenant, stream: StreamId): StreamPatterns {
+  #getOrCreateStream(tenant: Tenant, stream: StreamId): StreamPatterns {
     let streams = this.#tenants.get(tenant);
     if (streams === undefined) this.#tenants.set(tenant, (streams = new Map()));
-    let own = streams.get(stream);
-    if (own === undefined) {
-      streams.set(stream, (own = { stream, byLevel: new Map(), clusters: 0 }));
+    let state = streams.get(stream);
+    if (state === undefined) {
+      streams.set(stream, (state = { stream, byLevel: new Map(), clusters: 0 }));
       this.#bytes += STREAM_BYTES;
     }
-    return own;
+    return state;
   }
 
-  /** Lets go of what is too old, now and then, and of what came longest ago when there is too much. */
-  #makeRoom(): void {
+  /**
+   * Periodically expires old clusters, and evicts the least recent ones when over the memory limit.
+   */
+  #evict(): void {
     const nowMs = this.#clock.nowMs();
     if (nowMs - this.#sweptMs > this.#settings.retainMs / 16) {
       this.#sweptMs = nowMs;
@@ -165,8 +178,8 @@ export class PatternStore implements PatternSource {
     }
     if (this.#bytes <= this.#settings.bytesMax) return;
     const all = [...this.#all()];
-    const clusters = all.reduce((sum, each) => sum + each.clusters, 0);
-    this.#shrink(all, clusters * KEPT);
+    const clusters = all.reduce((sum, state) => sum + state.clusters, 0);
+    this.#shrink(all, clusters * RETAINED_RATIO);
     this.#dropEmpty();
   }
 
@@ -174,48 +187,48 @@ export class PatternStore implements PatternSource {
     for (const streams of this.#tenants.values()) yield* streams.values();
   }
 
-  /** Keeps about so many clusters, those that saw a line last. */
-  #shrink(streams: readonly StreamPatterns[], wanted: number): void {
-    const lasts: number[] = [];
+  /** Keeps about `target` clusters: those with the most recent lines. */
+  #shrink(streams: readonly StreamPatterns[], target: number): void {
+    const lastBuckets: number[] = [];
     for (const { byLevel } of streams) {
       for (const drain of byLevel.values()) {
-        for (const { counts } of drain.clusters()) lasts.push(counts.last);
+        for (const { counts } of drain.clusters()) lastBuckets.push(counts.last);
       }
     }
-    lasts.sort((a, b) => b - a);
-    let room = Math.floor(wanted);
-    const edge = lasts[room] ?? 0;
-    room -= lasts.indexOf(edge);
-    // Of those that were seen in the same ten seconds as the last that fits, as many as fit.
+    lastBuckets.sort((a, b) => b - a);
+    let remaining = Math.floor(target);
+    const cutoff = lastBuckets[remaining] ?? 0;
+    remaining -= lastBuckets.indexOf(cutoff);
+    // Among the clusters tied at the cutoff bucket, keep as many as fit.
     this.#remove(
       streams,
-      ({ counts }) => counts.last < edge || (counts.last === edge && room-- <= 0),
+      ({ counts }) => counts.last < cutoff || (counts.last === cutoff && remaining-- <= 0),
     );
   }
 
-  #remove(streams: Iterable<StreamPatterns>, isGone: (cluster: Cluster) => boolean): void {
-    for (const own of streams) {
-      own.clusters = 0;
-      for (const [level, drain] of own.byLevel) {
+  #remove(streams: Iterable<StreamPatterns>, shouldRemove: (cluster: Cluster) => boolean): void {
+    for (const state of streams) {
+      state.clusters = 0;
+      for (const [level, drain] of state.byLevel) {
         drain.remove((cluster) => {
-          const gone = isGone(cluster);
-          if (gone) this.#bytes -= cluster.size + cluster.counts.bytes;
-          return gone;
+          const removed = shouldRemove(cluster);
+          if (removed) this.#bytes -= cluster.size + cluster.counts.bytes;
+          return removed;
         });
-        own.clusters += drain.count;
-        if (drain.count === 0) own.byLevel.delete(level);
+        state.clusters += drain.count;
+        if (drain.count === 0) state.byLevel.delete(level);
       }
     }
   }
 
   #dropEmpty(): void {
-    for (const [tenant, known] of this.#tenants) {
-      for (const [stream, { clusters }] of known) {
+    for (const [tenant, streams] of this.#tenants) {
+      for (const [stream, { clusters }] of streams) {
         if (clusters > 0) continue;
-        known.delete(stream);
+        streams.delete(stream);
         this.#bytes -= STREAM_BYTES;
       }
-      if (known.size === 0) this.#tenants.delete(tenant);
+      if (streams.size === 0) this.#tenants.delete(tenant);
     }
   }
 }
@@ -241,13 +254,13 @@ function mayQuoteDeleted(
   return deletes !== undefined && (firstLine === undefined || deletes.mayMatch(firstLine));
 }
 
-function drainOf({ byLevel }: StreamPatterns, level: string, bucketsMax: number): Drain {
+function getOrCreateDrain({ byLevel }: StreamPatterns, level: string, bucketsMax: number): Drain {
   let drain = byLevel.get(level);
   if (drain === undefined) byLevel.set(level, (drain = new Drain({ bucketsMax })));
   return drain;
 }
 
-/** Ten seconds of Unix time; doubles are exact enough for that. */
+/** Returns the bucket number of a row. A double is precise enough for ten-second buckets. */
 function bucketAt(lanes: Uint32Array, row: number): number {
   const ns = (lanes[2 * row + 1]! | 0) * 2 ** 32 + lanes[2 * row]!;
   return Math.floor(ns / (BUCKET_MS * 1e6));

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { START } from "../../fixtures/http/served.ts";
 import { portableSearch } from "../bytes/search.ts";
 import { utf8 } from "../bytes/text.ts";
-import { portableCodecs } from "../compress/table.ts";
+import { portableCodecs } from "../compress/codecs.ts";
 import { Flusher } from "../ingester/flush.ts";
 import { Ingester } from "../ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../ingester/settings.ts";

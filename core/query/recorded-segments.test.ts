@@ -12,7 +12,7 @@ import {
   ingesterWith,
   querierOver,
 } from "../../fixtures/logql/recorded-lines.ts";
-import { portableCodecs } from "../compress/table.ts";
+import { portableCodecs } from "../compress/codecs.ts";
 import type { GetOptions } from "../ports/object-store.ts";
 import { MemoryObjectStore } from "../sim/store.ts";
 import { startInlineBuild } from "../store/segments/build.ts";

@@ -17,7 +17,7 @@ import {
   WRITTEN_MS,
 } from "../../fixtures/repair/small-bucket.ts";
 import { rounds } from "../../fixtures/rounds.ts";
-import { portableCodecs } from "../compress/table.ts";
+import { portableCodecs } from "../compress/codecs.ts";
 import { Corrupt } from "../model/errors.ts";
 import type { SchemaVersion } from "../model/schema.ts";
 import { nsOf } from "../model/time.ts";

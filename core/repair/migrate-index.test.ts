@@ -8,7 +8,7 @@ import {
   type SmallBucketOptions,
   smallBucket,
 } from "../../fixtures/repair/small-bucket.ts";
-import { portableCodecs } from "../compress/table.ts";
+import { portableCodecs } from "../compress/codecs.ts";
 import { isBoltKey } from "../index/table.ts";
 import { Unavailable } from "../model/errors.ts";
 import { DAY_MS, type Schema } from "../model/schema.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { smallBucket, WRITTEN_MS } from "../../fixtures/repair/small-bucket.ts";
-import { portableCodecs } from "../compress/table.ts";
+import { portableCodecs } from "../compress/codecs.ts";
 import { inFlight } from "../concurrency/in-flight.ts";
 import { DAY_MS } from "../model/schema.ts";
 import { ChunkStore } from "../store/chunks/chunks.ts";

@@ -12,7 +12,7 @@ import {
   smallBucket,
   WRITTEN_MS,
 } from "../../fixtures/repair/small-bucket.ts";
-import { portableCodecs } from "../compress/table.ts";
+import { portableCodecs } from "../compress/codecs.ts";
 import { IndexReader } from "../index/reader.ts";
 import { withTenant } from "../index/table.ts";
 import { printLabels } from "../labels/labels.ts";

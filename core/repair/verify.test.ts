@@ -11,7 +11,7 @@ import {
   smallBucket,
   WRITTEN_MS,
 } from "../../fixtures/repair/small-bucket.ts";
-import { portableCodecs } from "../compress/table.ts";
+import { portableCodecs } from "../compress/codecs.ts";
 import { IndexReader } from "../index/reader.ts";
 import { IndexWriter } from "../index/writer.ts";
 import { DAY_MS } from "../model/schema.ts";

@@ -5,7 +5,7 @@ import { viewOf } from "../bytes/copy.ts";
 import { crc32c } from "../bytes/crc32c.ts";
 import { toHex, utf8 } from "../bytes/text.ts";
 import { ByteWriter } from "../bytes/writer.ts";
-import { portableCodecs } from "../compress/table.ts";
+import { portableCodecs } from "../compress/codecs.ts";
 import { blockOf, type TestEntry } from "../logql/stages/testing/blocks.ts";
 import { Corrupt } from "../model/errors.ts";
 import type { Labels } from "../model/labels.ts";

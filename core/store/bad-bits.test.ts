@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { Served, START } from "../../fixtures/http/served.ts";
 import { rounds } from "../../fixtures/rounds.ts";
 import { portableSearch } from "../bytes/search.ts";
-import { portableCodecs } from "../compress/table.ts";
+import { portableCodecs } from "../compress/codecs.ts";
 import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import { SINGLE_TENANT } from "../model/tenant.ts";
 import { ENCODINGS } from "../ports/codecs.ts";

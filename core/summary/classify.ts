@@ -1,9 +1,11 @@
-/** What part a line plays in a failure. The rules follow conventions that many tools share. */
+/**
+ * Classifies the role of a line in a failure. The rules follow conventions that many tools share.
+ */
 import { declaredLevel, messageLevel } from "../logfile/message-level.ts";
 import { parseStructured } from "../logfile/structured-line.ts";
 
 export type Role =
-  /** Says why: a compiler's diagnostic, a failed assertion, a crash. */
+  /** Gives the reason: a compiler diagnostic, a failed assertion, a crash. */
   | "cause"
   /** Names a test that failed; the reason is elsewhere. */
   | "failure"
@@ -13,9 +15,9 @@ export type Role =
   | "error"
   /** Only its wording suggests an error. */
   | "suspect"
-  /** A tool's closing word that it failed. */
+  /** A tool's final report that it failed. */
   | "verdict"
-  /** The same from the CI system. */
+  /** The CI system's report that the job failed. */
   | "exit"
   | "warning"
   /** A test that passed, whatever its name says. */
@@ -24,7 +26,7 @@ export type Role =
 
 export interface Classified {
   readonly role: Role;
-  /** The message; of a structured line with its error fields and stack trace. */
+  /** The message. For a structured line it includes the error fields and stack trace. */
   readonly text: string;
 }
 
@@ -34,7 +36,7 @@ const PASSED = anyOf(
   /^\s*(?:ok\s|[✓✔√]|--- (?:PASS|SKIP)|PASS\b|\(pass\)|\[ +OK \])/,
   /^test result: ok/,
 );
-const FRAME =
+const STACK_FRAME =
   /^\s+(?:at |from \S+:\d|File "|\d+: |#\d* |\.\.\. \d+ (?:more|common))|^\t\S|^\s+\S.*:\d+:\d+\)$/;
 
 /** The first rule that matches decides. */
@@ -143,14 +145,14 @@ const LEVEL_ROLES: Readonly<Record<string, Role>> = {
   critical: "error",
   fatal: "error",
 };
-/** Rules look at so many characters, which bounds their time. */
-const RULES_WITHIN = 400;
+/** Rules see only this many characters, which bounds their running time. */
+const RULE_INPUT_LENGTH_MAX = 400;
 
-export function isFrame(text: string): boolean {
-  return FRAME.test(text);
+export function isStackFrame(text: string): boolean {
+  return STACK_FRAME.test(text);
 }
 
-/** `storedLevel` is what the labels of the line say, or empty. */
+/** `storedLevel` is the level from the line's labels, or "". */
 export function classify(message: string, storedLevel: string): Classified {
   if (PASSED.test(message)) return { role: "passed", text: message };
   if (LEVEL_ROLES[storedLevel] === undefined && !NOTABLE.test(message))
@@ -159,7 +161,7 @@ export function classify(message: string, storedLevel: string): Classified {
   const role = declared === "" ? undefined : (LEVEL_ROLES[declared] ?? "other");
   if (role === "other") return { role, text: message };
   const text = readableText(message);
-  const head = text.slice(0, RULES_WITHIN);
+  const head = text.slice(0, RULE_INPUT_LENGTH_MAX);
   if (role !== undefined && !head.startsWith("panic: ")) return { role, text };
   const rule = RULES.find(([, pattern]) => pattern.test(head));
   return { role: rule?.[0] ?? roleByWords(head, storedLevel), text };

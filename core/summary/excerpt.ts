@@ -1,22 +1,22 @@
-/** A line with what came before it and after it. Long stack traces are folded. */
+/** A line with its surrounding context. Long stack traces are folded. */
 import { fromUtf8, utf8 } from "../bytes/text.ts";
-import { isFrame, readableText } from "./classify.ts";
+import { isStackFrame, readableText } from "./classify.ts";
 
 export interface TextLine {
   readonly text: string;
-  /** In its file, from 1. */
+  /** The one-based line number in its file. */
   readonly number?: number | undefined;
 }
 
 const TEXT_MAX = 500;
-/** Lines after it, other than frames and chained exceptions. */
+/** The limit on following lines, not counting stack frames and chained exceptions. */
 const PLAIN_MAX = 7;
 const AFTER_MAX = 20;
 /** Frames kept at each end of a trace: some languages print the innermost first, others last. */
 const FIRST_FRAMES = 3;
 const LAST_FRAMES = 2;
 
-/** A bounded copy: a substring would keep the whole piece of the file in memory. */
+/** Returns a truncated copy, because a substring would keep the whole read buffer in memory. */
 export function copyText(text: string): string {
   return fromUtf8(utf8(text.length > TEXT_MAX ? `${text.slice(0, TEXT_MAX)}…` : text));
 }
@@ -53,7 +53,7 @@ export class Excerpt {
     if (this.isComplete) return;
     const line = copyLine(next);
     this.after.push(line);
-    if (!isFrame(line.text) && !(this.#frames > 0 && line.text.startsWith("    "))) {
+    if (!isStackFrame(line.text) && !(this.#frames > 0 && line.text.startsWith("    "))) {
       // What follows a trace may still name the exception, but little after that belongs to it.
       if (!line.text.startsWith("Caused by")) this.#plain += this.#frames > FIRST_FRAMES ? 3 : 1;
       this.#frames = 0;

@@ -33,7 +33,7 @@ export class Section {
     return rank < 0 ? Number.POSITIVE_INFINITY : rank;
   }
 
-  /** Without any evidence, its last lines. */
+  /** The best evidence, or the section's last lines if there is none. */
   get explanation(): Excerpt | undefined {
     const last = this.#recent.at(-1);
     return (
@@ -69,7 +69,7 @@ export class Section {
     if (this.#recent.push(line) > RECENT_MAX) this.#recent.shift();
   }
 
-  /** Lets go of the text that the recent lines were cut from. */
+  /** Copies the recent lines, releasing the buffers that they are substrings of. */
   detach(): void {
     this.#recent = this.#recent.map(copyLine);
   }
@@ -77,29 +77,32 @@ export class Section {
   #record(line: TextLine, role: Role, timeMs: number | undefined): void {
     const { evidence } = this;
     const keep = (as: Role, excerpt?: Excerpt) => {
-      if (!evidence.has(as)) evidence.set(as, excerpt ?? this.#begin(line, role, timeMs));
+      if (!evidence.has(as)) evidence.set(as, excerpt ?? this.#startExcerpt(line, role, timeMs));
     };
-    const near =
+    const nearbyException =
       this.#exception !== undefined && this.#lines - this.#exception.at <= NEAR_LINES
         ? this.#exception.excerpt
         : undefined;
     if (role !== "exception") {
-      if (near !== undefined && (role === "failure" || role === "verdict" || role === "exit"))
-        keep("cause", near);
+      if (
+        nearbyException !== undefined &&
+        (role === "failure" || role === "verdict" || role === "exit")
+      )
+        keep("cause", nearbyException);
       keep(role);
       return;
     }
     if (evidence.has("cause")) return;
     // Exceptions in a row are one report.
     const excerpt =
-      near !== undefined && this.#lines - this.#exception!.at <= 2
-        ? near
-        : this.#begin(line, role, timeMs);
+      nearbyException !== undefined && this.#lines - this.#exception!.at <= 2
+        ? nearbyException
+        : this.#startExcerpt(line, role, timeMs);
     this.#exception = { excerpt, at: this.#lines };
     keep(evidence.has("failure") ? "cause" : "error", excerpt);
   }
 
-  #begin(line: TextLine, role: Role, timeMs: number | undefined): Excerpt {
+  #startExcerpt(line: TextLine, role: Role, timeMs: number | undefined): Excerpt {
     // The reason precedes a verdict, and in verbose output also the line of a failed Go test.
     const looksBack =
       role === "verdict" ||

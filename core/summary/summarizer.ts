@@ -42,7 +42,7 @@ export interface Summary {
   readonly cause: Finding | undefined;
   readonly firstError: Finding | undefined;
   readonly failedTest: string | undefined;
-  /** Of errors and warnings, the most frequent first. */
+  /** The patterns of errors and warnings, the most frequent first. */
   readonly patterns: readonly PatternCount[];
   readonly changes: readonly PatternChange[] | undefined;
   readonly timeline: TimelineCounts | undefined;
@@ -73,7 +73,7 @@ export class Summarizer {
   #hasBaseline = false;
   #hasFailed = false;
 
-  /** All of the baseline comes before the first `add`. */
+  /** The whole baseline must be added before the first call to `add`. */
   addBaseline(lines: Iterable<SummaryLine>): void {
     for (const { line, level = "" } of lines) {
       this.#hasBaseline = true;
@@ -92,7 +92,7 @@ export class Summarizer {
   /** `scale` is the size of the log relative to its baseline. */
   finish(scale = 1): Summary {
     const { lines, errors } = this.#counts;
-    const section = this.#culprit();
+    const section = this.#findFailingSection();
     const excerpt = section?.explanation;
     const cause = section && excerpt && { source: section.source, labels: section.labels, excerpt };
     const failure = section?.evidence.get("failure");
@@ -117,9 +117,9 @@ export class Summarizer {
         : undefined,
       timeline: this.#timeline.counts(),
       steps: [...this.#sections.values()]
-        .flatMap((each) => {
-          const name = stepName(each);
-          const durationMs = (each.lastMs ?? 0) - (each.firstMs ?? 0);
+        .flatMap((step) => {
+          const name = stepName(step);
+          const durationMs = (step.lastMs ?? 0) - (step.firstMs ?? 0);
           return name === undefined || durationMs === 0 ? [] : [{ name, durationMs }];
         })
         .sort((a, b) => b.durationMs - a.durationMs),
@@ -168,7 +168,7 @@ export class Summarizer {
       isCounted && this.#patterns.add("current", { line: patternText(text), level, timeMs }) > 0;
     const isFailure = level === "error" && FAILED.includes(role);
     this.#hasFailed ||= isFailure;
-    // The other fields of a structured error say whom and what it concerned.
+    // Keep the other fields of a structured error, since they identify what was affected.
     const shown = level === "error" && text !== visible ? `${text}\n  ${visible}` : text;
     // An error that the baseline has too explains nothing.
     section.add(
@@ -176,14 +176,14 @@ export class Summarizer {
       inBaseline && level === "error" && !isFailure ? "other" : role,
       timeMs,
     );
-    if (level === "error" && role !== "suspect") this.#noteFirst(section, role);
+    if (level === "error" && role !== "suspect") this.#recordFirstError(section, role);
     return section;
   }
 
-  #noteFirst({ source, labels, evidence }: Section, role: Role): void {
+  #recordFirstError({ source, labels, evidence }: Section, role: Role): void {
     const excerpt = evidence.get(role === "exception" ? "error" : role);
-    const known = this.#firstError?.excerpt;
-    if (excerpt !== undefined && (known === undefined || byTime(excerpt, known) < 0))
+    const earliest = this.#firstError?.excerpt;
+    if (excerpt !== undefined && (earliest === undefined || compareByTime(excerpt, earliest) < 0))
       this.#firstError = { source, labels, excerpt };
   }
 
@@ -201,11 +201,11 @@ export class Summarizer {
   }
 
   /** The step that the CI system blames; else the section with the best evidence, and of those the earliest. */
-  #culprit(): Section | undefined {
+  #findFailingSection(): Section | undefined {
     const all = [...this.#sections.values()];
     const ranked = all
       .filter(({ rank }) => Number.isFinite(rank))
-      .sort((a, b) => a.rank - b.rank || byTime(a.explanation!, b.explanation!));
+      .sort((a, b) => a.rank - b.rank || compareByTime(a.explanation!, b.explanation!));
     const exited = ranked.filter(({ evidence }) => evidence.has("exit"));
     const blamed = exited.find((section) => stepName(section) !== undefined);
     if (blamed !== undefined || exited.length === 0) return blamed ?? ranked[0];
@@ -233,7 +233,7 @@ function classifyLine(line: string, visible: string, storedLevel: string): Class
     : classify(visible, storedLevel);
 }
 
-function byTime(a: Excerpt, b: Excerpt): number {
+function compareByTime(a: Excerpt, b: Excerpt): number {
   return a.timeMs === undefined || b.timeMs === undefined ? 0 : a.timeMs - b.timeMs;
 }
 

@@ -6,7 +6,7 @@
  */
 import { portableSearch } from "../../core/bytes/search.ts";
 import { utf8 } from "../../core/bytes/text.ts";
-import { portableCodecs } from "../../core/compress/table.ts";
+import { portableCodecs } from "../../core/compress/codecs.ts";
 import { makeApp } from "../../core/http/app.ts";
 import { DEFAULT_HTTP_SETTINGS } from "../../core/http/services.ts";
 import { withoutTenant } from "../../core/index/table.ts";

@@ -1,5 +1,9 @@
 /** Summarizes the fields of the loaded lines, with the frequency of each value. */
-import { type FieldType, joinTypes, typeOfValue } from "../../../core/patterns/field-type.ts";
+import {
+  type FieldType,
+  inferFieldType,
+  mergeFieldTypes,
+} from "../../../core/patterns/field-type.ts";
 import type { Line } from "./line.ts";
 import { extractFields, type Field } from "./line-fields.ts";
 
@@ -36,7 +40,7 @@ export function summarizeFields(lines: readonly Line[]): readonly FieldSummary[]
       field.origin = mergeOrigins(field.origin, origin);
       field.count++;
       const valueCount = field.values.get(value);
-      if (valueCount === undefined) field.type = joinTypes(field.type, typeOfValue(value));
+      if (valueCount === undefined) field.type = mergeFieldTypes(field.type, inferFieldType(value));
       if (valueCount !== undefined || field.values.size < VALUES_MAX) {
         field.values.set(value, (valueCount ?? 0) + 1);
       }

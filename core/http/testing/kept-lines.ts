@@ -1,6 +1,6 @@
 /** Queriers over the same lines, kept in any way, and questions to them. */
 import { portableSearch } from "../../bytes/search.ts";
-import { portableCodecs } from "../../compress/table.ts";
+import { portableCodecs } from "../../compress/codecs.ts";
 import { Flusher } from "../../ingester/flush.ts";
 import { Ingester } from "../../ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../../ingester/settings.ts";

@@ -1,6 +1,6 @@
 /** Three ingesters that have stored some of their lines in one bucket, and a querier over all that. */
 import { portableSearch as search } from "../../bytes/search.ts";
-import { portableCodecs as codecs } from "../../compress/table.ts";
+import { portableCodecs as codecs } from "../../compress/codecs.ts";
 import { DeleteFilter } from "../../deletes/filter.ts";
 import { FilteredSource } from "../../deletes/filtered-source.ts";
 import { Flusher } from "../../ingester/flush.ts";

@@ -8,7 +8,7 @@ import { decodeBlock } from "../../chunk/decode.ts";
 import { HeadBlock } from "../../chunk/head.ts";
 import type { WrittenFormat } from "../../chunk/layout.ts";
 import { SymbolTable } from "../../chunk/symbols.ts";
-import { portableCodecs } from "../../compress/table.ts";
+import { portableCodecs } from "../../compress/codecs.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";

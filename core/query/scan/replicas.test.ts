@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rounds } from "../../../fixtures/rounds.ts";
 import { portableSearch as search } from "../../bytes/search.ts";
-import { portableCodecs as codecs } from "../../compress/table.ts";
+import { portableCodecs as codecs } from "../../compress/codecs.ts";
 import {
   ask,
   EPOCH,

@@ -1,6 +1,6 @@
 /** The scan over any set of sources: a bucket, an ingester's memory, remote ingesters. */
 import { BufferLoan } from "../../bytes/spare.ts";
-import { portableCodecs } from "../../compress/table.ts";
+import { portableCodecs } from "../../compress/codecs.ts";
 import { deriveSignal } from "../../concurrency/scheduler.ts";
 import type { StreamBlock } from "../../model/block.ts";
 import type { Tenant } from "../../model/tenant.ts";

@@ -1,6 +1,6 @@
 /** The production scanner over entries in memory, for tests: it cuts streams into blocks of as many rows as asked. */
 
-import { portableCodecs } from "../../compress/table.ts";
+import { portableCodecs } from "../../compress/codecs.ts";
 import { fingerprint } from "../../labels/fingerprint.ts";
 import { printLabels } from "../../labels/labels.ts";
 import { compileMatcher, matchesAll } from "../../labels/matcher.ts";

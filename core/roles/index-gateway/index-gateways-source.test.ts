@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { recordedCorpus } from "../../../fixtures/grpc/calls.ts";
-import { portableCodecs } from "../../compress/table.ts";
+import { portableCodecs } from "../../compress/codecs.ts";
 import { decodeProto } from "../../distributor/decode-proto.ts";
 import { Flusher } from "../../ingester/flush.ts";
 import { printLabels } from "../../labels/labels.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch } from "../../bytes/search.ts";
-import { portableCodecs } from "../../compress/table.ts";
+import { portableCodecs } from "../../compress/codecs.ts";
 import { decodeProto } from "../../distributor/decode-proto.ts";
 import { Flusher } from "../../ingester/flush.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";

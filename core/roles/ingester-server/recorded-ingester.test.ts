@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type RecordedCall, recordedCalls, recordedCorpus } from "../../../fixtures/grpc/calls.ts";
 import { portableSearch } from "../../bytes/search.ts";
-import { portableCodecs } from "../../compress/table.ts";
+import { portableCodecs } from "../../compress/codecs.ts";
 import { Ingester } from "../../ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../../ingester/settings.ts";
 import { IngesterSource } from "../../ingester/source.ts";

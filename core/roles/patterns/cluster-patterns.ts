@@ -6,8 +6,8 @@
 import { printMatchers } from "../../labels/matcher.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import { nsOf } from "../../model/time.ts";
-import { BUCKET_MS } from "../../patterns/counts.ts";
-import { mergePatterns, type Sum } from "../../patterns/merge.ts";
+import { BUCKET_MS } from "../../patterns/bucket-counts.ts";
+import { mergePatterns, type PatternSum } from "../../patterns/merge.ts";
 import type { PatternSource } from "../../ports/patterns.ts";
 import type { Ring } from "../../ports/ring.ts";
 import { askStream } from "../../rpc/call.ts";
@@ -24,7 +24,7 @@ interface ClusterPatternsOptions extends Network {
   readonly patternIngesters: Ring;
 }
 
-type SumsByStream = Map<string, Sum[]>;
+type SumsByStream = Map<string, PatternSum[]>;
 
 export function clusterPatterns(cluster: ClusterPatternsOptions): PatternSource {
   const { ingesters, patternIngesters, peers } = cluster;
@@ -53,8 +53,9 @@ export function clusterPatterns(cluster: ClusterPatternsOptions): PatternSource 
 }
 
 /** A replica that restarted or missed pushes has counted fewer lines. */
-function fullestReplicas(answers: readonly SumsByStream[]): Sum[] {
-  const lines = (sums: readonly Sum[] = []) => sums.reduce((all, { total }) => all + total, 0);
+function fullestReplicas(answers: readonly SumsByStream[]): PatternSum[] {
+  const lines = (sums: readonly PatternSum[] = []) =>
+    sums.reduce((all, { total }) => all + total, 0);
   const fullest: SumsByStream = new Map();
   for (const [labels, sums] of answers.flatMap((answer) => [...answer])) {
     if (lines(sums) > lines(fullest.get(labels))) fullest.set(labels, sums);
@@ -70,7 +71,7 @@ async function readSums(messages: AsyncIterable<Message>, stepMs: number): Promi
   const streams: SumsByStream = new Map();
   for await (const { labels = "", series } of messages) {
     for (const { pattern, level, samples } of series) {
-      const sum: Sum = { pattern, level: level || "unknown", steps: new Map(), total: 0 };
+      const sum: PatternSum = { pattern, level: level || "unknown", steps: new Map(), total: 0 };
       for (const { timestamp, value } of samples) {
         const time = Math.floor(timestamp / stepMs) * stepMs;
         sum.steps.set(time, (sum.steps.get(time) ?? 0) + value);

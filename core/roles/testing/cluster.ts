@@ -3,7 +3,7 @@
  * a network, disks and clocks that a test can break. The same seed gives the same run.
  */
 import { portableSearch } from "../../bytes/search.ts";
-import { portableCodecs } from "../../compress/table.ts";
+import { portableCodecs } from "../../compress/codecs.ts";
 import { RingPusher } from "../../distributor/ring-pusher.ts";
 import { Envelope } from "../../gossip/envelope.ts";
 import { joinOnce, joinWithRetry, rejoinPeriodically } from "../../gossip/join.ts";

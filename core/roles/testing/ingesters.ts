@@ -1,6 +1,6 @@
 /** Ingesters on a simulated network, with a ring that names them, for tests of whoever asks them. */
 import { portableSearch } from "../../bytes/search.ts";
-import { portableCodecs } from "../../compress/table.ts";
+import { portableCodecs } from "../../compress/codecs.ts";
 import { Ingester } from "../../ingester/ingester.ts";
 import { DEFAULT_INGESTER, type IngesterSettings } from "../../ingester/settings.ts";
 import { IngesterSource } from "../../ingester/source.ts";

@@ -5,7 +5,7 @@ import { ByteWriter } from "../../bytes/writer.ts";
 import { MemoryCache } from "../../cache/cache.ts";
 import { writeChunk } from "../../chunk/encode.ts";
 import { SymbolTable } from "../../chunk/symbols.ts";
-import { portableCodecs } from "../../compress/table.ts";
+import { portableCodecs } from "../../compress/codecs.ts";
 import type { TestEntry } from "../../logql/stages/testing/blocks.ts";
 import type { Corrupt } from "../../model/errors.ts";
 import { newScanStats } from "../../model/stats.ts";

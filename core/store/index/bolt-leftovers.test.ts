@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { bucketOver, linesOf, smallBucket } from "../../../fixtures/repair/small-bucket.ts";
 import { utf8 } from "../../bytes/text.ts";
-import { portableCodecs } from "../../compress/table.ts";
+import { portableCodecs } from "../../compress/codecs.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";
 import type { Journal } from "../../ports/journal.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Served, START } from "../../../fixtures/http/served.ts";
-import { portableCodecs } from "../../compress/table.ts";
+import { portableCodecs } from "../../compress/codecs.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import type { Journal } from "../../ports/journal.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryCache } from "../../cache/cache.ts";
-import { portableCodecs } from "../../compress/table.ts";
+import { portableCodecs } from "../../compress/codecs.ts";
 import { IndexWriter } from "../../index/writer.ts";
 import { labelsOf } from "../../labels/labels.ts";
 import { Unavailable } from "../../model/errors.ts";

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Served, START } from "../../../fixtures/http/served.ts";
 import { ByteWriter } from "../../bytes/writer.ts";
-import { portableCodecs } from "../../compress/table.ts";
+import { portableCodecs } from "../../compress/codecs.ts";
 import { printLabels } from "../../labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { DAY_MS, type Schema } from "../../model/schema.ts";

@@ -1,7 +1,7 @@
 /** An ingester that comes back names the chunks of its last index files, and nobody else's. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { portableCodecs } from "../../compress/table.ts";
+import { portableCodecs } from "../../compress/codecs.ts";
 import { fingerprint } from "../../labels/fingerprint.ts";
 import { labelsOf } from "../../labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";

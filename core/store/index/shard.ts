@@ -4,7 +4,7 @@
  * by series ID instead; `resolveShards` marks such shards.
  */
 
-import { seriesIdOf, shardOf } from "../../boltdb/series-id.ts";
+import { computeRowShard, computeSeriesId } from "../../boltdb/series-id.ts";
 import type { StreamId } from "../../model/block.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { isBolt, periodAt, type Schema } from "../../model/schema.ts";
@@ -51,7 +51,7 @@ function compileShard(text: string): (stream: StreamId) => boolean {
   const numbered = text.slice(BY_SERIES_ID.length);
   const [, index = 0, count = 0] = NUMBERED.exec(numbered)?.map(Number) ?? [];
   if (index >= count) throw new BadRequest(`invalid shard value: ${numbered}`);
-  return ({ labels }) => Number(shardOf(seriesIdOf(labels), count)) === index;
+  return ({ labels }) => Number(computeRowShard(computeSeriesId(labels), count)) === index;
 }
 
 /** Those streams of a source that are in one of the shards; all where there are none. */

@@ -1,9 +1,9 @@
 /** Converts between the index files of a bucket, tsdb or boltdb-shipper, and the format that core/index reads. */
 
-import type { Pieces } from "../../boltdb/page-runs.ts";
 import { readBoltIndex } from "../../boltdb/read-index.ts";
+import type { ByteSource } from "../../boltdb/scan-pages.ts";
 import { type BoltTable, writeBoltIndex } from "../../boltdb/write-index.ts";
-import { gunzipPieces } from "../../compress/deflate.ts";
+import { gunzipStream } from "../../compress/deflate.ts";
 import { INDEX_SIZE_MAX } from "../../index/layout.ts";
 import { IndexReader } from "../../index/reader.ts";
 import { GZIP_SUFFIX, isBoltKey } from "../../index/table.ts";
@@ -106,10 +106,10 @@ async function fetchBolt(
       offset += piece.length;
     }
   }
-  const read = async (pieces: Pieces) => ({ ...(await readBoltIndex(pieces, tenant)), stored });
+  const read = async (pieces: ByteSource) => ({ ...(await readBoltIndex(pieces, tenant)), stored });
   if (!key.endsWith(GZIP_SUFFIX)) return await read(portions);
   const isLarge = stored.length >= PORTION_BYTES || unpackedSize(stored) > WHOLE_BYTES;
-  if (isLarge) return await read(() => gunzipPieces(portions()));
+  if (isLarge) return await read(() => gunzipStream(portions()));
   const whole = await codecs.decompress(ENCODINGS.gzip, stored, { sizeMax: WHOLE_BYTES });
   return await read(() => [whole]);
 }

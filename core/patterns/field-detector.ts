@@ -1,7 +1,7 @@
 /**
- * Which fields the lines of an answer have: those of their structured metadata,
- * those that the query's own stages made, and those that `json` or `logfmt` would make. Fields are found by the very stages that a query would use, so a filter on a
- * field that is named here finds the lines that it was named for.
+ * Detects the fields of a query result: structured metadata, labels from the query's own stages,
+ * and those that `json` or `logfmt` would extract. It runs the real stages, so a filter on a
+ * detected field matches the lines in which it was detected.
  */
 import { utf8 } from "../bytes/text.ts";
 import type { Pacer } from "../concurrency/pacer.ts";
@@ -12,14 +12,14 @@ import type { Block, StreamId } from "../model/block.ts";
 import type { Labels } from "../model/labels.ts";
 import type { ResultEntry, ResultStream } from "../model/result.ts";
 import type { ByteSearch } from "../ports/byte-search.ts";
-import { type FieldType, joinTypes, typeOfValue } from "./field-type.ts";
-import { pathsIn } from "./json-paths.ts";
+import { type FieldType, inferFieldType, mergeFieldTypes } from "./field-type.ts";
+import { findJsonPaths } from "./json-paths.ts";
 
 export interface DetectedField {
   readonly label: string;
   type: FieldType | undefined;
   readonly values: Set<string>;
-  /** Undefined of structured metadata. */
+  /** Undefined for structured metadata. */
   readonly parsers: Set<Parser> | undefined;
   /** The keys that lead to it in a JSON line. */
   jsonPath: readonly string[] | undefined;
@@ -27,7 +27,7 @@ export interface DetectedField {
 
 export interface DetectorOptions {
   readonly search: ByteSearch;
-  /** Fields beyond so many are not looked at. */
+  /** Fields beyond this limit are ignored. */
   readonly fieldsMax: number;
   readonly pacer: Pacer;
 }
@@ -44,14 +44,14 @@ export class FieldDetector {
   readonly #options: DetectorOptions;
   readonly #json: Pipeline;
   readonly #logfmt: Pipeline;
-  /** Streams by the names of their labels: all that a parser looks at is which names are taken. */
+  /** Stand-in streams by their label names: a parser only checks which names are in use. */
   readonly #streams = new Map<string, StreamId>();
-  #paths: { readonly line: string; readonly paths: ReturnType<typeof pathsIn> } | undefined;
+  #paths: { readonly line: string; readonly paths: ReturnType<typeof findJsonPaths> } | undefined;
 
   constructor(options: DetectorOptions) {
     this.#options = options;
-    this.#json = pipelineOf({ kind: "json", extractions: [] }, options);
-    this.#logfmt = pipelineOf(
+    this.#json = compileParser({ kind: "json", extractions: [] }, options);
+    this.#logfmt = compileParser(
       { kind: "logfmt", strict: false, keepEmpty: false, extractions: [] },
       options,
     );
@@ -60,26 +60,27 @@ export class FieldDetector {
   async add(streams: readonly ResultStream[]): Promise<void> {
     for (const { labels, entries } of streams) {
       for (const entry of entries) {
-        // For each: one line may have ten thousand fields.
+        // Check for each entry, since one line may have ten thousand fields.
         await this.#options.pacer.step();
-        this.#entry(labels, entry);
+        this.#addEntry(labels, entry);
       }
     }
   }
 
-  #entry(labels: Labels, { line, metadata = [], parsed = [] }: ResultEntry): void {
-    for (const [name, value] of metadata) this.#take(name, value, undefined);
-    const made = new Map(parsed);
+  #addEntry(labels: Labels, { line, metadata = [], parsed = [] }: ResultEntry): void {
+    for (const [name, value] of metadata) this.#record(name, value, undefined);
+    const extracted = new Map(parsed);
     const { parser, values } = this.#parse(
       line,
-      labels.filter(([name]) => !made.has(name)),
+      labels.filter(([name]) => !extracted.has(name)),
     );
-    // What the query's own stages made counts as read by whatever reads the line.
-    for (const [name, value] of made) this.#take(name, value, parser, line);
-    for (const [name, value] of values) if (!made.has(name)) this.#take(name, value, parser, line);
+    // Labels from the query's own stages are attributed to the parser that fits the line.
+    for (const [name, value] of extracted) this.#record(name, value, parser, line);
+    for (const [name, value] of values)
+      if (!extracted.has(name)) this.#record(name, value, parser, line);
   }
 
-  #take(name: string, value: string, parser: Parser | undefined, line = ""): void {
+  #record(name: string, value: string, parser: Parser | undefined, line = ""): void {
     if (value === "" || name.startsWith("__error")) return;
     let field = this.fields.get(name);
     if (field === undefined) {
@@ -95,38 +96,38 @@ export class FieldDetector {
     }
     if (parser !== undefined) field.parsers?.add(parser);
     if (field.jsonPath === undefined && parser === "json") {
-      field.jsonPath = this.#pathsIn(line).get(name.replace(/_extracted$/, ""));
+      field.jsonPath = this.#getJsonPaths(line).get(name.replace(/_extracted$/, ""));
     }
     if (field.values.has(value)) return;
     field.values.add(value);
-    field.type = joinTypes(field.type, typeOfValue(value));
+    field.type = mergeFieldTypes(field.type, inferFieldType(value));
   }
 
-  /** What the parser for a line of this look makes of it; JSON that ends too early is none. */
+  /** Parses the line as JSON if it is a complete object, and otherwise as logfmt. */
   #parse(line: string, labels: Labels): ParsedLine {
-    const json = /^\s*\{/.test(line) ? this.#parsed(this.#json, line, labels) : undefined;
+    const json = /^\s*\{/.test(line) ? this.#runParser(this.#json, line, labels) : undefined;
     if (json !== undefined) return { parser: "json", values: json };
-    const logfmt = line.includes("=") ? this.#parsed(this.#logfmt, line, labels) : undefined;
+    const logfmt = line.includes("=") ? this.#runParser(this.#logfmt, line, labels) : undefined;
     const values = new Map([...(logfmt ?? [])].filter(([name]) => isKey(name, line)));
     return { parser: "logfmt", values };
   }
 
-  #parsed(pipeline: Pipeline, line: string, labels: Labels): Map<string, string> | undefined {
+  #runParser(pipeline: Pipeline, line: string, labels: Labels): Map<string, string> | undefined {
     const survivors = pipeline
-      .forStream(this.#streamWith(labels))
-      .run(blockOf(line), { first: 0, end: 1 });
+      .forStream(this.#getStream(labels))
+      .run(createBlock(line), { first: 0, end: 1 });
     if (survivors.count === 0) return undefined;
     const { parsed } = survivors.labelsOf(0);
     return parsed.some(([name]) => name === ERROR) ? undefined : new Map(parsed);
   }
 
-  /** A line's new fields come one after the other. */
-  #pathsIn(line: string): ReturnType<typeof pathsIn> {
-    if (this.#paths?.line !== line) this.#paths = { line, paths: pathsIn(line) };
+  /** Caches the paths of the last line, whose fields are recorded consecutively. */
+  #getJsonPaths(line: string): ReturnType<typeof findJsonPaths> {
+    if (this.#paths?.line !== line) this.#paths = { line, paths: findJsonPaths(line) };
     return this.#paths.paths;
   }
 
-  #streamWith(labels: Labels): StreamId {
+  #getStream(labels: Labels): StreamId {
     const key = labels.map(([name]) => name).join(",");
     let stream = this.#streams.get(key);
     if (stream === undefined) {
@@ -137,19 +138,21 @@ export class FieldDetector {
   }
 }
 
-function pipelineOf(stage: Stage, { search }: DetectorOptions): Pipeline {
+function compileParser(stage: Stage, { search }: DetectorOptions): Pipeline {
   return compilePipeline(
     { kind: "log", matchers: [], stages: [stage] },
     { search, categorize: true },
   );
 }
 
-/** In `/a?b=c` logfmt sees a key `_a_b`, which nobody wrote; in `--quota=5%` somebody wrote `__quota`. */
+/**
+ * Rejects accidental keys such as `_a_b` from `/a?b=c`, but accepts `__quota` from `--quota=5%`.
+ */
 function isKey(name: string, line: string): boolean {
   return !name.startsWith("_") || new RegExp(`${name.replaceAll("_", "[-._]")}=`).test(line);
 }
 
-function blockOf(line: string): Block {
+function createBlock(line: string): Block {
   const text = utf8(line);
   return {
     rows: 1,

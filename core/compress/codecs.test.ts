@@ -1,11 +1,14 @@
-/** The portable codecs, put to the contract of their port. zstd is read only: its vectors are recorded. */
+/**
+ * Runs the Codecs contract on the portable codecs. They only decode zstd, so its inputs are
+ * recorded.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fromHex, fromUtf8 } from "../bytes/text.ts";
 import { Corrupt, Unavailable } from "../model/errors.ts";
 import { codecsContract } from "../ports/codecs.contract.ts";
 import { ENCODINGS, type EncodingName } from "../ports/codecs.ts";
-import { portableCodecs } from "./table.ts";
+import { portableCodecs } from "./codecs.ts";
 
 const NAMES = Object.keys(ENCODINGS) as EncodingName[];
 codecsContract("portable", portableCodecs, {
@@ -14,23 +17,23 @@ codecsContract("portable", portableCodecs, {
 });
 
 test("gzip is written with Loki's header", async () => {
-  const packed = await portableCodecs.compress(ENCODINGS.gzip, Uint8Array.of(1));
-  assert.deepEqual(packed.subarray(0, 10), fromHex("1f8b080000096e8800ff"));
+  const compressed = await portableCodecs.compress(ENCODINGS.gzip, Uint8Array.of(1));
+  assert.deepEqual(compressed.subarray(0, 10), fromHex("1f8b080000096e8800ff"));
 });
 
-test("a second gzip member is read or Corrupt, never left out unseen", async () => {
-  const packed = await portableCodecs.compress(ENCODINGS.gzip, Uint8Array.of(1));
-  const twice = Uint8Array.of(...packed, ...packed);
+test("a second gzip member is decoded or rejected, never silently dropped", async () => {
+  const compressed = await portableCodecs.compress(ENCODINGS.gzip, Uint8Array.of(1));
+  const twice = Uint8Array.of(...compressed, ...compressed);
   const read = async (sizeMax: number) => {
     const text = await portableCodecs.decompress(ENCODINGS.gzip, twice, { sizeMax });
     assert.deepEqual([...text], [1, 1]);
   };
-  // Bun's stream reads it; by the definition of these streams it is an error.
+  // Bun decodes it, although the Compression Streams standard makes it an error.
   await read(2).catch((error) => assert.ok(error instanceof Corrupt, String(error)));
   await assert.rejects(read(1), Corrupt);
 });
 
-test("zstd is refused for writing", () => {
+test("compressing with zstd is rejected", () => {
   assert.throws(() => portableCodecs.compress(ENCODINGS.zstd, new Uint8Array(1)), Unavailable);
 });
 
@@ -53,33 +56,33 @@ test("decompress() reads what Loki wrote", async () => {
   }
 });
 
-test("zstd is Corrupt when cut short, when its checksum differs, and beyond the limit", () => {
-  const packed = fromHex(RECORDED.zstd);
-  const given = (bytes: Uint8Array, sizeMax = 100) =>
+test("zstd input is rejected when truncated, damaged or over the limit", () => {
+  const compressed = fromHex(RECORDED.zstd);
+  const expectCorrupt = (bytes: Uint8Array, sizeMax = 100) =>
     assert.throws(
       () => portableCodecs.decompress(ENCODINGS.zstd, bytes, { sizeMax }),
       Corrupt,
       `${bytes.length} bytes`,
     );
-  for (let size = 1; size < packed.length; size++) given(packed.subarray(0, size));
-  for (let at = 0; at < packed.length; at++) {
-    // A larger window is no damage.
-    if (at !== WINDOW_BYTE) given(packed.with(at, packed[at]! ^ 0x08));
+  for (let size = 1; size < compressed.length; size++) expectCorrupt(compressed.subarray(0, size));
+  for (let at = 0; at < compressed.length; at++) {
+    // A larger window is still valid.
+    if (at !== WINDOW_BYTE) expectCorrupt(compressed.with(at, compressed[at]! ^ 0x08));
   }
-  given(packed, 20);
+  expectCorrupt(compressed, 20);
   // A window of 2 GiB, declared in one byte, and 64 blocks of one byte 2^17 times.
-  given(packed.with(WINDOW_BYTE, 0xa8));
+  expectCorrupt(compressed.with(WINDOW_BYTE, 0xa8));
   const block = fromHex("02001041");
   const bomb = new Uint8Array(6 + 64 * 4);
   bomb.set(fromHex("28b52ffd0038"));
   for (let index = 0; index < 64; index++) bomb.set(block, 6 + 4 * index);
   bomb[6 + 63 * 4]! |= 1;
-  given(bomb, 1 << 20);
+  expectCorrupt(bomb, 1 << 20);
 });
 
 const WINDOW_BYTE = 5;
 
-test("zstd frames in a row and frames to skip are read", () => {
+test("concatenated and skippable zstd frames are read", () => {
   const frame = fromHex(RECORDED.zstd);
   const skip = fromHex("512a4d1803000000aabbcc");
   const bytes = Uint8Array.of(...skip, ...frame, ...skip, ...frame);

@@ -1,9 +1,9 @@
-/** How many lines came in each ten seconds of the last hours. */
+/** Line counts in ten-second buckets over a sliding window. */
 
 export const BUCKET_MS = 10_000;
 
-export class Counts {
-  /** Number of the first bucket: Unix time over ten seconds. */
+export class BucketCounts {
+  /** The number of the first bucket: Unix time divided by the bucket width. */
   #first = 0;
   #size = 0;
   #counts = new Uint32Array(4);
@@ -26,7 +26,7 @@ export class Counts {
     return this.#counts.byteLength;
   }
 
-  /** Lines that are older than all that is kept are not counted. */
+  /** A line older than the window is not counted. */
   add(bucket: number): void {
     if (this.#size === 0) this.#first = bucket;
     else if (bucket < this.#first) {
@@ -40,7 +40,7 @@ export class Counts {
     this.#counts[bucket - this.#first]!++;
   }
 
-  /** Adds what lies in a time to the sums by step; gives how many lines that were. */
+  /** Adds the counts in a time range to `into`, by step, and returns their total. */
   sum(
     { startMs, endMs, stepMs }: { startMs: number; endMs: number; stepMs: number },
     into: Map<number, number>,
@@ -57,16 +57,16 @@ export class Counts {
     return total;
   }
 
-  /** Makes the buckets from `first` on, `size` of them, keeping what lies in both. */
+  /** Moves the window to `size` buckets from `first`, keeping the counts that overlap. */
   #resize(first: number, size: number): void {
     const shift = first - this.#first;
     if (shift < 0 || size > this.#counts.length) {
-      const kept = this.#counts.subarray(
+      const overlap = this.#counts.subarray(
         Math.max(0, Math.min(shift, this.#size)),
         Math.min(this.#size, Math.max(0, shift + size)),
       );
       this.#counts = new Uint32Array(Math.max(size, Math.min(this.#bucketsMax, 2 * this.#size)));
-      this.#counts.set(kept, Math.max(0, -shift));
+      this.#counts.set(overlap, Math.max(0, -shift));
     } else if (shift > 0) {
       this.#counts.copyWithin(0, shift, this.#size).fill(0, Math.max(0, this.#size - shift));
     }

@@ -1,4 +1,4 @@
-/** The codecs of every encoding as one table, and the portable floor of the Codecs port. */
+/** The codec table for all chunk encodings, and the portable implementation of the Codecs port. */
 import { Corrupt, Unavailable } from "../model/errors.ts";
 import {
   type Codecs,
@@ -7,15 +7,17 @@ import {
   type EncodingName,
   type PieceCompressor,
 } from "../ports/codecs.ts";
-import { deflate, gzipPieces, inflate } from "./deflate.ts";
+import { createStreamingGzip, deflate, inflate } from "./deflate.ts";
 import { type Lz4BlockId, lz4Frame, lz4Unframe } from "./lz4.ts";
 import { snappyFrame, snappyUnframe } from "./snappy-frame.ts";
 import { zstdDecode } from "./zstd.ts";
 
-/** One encoding. What `Codecs` promises of errors, bounds and empty input holds of the two functions. */
+/**
+ * The codec of one encoding. It follows the `Codecs` contract on errors, limits and empty input.
+ */
 export interface Codec {
   compress(bytes: Uint8Array, hard: boolean): Uint8Array | Promise<Uint8Array>;
-  /** The input is never empty. The hint is what the text may be near, if anything is known. */
+  /** The input is never empty. `sizeHint` estimates the output size. */
   decompress(
     bytes: Uint8Array,
     sizeMax: number,
@@ -23,9 +25,9 @@ export interface Codec {
   ): Uint8Array | Promise<Uint8Array>;
 }
 
-/** The encodings that are ours on every runtime. */
-export const OWN_CODECS = {
-  none: { compress: (bytes) => bytes, decompress: bounded },
+/** The codecs that core implements itself on every runtime. */
+export const BUILTIN_CODECS = {
+  none: { compress: (bytes) => bytes, decompress: checkSize },
   snappy: { compress: snappyFrame, decompress: snappyUnframe },
   "lz4-64k": lz4(4),
   "lz4-256k": lz4(5),
@@ -33,10 +35,10 @@ export const OWN_CODECS = {
   lz4: lz4(7),
 } satisfies Partial<Record<EncodingName, Codec>>;
 
-/** What runs on anything with web streams: gzip and deflate are asynchronous, zstd is read only. */
-export const portableCodecs: Codecs = codecsOf(
+/** Needs only web streams. Gzip and deflate are asynchronous, and zstd can only be decoded. */
+export const portableCodecs: Codecs = createCodecs(
   {
-    ...OWN_CODECS,
+    ...BUILTIN_CODECS,
     gzip: webStream("gzip"),
     flate: webStream("deflate-raw"),
     zstd: {
@@ -46,11 +48,11 @@ export const portableCodecs: Codecs = codecsOf(
       decompress: zstdDecode,
     },
   },
-  gzipPieces,
+  createStreamingGzip,
 );
 
-/** Makes the port of a full table and of what compresses in pieces. */
-export function codecsOf(
+/** Builds the Codecs port from a complete table and a streaming gzip compressor. */
+export function createCodecs(
   table: Readonly<Record<EncodingName, Codec>>,
   gzip: () => PieceCompressor,
 ): Codecs {
@@ -67,7 +69,7 @@ export function codecsOf(
     compress: (encoding, bytes, { hard = false } = {}) => find(encoding).compress(bytes, hard),
     decompress: (encoding, bytes, { sizeMax, sizeHint }) => {
       const codec = find(encoding);
-      // Some encodings write nothing for nothing, and no decoder wants to be asked about nothing.
+      // Some encodings write empty input as no bytes, which their decoders do not accept.
       return bytes.length === 0 ? bytes : codec.decompress(bytes, sizeMax, sizeHint);
     },
     gzip,
@@ -85,7 +87,7 @@ function webStream(format: "gzip" | "deflate-raw"): Codec {
   };
 }
 
-function bounded(bytes: Uint8Array, sizeMax: number): Uint8Array {
+function checkSize(bytes: Uint8Array, sizeMax: number): Uint8Array {
   if (bytes.length > sizeMax) throw new Corrupt(`${bytes.length} bytes stored, limit ${sizeMax}`);
   return bytes;
 }
