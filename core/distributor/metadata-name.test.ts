@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { metadataName } from "./metadata-name.ts";
+import { metadataName } from "../labels/metadata-name.ts";
 
 test("metadataName() writes a name as the name of a label", () => {
   const f = (want: string, ...names: string[]) => {

@@ -4,9 +4,9 @@
  */
 import { grown } from "../bytes/copy.ts";
 import { utf8Size } from "../bytes/text.ts";
+import { metadataName } from "../labels/metadata-name.ts";
 import type { Block, MetadataColumn } from "../model/block.ts";
 import { LimitExceeded } from "../model/errors.ts";
-import { metadataName } from "./metadata-name.ts";
 import { PairList } from "./pair-list.ts";
 import { setLanes, setTime } from "./set-time.ts";
 

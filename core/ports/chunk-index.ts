@@ -53,7 +53,7 @@ export interface RowGroup {
   timestamps(access: IndexAccess): Promise<Timestamps>;
   /** Bytes of each line. */
   lengths(access: IndexAccess): Promise<Codes>;
-  /** Every structured metadata name in the group; undefined if there are too many to list. */
+  /** Every structured metadata name in the group, normalized; undefined if there are too many to list. */
   metadataNames(access: IndexAccess): Promise<readonly string[] | undefined>;
   /** Undefined if no row has the name. A row that has it twice is UNKNOWN. */
   metadata(name: string, access: IndexAccess): Promise<Column | undefined>;

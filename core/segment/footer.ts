@@ -31,6 +31,8 @@ export interface GroupEntry<S = number> {
   readonly fields: readonly (S | null)[];
   readonly metadata: readonly MetadataEntry<S>[];
   readonly hasAllMetadata: boolean;
+  /** Set if some metadata names are not listed, and all of those are stored in normalized form. */
+  readonly hasNormalizedOverflow?: true;
   readonly terms: S;
   readonly postings: readonly S[];
   readonly gramFilter: S | null;

@@ -134,6 +134,8 @@ export class GroupBuilder {
       fields: await this.#writeFields(out, codecs),
       metadata: await this.#writeMetadata(out, codecs),
       hasAllMetadata: this.#metadata.isComplete,
+      ...(!this.#metadata.isComplete &&
+        this.#metadata.isOverflowNormalized && { hasNormalizedOverflow: true }),
       terms: await write("terms", terms.dictionary),
       postings: terms.pages.map((page) => out.add("postings", page)),
       gramFilter: terms.filter.length === 0 ? null : out.add("gramFilter", terms.filter),

@@ -1,6 +1,8 @@
 /** A row group of a stored segment. */
 import { utf8 } from "../bytes/text.ts";
+import { mayBeRewritten, metadataName } from "../labels/metadata-name.ts";
 import type { Digests } from "../model/digests.ts";
+import { groupBy } from "../model/maps.ts";
 import type {
   Codes,
   Column,
@@ -15,7 +17,7 @@ import type {
 } from "../ports/chunk-index.ts";
 import { decodeColumn, rowsWithValue, unknownColumn } from "./column.ts";
 import { decodeDigests } from "./digests.ts";
-import type { GroupEntry } from "./footer.ts";
+import type { GroupEntry, MetadataEntry } from "./footer.ts";
 import type { IdIndex } from "./id-index.ts";
 import { joinPlanes, sumPlanes } from "./planes.ts";
 import { intersect, union } from "./row-set.ts";
@@ -34,6 +36,7 @@ export class GroupReader implements RowGroup {
   readonly #sections: SectionReader;
   readonly #ids: IdIndex;
   readonly #terms: TermIndex;
+  #metadataByName: Map<string, MetadataEntry[]> | undefined;
 
   constructor(entry: GroupEntry, sections: SectionReader, ids: IdIndex) {
     this.rows = entry.rows;
@@ -70,13 +73,26 @@ export class GroupReader implements RowGroup {
   }
 
   async metadataNames(): Promise<readonly string[] | undefined> {
-    return this.#entry.hasAllMetadata ? this.#entry.metadata.map(({ name }) => name) : undefined;
+    return this.#entry.hasAllMetadata ? [...this.#metadata.keys()] : undefined;
   }
 
   async metadata(name: string, access: IndexAccess): Promise<Column | undefined> {
-    const entry = this.#entry.metadata.find((entry) => entry.name === name);
-    if (entry === undefined && this.#entry.hasAllMetadata) return undefined;
-    return await this.#column(entry?.column ?? null, access);
+    const entries = this.#metadata.get(name);
+    if (entries === undefined && this.#entry.hasAllMetadata) return undefined;
+    const isOneColumn = entries?.length === 1 && !this.#mayHaveUnlistedSpelling(name);
+    return await this.#column(isOneColumn ? entries[0]!.column : null, access);
+  }
+
+  /** A segment has the names that its chunks store. Queries use the normalized ones. */
+  get #metadata(): ReadonlyMap<string, readonly MetadataEntry[]> {
+    this.#metadataByName ??= groupBy(this.#entry.metadata, ({ name }) => metadataName(name));
+    return this.#metadataByName;
+  }
+
+  /** A name without a column is only known by the hash of its stored spelling. */
+  #mayHaveUnlistedSpelling(name: string): boolean {
+    const { hasAllMetadata, hasNormalizedOverflow } = this.#entry;
+    return !hasAllMetadata && !hasNormalizedOverflow && mayBeRewritten(name);
   }
 
   jsonShapes(access: IndexAccess): Promise<Shapes<JsonShape>> {
@@ -121,12 +137,14 @@ export class GroupReader implements RowGroup {
   }
 
   async searchMetadata(name: string, value: string, access: IndexAccess): Promise<RowSet> {
-    const entry = this.#entry.metadata.find((entry) => entry.name === name);
+    if (this.#mayHaveUnlistedSpelling(name)) return "all";
+    const entries = this.#metadata.get(name) ?? [];
     const lookups: Promise<RowSet>[] = [];
-    if (entry?.hasKeys ?? !this.#entry.hasAllMetadata) {
+    if (!this.#entry.hasAllMetadata && !entries.some((entry) => entry.name === name))
       lookups.push(this.#ids.searchPair(this.#entry, name, value, access));
-    }
-    if (entry?.hasValues) {
+    for (const entry of entries) {
+      if (entry.hasKeys) lookups.push(this.#ids.searchPair(this.#entry, entry.name, value, access));
+      if (!entry.hasValues) continue;
       lookups.push(
         this.#column(entry.column, access).then((column) => rowsWithValue(column, utf8(value))),
       );

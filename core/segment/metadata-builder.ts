@@ -1,4 +1,5 @@
 /** Collects the structured metadata of a row group. Every pair ends up in a column or the id index. */
+import { metadataName } from "../labels/metadata-name.ts";
 import type { Block } from "../model/block.ts";
 import { ColumnBuilder, NO_VALUE, VERBATIM } from "./column-builder.ts";
 import { hashBytes, hashString } from "./hash.ts";
@@ -19,6 +20,8 @@ export class MetadataBuilder {
   readonly columns = new Map<string, ColumnBuilder>();
   /** False once a name got no column. */
   isComplete = true;
+  /** False once a name that queries spell differently got no column. */
+  isOverflowNormalized = true;
   readonly #ids: IdIndexBuilder;
   readonly #buffer = new TextBuffer();
   /** By row, the number of its block in the segment. */
@@ -104,7 +107,10 @@ export class MetadataBuilder {
       name !== "" && name.length <= MAX_NAME_LENGTH && this.columns.size < MAX_NAMES;
     if (isAllowed && !this.columns.has(name)) this.columns.set(name, new ColumnBuilder());
     const column = this.columns.get(name);
-    if (column === undefined) this.isComplete = false;
+    if (column === undefined) {
+      this.isComplete = false;
+      this.isOverflowNormalized &&= name === "" || metadataName(name) === name;
+    }
     return { column, hash: hashString(name, this.#buffer) };
   }
 }

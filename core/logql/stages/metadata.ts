@@ -1,4 +1,5 @@
 /** Structured metadata of a row as labels. */
+import { metadataName, storedNameTest } from "../../labels/metadata-name.ts";
 import type { MetadataColumn } from "../../model/block.ts";
 import { DETAILS, ERROR } from "./error-labels.ts";
 import type { LabelBuilder } from "./label-builder.ts";
@@ -64,8 +65,10 @@ export class MetadataReader {
     if (symbol >= this.#symbols.length) return NO_LABEL;
     let id = this.#ids[symbol]!;
     if (id === UNKNOWN) {
-      const name = this.#symbols[symbol]!;
-      if (name === "") id = NO_LABEL;
+      const stored = this.#symbols[symbol]!;
+      // Older versions of Loki stored names such as `http.method` as they were sent.
+      const name = metadataName(stored);
+      if (stored === "") id = NO_LABEL;
       else if (name === ERROR) id = IS_ERROR;
       else if (name === DETAILS) id = IS_DETAILS;
       else id = this.#only?.has(name) === false ? NO_LABEL : labels.names.id(name);
@@ -92,25 +95,21 @@ export class MetadataReader {
 /** Whether the metadata of blocks can matter to a query that asks for few labels. */
 export class MetadataNeed {
   /** Undefined when any name may matter. */
-  readonly #wanted: ReadonlySet<string> | undefined;
+  readonly #isWanted: ((symbol: string) => boolean) | undefined;
   #symbols: readonly string[] | undefined;
   #isNeeded = false;
 
   constructor(wanted: ReadonlySet<string> | undefined) {
-    this.#wanted = wanted;
+    this.#isWanted = wanted && storedNameTest(new Set([...wanted, ERROR]));
   }
 
   of(column: MetadataColumn | undefined): boolean {
     if (column === undefined) return false;
-    if (this.#wanted === undefined) return true;
+    if (this.#isWanted === undefined) return true;
     if (column.symbols !== this.#symbols) {
       this.#symbols = column.symbols;
-      this.#isNeeded = column.symbols.some((symbol) => this.#isName(symbol));
+      this.#isNeeded = column.symbols.some(this.#isWanted);
     }
     return this.#isNeeded;
-  }
-
-  #isName(symbol: string): boolean {
-    return symbol === ERROR || this.#wanted!.has(symbol);
   }
 }
