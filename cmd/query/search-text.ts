@@ -139,7 +139,7 @@ function grepRegex(text: string): string {
   } catch (error) {
     throw new UsageError(`-E: ${(error as Error).message}`);
   }
-  // LogQL turns some simple expressions into substring tests that match other lines. Any anchor prevents that.
+  // A Loki server turns some simple expressions into substring tests that match other lines. Any anchor prevents that.
   return `(?:${pattern})(?:|$)`;
 }
 

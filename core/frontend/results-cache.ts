@@ -41,8 +41,11 @@ interface SplitQuery {
   readonly limits: Limits;
 }
 
-/** Loki's frontends use another format, possibly in the same memcached. */
-const PREFIX = "lokits-results:1:";
+/**
+ * Loki's frontends use another format, possibly in the same memcached. An external cache outlives an
+ * upgrade, so the number must change whenever a release changes the result of a query.
+ */
+const PREFIX = "lokits-results:2:";
 
 /** Undefined if the query does not use the cache. */
 export async function lookUpSplits(

@@ -89,3 +89,11 @@ test("a refused request is repeated split by split", async () => {
   });
   assert.equal(await requests(COUNT), SPLITS);
 });
+
+test("results that were cached under the first key version are not served", async () => {
+  const empty = new TextEncoder().encode(`[{"start":"${START}","end":"${END}","series":[]}]`);
+  const results = new EmbeddedCache({ bytesMax: 1 << 20, ttlMs: 0, clock: new SimClock() });
+  results.get = async (keys) =>
+    keys.map((key) => (key.startsWith("lokits-results:1:") ? empty : undefined));
+  assert.equal(await requestCounter({ results })(COUNT, minutes(5n, 12n)), 1);
+});

@@ -106,3 +106,18 @@ test("a query that is none is refused as everywhere", async () => {
   assert.equal(response.status, 400);
   assert.match(await response.text(), /^parse error at line 1, col 2: /);
 });
+
+test("explain names the regex filters that Loki evaluates differently", async () => {
+  const served = await given(false);
+  const log = '{app=~"a.*"} |~ "level" !~ "GET.*(404|500)" | logfmt | level=~"info" or n=~"5.*"';
+  for (const params of [{ query: log }, { query: `rate(${log} [1m])`, analyze: "true" }]) {
+    const lines = await textOf(served, params);
+    assert.deepEqual(
+      lines.filter((line) => line.includes("Loki")),
+      [
+        'differs from Loki: !~ "GET.*(404|500)": the regex matches "GETx404" here, but not in Loki',
+        'differs from Loki: | n=~"5.*": the regex matches "x5x" in Loki, but not here',
+      ],
+    );
+  }
+});

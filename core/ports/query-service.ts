@@ -188,7 +188,7 @@ export interface EntryLabels {
 export interface Explanation {
   /** For people. */
   readonly text: string;
-  /** The same for programs: `plan`, `estimates` by scan and, analyzed, `analysis`; plain JSON. */
+  /** The same for programs: `plan`, `estimates` by scan, any `lokiDifferences` and, analyzed, `analysis`; plain JSON. */
   readonly json: Readonly<Record<string, unknown>>;
 }
 

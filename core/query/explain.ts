@@ -12,6 +12,7 @@ import type { Explanation, IndexStats } from "../ports/query-service.ts";
 import { runPlan } from "./execute.ts";
 import { planWithin } from "./limits/admission.ts";
 import { checkBytesRead, estimate, readingsOf } from "./limits/estimate.ts";
+import { lokiDifferences } from "./loki-differences.ts";
 import { LinePipeline } from "./operators/pipeline.ts";
 import type { LeafRun } from "./operators/range/leaf.ts";
 import { partialPipeline } from "./plan/distribution.ts";
@@ -39,8 +40,14 @@ export async function explainQuery(
   const estimates: IndexStats[] = [];
   for (const scan of readingsOf(plan)) estimates.push(await estimate(scan, { ...scope, signal }));
   const notes = estimates.map((each) => [printEstimate(each)]);
-  const json = { plan: planToJson(plan), estimates };
-  if (!analyze) return { text: explainPlan(plan, notes), json };
+  const differences = await lokiDifferences(expr, new Pacer(clock, signal));
+  const footnotes = differences.map((difference) => `differs from Loki: ${difference}`);
+  const json = {
+    plan: planToJson(plan),
+    estimates,
+    ...(differences.length > 0 && { lokiDifferences: differences }),
+  };
+  if (!analyze) return { text: [explainPlan(plan, notes), ...footnotes].join("\n"), json };
 
   await checkBytesRead(readingsOf(plan), params.limits, { ...scope, signal });
   const written = writtenScans(plan);
@@ -62,6 +69,7 @@ export async function explainQuery(
     explainPlan(plan, notes),
     `gave ${found} in ${printMs(ms)}`,
     ...warnings.map((warning) => `warning: ${warning}`),
+    ...footnotes,
   ].join("\n");
   return { text, json: { ...json, analysis: { ms, found, warnings, scans } } };
 }

@@ -107,6 +107,8 @@ function setOf(node: Node): { ascii: string; hasMore: boolean } {
 const ENCODER = new TextEncoder();
 
 function char(rune: number, fold: boolean): string {
+  // A match across two lines would hide a match in the first of them.
+  if (rune === NEWLINE) return "[]";
   const cases = fold ? casesOf(rune) : [rune];
   const texts = cases.map((each) =>
     each < 0x80

@@ -2,7 +2,7 @@
  * Patterns that stand for some texts and no others, such as `a|b|c` or `pod-[01]`: people and Grafana
  * write such matchers with thousands of texts, and one look in a set answers them.
  */
-import type { Node } from "./node.ts";
+import { type Node, stringOf } from "./node.ts";
 
 const TEXTS_MAX = 20_000;
 const SIZE_MAX = 1024 * 1024;
@@ -64,10 +64,4 @@ function runesOf(ranges: readonly number[]): string[] | undefined {
     }
   }
   return texts;
-}
-
-function stringOf(runes: readonly number[]): string {
-  let text = "";
-  for (const rune of runes) text += String.fromCodePoint(rune);
-  return text;
 }

@@ -2,7 +2,7 @@
  * Texts that every match of a pattern contains, found in its tree. A line without any of them need not
  * be put to the automaton.
  */
-import { type Node, partsOf } from "./node.ts";
+import { type Node, partsOf, stringOf } from "./node.ts";
 import { casesOf } from "./unicode.ts";
 
 /** More alternatives than this are slower to look for than the pattern is to run. */
@@ -90,10 +90,4 @@ function caseless(runes: readonly number[]): string[] {
   }
   if (text !== "") texts.push(text);
   return texts;
-}
-
-function stringOf(runes: readonly number[]): string {
-  let text = "";
-  for (const rune of runes) text += String.fromCodePoint(rune);
-  return text;
 }

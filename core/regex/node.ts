@@ -140,3 +140,9 @@ export function repeatsAtMost(node: Node, copies: number): boolean {
 export function isDeeperThan(node: Node, levels: number): boolean {
   return levels === 0 || partsOf(node).some((part) => isDeeperThan(part, levels - 1));
 }
+
+export function stringOf(runes: readonly number[]): string {
+  let text = "";
+  for (const rune of runes) text += String.fromCodePoint(rune);
+  return text;
+}

@@ -1,180 +1,119 @@
-/**
- * Loki's rewriting of patterns to searches for text. It is more than a speed-up:
- * `foo|.*` comes to mean "contains foo", `failed.*(card|expired)` "contains failedcard or
- * failedexpired", and on a label `foo.*` is no longer anchored. Users see these answers from Loki, so
- * they get the same from us.
- */
+/** Replaces a pattern with string comparisons where they accept exactly the texts that RE2 does. */
 import { Memo } from "../cache/cache.ts";
-import type { Node } from "./node.ts";
+import { type Literal, type Node, stringOf } from "./node.ts";
 import { parseRegex } from "./parse.ts";
 import { compileRegex, type Regex } from "./regex.ts";
 
-/** A line is searched, a label value compared. */
+/** A line is searched, and a label value must match as a whole. */
 export type SimplifyMode = "line" | "label";
 
-export type Simplified =
-  | TextFilter
-  /** Passes everything. */
-  | { readonly kind: "true" }
-  /** Passes all but the empty text. */
-  | { readonly kind: "nonEmpty" }
-  /** Passes when one of the filters does. */
-  | { readonly kind: "or"; readonly filters: readonly Simplified[] }
+interface Filters {
+  /** With `fold` the literal is lower-case ASCII and matches in any case. Every line contains "". */
+  line: { readonly kind: "contains"; readonly literal: string; readonly fold: boolean };
+  /** All but `equals` stand for a literal beside `.*`, so they reject a value that has a newline. */
+  label: { readonly kind: "equals" | "prefix" | "suffix" | "infix"; readonly literal: string };
+}
+
+export type Simplified<Mode extends SimplifyMode> =
+  | Filters[Mode]
   | { readonly kind: "regex"; readonly regex: Regex };
 
-export interface TextFilter {
-  readonly kind: "contains" | "equals";
-  /** In lower case when `fold`. */
-  readonly literal: string;
-  /** In any case of letters. */
-  readonly fold: boolean;
+/** The pattern matches if any of the filters does. Throws BadRequest if it is invalid. */
+export function simplifyRegex<Mode extends SimplifyMode>(
+  pattern: string,
+  mode: Mode,
+): readonly Simplified<Mode>[] {
+  const simplify = mode === "line" ? lineFilters : labelFilters;
+  return simplified.get(`${mode} ${pattern}`, () => simplify(pattern)) as Simplified<Mode>[];
 }
 
-const CONCAT_MAX = 3;
+/** The parts of a query share one automaton. There are few entries, because one may take megabytes. */
+const simplified = new Memo<Simplified<SimplifyMode>[]>(4);
 
-/** The filters that stand for a pattern. Throws BadRequest in Go's words when it is none. */
-export function simplifyRegex(pattern: string, mode: SimplifyMode): Simplified {
-  return simplified.get(`${mode} ${pattern}`, () => simplifyAnew(pattern, mode));
+const NOT_ASCII = /[^\x00-\x7f]/;
+
+function lineFilters(pattern: string): Simplified<"line">[] {
+  const branches = branchesOf(parseRegex(pattern));
+  if (branches === undefined || branches.some(({ text, fold }) => fold && NOT_ASCII.test(text)))
+    return [{ kind: "regex", regex: compileRegex(pattern) }];
+  return branches.map(({ text, fold }) => ({
+    kind: "contains",
+    literal: fold ? text.toLowerCase() : text,
+    fold,
+  }));
 }
 
-/** Each part of a query asks for the same, and has the automaton that those before it built. Few, for one may take megabytes. */
-const simplified = new Memo<Simplified>(4);
-
-function simplifyAnew(pattern: string, mode: SimplifyMode): Simplified {
-  const whole = mode === "label" ? compileRegex(pattern, { anchored: true }) : undefined;
-  const filter = simplify(parseRegex(pattern), mode);
-  return filter ?? { kind: "regex", regex: whole ?? compileRegex(pattern) };
+function labelFilters(pattern: string): Simplified<"label">[] {
+  // Compiled first, so that an error quotes the anchored pattern.
+  const regex = compileRegex(pattern, { anchored: true });
+  const branches = branchesOf(parseRegex(pattern));
+  if (branches === undefined || branches.some(({ text, fold }) => fold || text.includes("\n")))
+    return [{ kind: "regex", regex }];
+  return branches.map(({ text: literal, openStart, openEnd }) => {
+    if (openStart) return { kind: openEnd ? "infix" : "suffix", literal };
+    return { kind: openEnd ? "prefix" : "equals", literal };
+  });
 }
 
-function simplify(node: Node, mode: SimplifyMode): Simplified | undefined {
-  const simple = withoutCounts(node);
-  switch (simple?.kind) {
-    case "capture":
-      return simplify(simple.sub, mode);
-    case "alternate":
-      return eitherOf(simple.subs.map((sub) => simplify(sub, mode)));
-    case "concat":
-      return simplifyConcat(simple.subs, undefined);
-    case "literal": {
-      const kind = mode === "line" ? "contains" : "equals";
-      return textFilter(kind, stringOf(simple.runes), simple.fold);
-    }
-    case "star":
-      return isDot(simple.sub) ? { kind: "true" } : undefined;
-    case "plus":
-      return isDot(simple.sub) ? { kind: "nonEmpty" } : undefined;
-    case "empty":
-      return { kind: "true" };
-    default:
-      return undefined;
-  }
-}
-
-/** All or nothing, and a branch that is always true is left out: what remains decides. */
-function eitherOf(branches: readonly (Simplified | undefined)[]): Simplified | undefined {
-  const filters: Simplified[] = [];
-  for (const branch of branches) {
-    if (branch === undefined) return undefined;
-    if (branch.kind === "or") filters.push(...branch.filters);
-    else if (branch.kind !== "true") filters.push(branch);
-  }
-  if (filters.length === 0) return { kind: "true" };
-  return filters.length === 1 ? filters[0] : { kind: "or", filters };
-}
-
-/** Text found so far on the way into nested alternatives. */
-interface Base {
+/** A literal, with `.*` on each open side. */
+interface Branch {
   readonly text: string;
   readonly fold: boolean;
+  readonly openStart: boolean;
+  readonly openEnd: boolean;
 }
 
-/** One literal, and beside it `.*` or, after it, alternatives of how it goes on. */
-function simplifyConcat(parts: readonly Node[], outer: Base | undefined): Simplified | undefined {
-  const subs = parts.map(withoutCaptures).filter((sub) => sub?.kind !== "empty");
-  if (subs.length > CONCAT_MAX) return undefined;
-  let base = outer;
-  let literals = 0;
-  const filters: Simplified[] = [];
-  for (const sub of subs) {
-    if (sub?.kind === "literal") {
-      if (++literals > 1) return undefined;
-      base = extend(base, sub);
-      if (base === undefined) return undefined;
-    } else if (sub?.kind === "alternate" && base !== undefined) {
-      const branches = continuations(sub.subs, base);
-      if (branches === undefined) return undefined;
-      filters.push(...branches);
-    } else if (sub?.kind !== "star" || !isDot(sub.sub)) return undefined;
-  }
-  if (filters.length > 0) return eitherOf(filters);
-  return base === undefined ? undefined : textFilter("contains", base.text, base.fold);
-}
+const EMPTY_BRANCH: Branch = { text: "", fold: false, openStart: false, openEnd: false };
+const WILDCARD: Branch = { text: "", fold: false, openStart: true, openEnd: true };
 
-/** Each branch put behind the text that comes before the alternatives. */
-function continuations(branches: readonly Node[], base: Base): Simplified[] | undefined {
-  const filters: Simplified[] = [];
-  for (const branch of branches) {
-    const filter = continuation(withoutCounts(branch), base);
-    if (filter === undefined) return undefined;
-    filters.push(filter);
-  }
-  return filters;
-}
+/** Bounds the copies of a prefix, of which every alternative after it gets one. */
+const PREFIX_CHARS_MAX = 1 << 18;
+/** Nested or repeated `.*` and groups would each copy the list of alternatives. */
+const PARTS_MAX = 4;
 
-function continuation(branch: Node | undefined, base: Base): Simplified | undefined {
-  switch (branch?.kind) {
+/** Alternatives that together match what the node does; undefined if it has no such form. */
+function branchesOf(node: Node): Branch[] | undefined {
+  switch (node.kind) {
     case "empty":
-      return textFilter("contains", base.text, base.fold);
-    case "literal": {
-      const longer = extend(base, branch);
-      return longer && textFilter("contains", longer.text, longer.fold);
-    }
+      return [EMPTY_BRANCH];
+    case "literal":
+      if (!isVerbatim(node)) return undefined;
+      return [{ ...EMPTY_BRANCH, text: stringOf(node.runes), fold: node.fold }];
+    case "capture":
+      return branchesOf(node.sub);
     case "star":
-      return isDot(branch.sub) ? textFilter("contains", base.text, base.fold) : undefined;
+      return node.sub.kind === "anyNotNewline" ? [WILDCARD] : undefined;
+    case "alternate":
+      return allDefined(node.subs.map(branchesOf))?.flat();
     case "concat":
-      return simplifyConcat(branch.subs, base);
+      if (node.subs.length > PARTS_MAX) return undefined;
+      return node.subs.map(branchesOf).reduce(concatenate);
     default:
       return undefined;
   }
 }
 
-/** Undefined when case matters in the text and not in the literal that follows it, or the reverse. */
-function extend(base: Base | undefined, literal: Node & { kind: "literal" }): Base | undefined {
-  const text = stringOf(literal.runes);
-  if (base === undefined) return { text, fold: literal.fold };
-  return base.fold === literal.fold ? { text: base.text + text, fold: base.fold } : undefined;
+/** U+FFFD also matches invalid bytes, and a surrogate matches nothing. */
+function isVerbatim({ runes }: Literal): boolean {
+  return runes.every((rune) => rune !== 0xfffd && (rune < 0xd800 || rune > 0xdfff));
 }
 
-function textFilter(kind: "contains" | "equals", literal: string, fold: boolean): TextFilter {
-  return { kind, literal: fold ? literal.toLowerCase() : literal, fold };
+function concatenate(heads?: Branch[], tails?: Branch[]): Branch[] | undefined {
+  if (heads === undefined || tails === undefined) return undefined;
+  // After alternatives, more text is faster to find with the automaton and its required literals.
+  if (heads.length > 1 && (tails.length > 1 || tails[0]!.text !== "")) return undefined;
+  if (heads[0]!.text.length * tails.length > PREFIX_CHARS_MAX) return undefined;
+  return allDefined(heads.flatMap((head) => tails.map((tail) => join(head, tail))));
 }
 
-/** Go's parser leaves `.` as one node only without the s flag, and Loki looks for that one. */
-function isDot(node: Node): boolean {
-  return node.kind === "anyNotNewline";
+function join(head: Branch, tail: Branch): Branch | undefined {
+  if (tail.text === "" && !tail.openEnd) return head;
+  if (head.text === "") return { ...tail, openStart: head.openStart || tail.openStart };
+  if (tail.text === "") return { ...head, openEnd: true };
+  if (head.openEnd || tail.openStart || head.fold !== tail.fold) return undefined;
+  return { ...head, text: head.text + tail.text, openEnd: tail.openEnd };
 }
 
-function withoutCaptures(node: Node): Node | undefined {
-  let inner = withoutCounts(node);
-  while (inner?.kind === "capture") inner = withoutCounts(inner.sub);
-  return inner;
-}
-
-/** `x{0,}` as `x*` and so on. Undefined for counts that only copies of x could express: no literal comes of it. */
-function withoutCounts(node: Node): Node | undefined {
-  if (node.kind === "star" && node.sub.kind === "star" && node.greedy === node.sub.greedy) {
-    return withoutCounts(node.sub);
-  }
-  if (node.kind !== "repeat") return node;
-  const { min, max, greedy, sub } = node;
-  if (max === 0) return { kind: "empty" };
-  if (min === 1 && max === 1) return withoutCounts(sub);
-  if (max === -1 && min <= 1) return { kind: min === 0 ? "star" : "plus", greedy, sub };
-  return undefined;
-}
-
-function stringOf(runes: readonly number[]): string {
-  let text = "";
-  for (const rune of runes) text += String.fromCodePoint(rune);
-  return text;
+function allDefined<T>(items: (T | undefined)[]): T[] | undefined {
+  return items.every((item) => item !== undefined) ? items : undefined;
 }

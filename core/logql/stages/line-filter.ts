@@ -1,6 +1,7 @@
 /** `|= "a"`, `!~ "b|c"`, `|> "<_> d"`, `|= ip("10.0.0.0/8")`: conditions on lines. */
 
 import { rawBytes } from "../../bytes/raw-text.ts";
+import { fromUtf8, utf8 } from "../../bytes/text.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import { compileIp } from "../../regex/ip.ts";
@@ -8,15 +9,7 @@ import type { Regex } from "../../regex/regex.ts";
 import { type Simplified, simplifyRegex } from "../../regex/simplify.ts";
 import type { LineFilterStage } from "../syntax/ast-stages.ts";
 import { anyOf } from "./any-of.ts";
-import {
-  AlwaysTest,
-  BytesTest,
-  ContainsTest,
-  FoldedTest,
-  FoldedTextTest,
-  type LineTest,
-  NonEmptyTest,
-} from "./line-test.ts";
+import { AlwaysTest, BytesTest, ContainsTest, FoldedTest, type LineTest } from "./line-test.ts";
 import { PatternFilter } from "./pattern-filter.ts";
 import type { Row, RowStage } from "./row.ts";
 
@@ -31,12 +24,19 @@ export function compileLineFilter(stage: LineFilterStage, search: ByteSearch): L
   const wanted = !stage.op.startsWith("!");
   const isIp = stage.ip || stage.or.some(({ ip }) => ip);
   if (isIp && stage.op !== "|=" && stage.op !== "!=") throw new BadRequest("ip: invalid operation");
-  const tests = [stage, ...stage.or].map(({ match, ip }) =>
-    ip ? ipTest(match) : textTest(stage.op, match, search),
+  const tests = alternativesOf(stage).flatMap(({ match, ip }) =>
+    ip ? ipTest(match) : textTests(stage.op, match, search),
   );
-  // An alternative that every line passes is left out, unless there is no other.
-  const some = tests.filter((test) => !wanted || !(test instanceof AlwaysTest));
-  return { test: some.length > 0 ? anyOf(some) : tests[0]!, wanted };
+  const always = tests.find((test) => test instanceof AlwaysTest);
+  return { test: always ?? anyOf([...tests, ...foldedLetterTests(tests, search)]), wanted };
+}
+
+/** The operands of `or`. As in Loki, `|=` and `|~` ignore an empty string beside other operands. */
+export function alternativesOf(stage: LineFilterStage): LineFilterStage["or"] {
+  const all = [stage, ...stage.or];
+  if (stage.op !== "|=" && stage.op !== "|~") return all;
+  const nonEmpty = all.filter(({ match, ip }) => ip || match !== "");
+  return nonEmpty.length > 0 ? nonEmpty : [stage];
 }
 
 /** The same filter for one row: where the line is no longer that of the block. */
@@ -59,17 +59,17 @@ function ipTest(pattern: string): LineTest {
   return new BytesTest((text, start, end) => ip.testBytes(text, start, end));
 }
 
-function textTest(op: LineFilterStage["op"], match: string, search: ByteSearch): LineTest {
+function textTests(op: LineFilterStage["op"], match: string, search: ByteSearch): LineTest[] {
   switch (op) {
     case "|=":
     case "!=":
-      return contains(match, search);
+      return [contains(match, search)];
     case "|~":
     case "!~":
-      return simplifiedTest(simplifyRegex(match, "line"), search);
+      return simplifyRegex(match, "line").map((filter) => simplifiedTest(filter, search));
     case "|>":
     case "!>":
-      return patternTest(match, search);
+      return [patternTest(match, search)];
   }
 }
 
@@ -109,25 +109,36 @@ function areTelling(texts: readonly string[]): boolean {
   return texts.every(({ length }) => length >= TELLING_MIN);
 }
 
-const ASCII = /^[\x00-\x7f]*$/;
+function simplifiedTest(filter: Simplified<"line">, search: ByteSearch): LineTest {
+  if (filter.kind === "contains")
+    return filter.fold ? new FoldedTest(filter.literal) : contains(filter.literal, search);
+  const { regex } = filter;
+  const required = requiredOf(regex, search);
+  return new BytesTest((text, start, end) => regex.testBytes(text, start, end), required);
+}
 
-function simplifiedTest(simplified: Simplified, search: ByteSearch): LineTest {
-  switch (simplified.kind) {
-    case "true":
-      return new AlwaysTest();
-    case "nonEmpty":
-      return new NonEmptyTest();
-    case "or":
-      return anyOf(simplified.filters.map((filter) => simplifiedTest(filter, search)));
-    case "regex": {
-      const { regex } = simplified;
-      const required = requiredOf(regex, search);
-      return new BytesTest((text, start, end) => regex.testBytes(text, start, end), required);
-    }
-    default:
-      if (!simplified.fold) return contains(simplified.literal, search);
-      return ASCII.test(simplified.literal)
-        ? new FoldedTest(simplified.literal)
-        : new FoldedTextTest(simplified.literal);
-  }
+/** The Kelvin sign and the long s are the only other characters that fold to ASCII letters. */
+const FOLDED_LETTERS = [
+  { letter: "\u212a", ascii: "k" },
+  { letter: "\u017f", ascii: "s" },
+];
+
+/** FoldedTest compares bytes, so the rare lines with such a letter are tested again with it replaced. */
+function foldedLetterTests(tests: readonly LineTest[], search: ByteSearch): LineTest[] {
+  const folded = tests.filter((test) => test instanceof FoldedTest);
+  const letters = FOLDED_LETTERS.filter(({ ascii }) =>
+    folded.some(({ needle }) => needle.includes(ascii.charCodeAt(0))),
+  );
+  if (letters.length === 0) return [];
+  const hasLetter = anyOf(letters.map(({ letter }) => contains(letter, search)));
+  let anyFolded: LineTest | undefined;
+  const test = (text: Uint8Array, start: number, end: number) => {
+    if (!hasLetter.test(text, start, end)) return false;
+    let line = fromUtf8(text, start, end);
+    for (const { letter, ascii } of letters) line = line.replaceAll(letter, ascii);
+    const bytes = utf8(line);
+    anyFolded ??= anyOf(folded);
+    return anyFolded.test(bytes, 0, bytes.length);
+  };
+  return [new BytesTest(test, [hasLetter])];
 }

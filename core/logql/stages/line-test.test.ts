@@ -4,13 +4,8 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { portableSearch } from "../../bytes/search.ts";
 import type { Block } from "../../model/block.ts";
-import {
-  ContainsTest,
-  FoldedTest,
-  FoldedTextTest,
-  type LineTest,
-  lowerRunes,
-} from "./line-test.ts";
+import { compileLineFilter } from "./line-filter.ts";
+import { ContainsTest, FoldedTest, type LineTest } from "./line-test.ts";
 import { Selection } from "./selection.ts";
 import { blockOf } from "./testing/blocks.ts";
 
@@ -63,7 +58,7 @@ test("few rows of many are searched one by one with the same outcome", () => {
   assert.deepEqual([...marks], [0, 1, 0, 1]);
 });
 
-test("texts in any case: ASCII by bytes, others rune by rune", () => {
+test("texts in any case: ASCII by bytes, others by Unicode case folding", () => {
   const given = (test: LineTest, line: string, want: boolean) => {
     const bytes = utf8(line);
     assert.equal(test.test(bytes, 0, bytes.length), want, line);
@@ -71,7 +66,11 @@ test("texts in any case: ASCII by bytes, others rune by rune", () => {
   given(new FoldedTest("ab"), "aAb", true);
   given(new FoldedTest("error1"), "ERRORQ", false);
   given(new FoldedTest("k"), "\u212a", false); // The sign of Kelvin is no ASCII letter.
-  given(new FoldedTextTest("zürich"), "in ZÜRICH", true);
-  given(new FoldedTextTest("ß"), "SS", false);
-  assert.equal(lowerRunes("İΣ"), "İσ"); // A rune that becomes two stays, and none looks at its neighbours.
+  const regex = (match: string) =>
+    compileLineFilter({ kind: "line-filter", op: "|~", match, ip: false, or: [] }, portableSearch)
+      .test;
+  given(regex("(?i)k"), "\u212a", true);
+  given(regex("(?i)zürich"), "in ZÜRICH", true);
+  given(regex("(?i)ß"), "SS", false);
+  given(regex("(?i)İΣ"), "İς", true);
 });

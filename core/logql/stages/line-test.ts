@@ -8,7 +8,6 @@ import type { Block } from "../../model/block.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import { findBytes, findFolded } from "./bytes-find.ts";
 import type { BlockTest } from "./selection.ts";
-import { decodeText } from "./text.ts";
 
 export interface LineTest extends BlockTest {
   test(text: Uint8Array, start: number, end: number): boolean;
@@ -91,33 +90,6 @@ export class FoldedTest implements LineTest {
   }
 }
 
-/** The same for any text: runes are compared in lower case, one by one. */
-export class FoldedTextTest implements LineTest {
-  readonly #needle: string;
-
-  constructor(needle: string) {
-    this.#needle = lowerRunes(needle);
-  }
-
-  test(text: Uint8Array, start: number, end: number): boolean {
-    return lowerRunes(decodeText(text, start, end)).includes(this.#needle);
-  }
-
-  mark(block: Block, rows: Uint32Array, marks: Uint8Array): void {
-    markEach(this, block, rows, marks);
-  }
-}
-
-/** Lower case rune by rune: no rune becomes two, and none looks at its neighbours. */
-export function lowerRunes(text: string): string {
-  let out = "";
-  for (const rune of text) {
-    const lower = rune.toLowerCase();
-    out += [...lower].length === 1 ? lower : rune;
-  }
-  return out;
-}
-
 export class AlwaysTest implements LineTest {
   test(): boolean {
     return true;
@@ -125,16 +97,6 @@ export class AlwaysTest implements LineTest {
 
   mark(_block: Block, _rows: Uint32Array, marks: Uint8Array): void {
     marks.fill(1);
-  }
-}
-
-export class NonEmptyTest implements LineTest {
-  test(_text: Uint8Array, start: number, end: number): boolean {
-    return end > start;
-  }
-
-  mark(block: Block, rows: Uint32Array, marks: Uint8Array): void {
-    markEach(this, block, rows, marks);
   }
 }
 

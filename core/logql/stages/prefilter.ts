@@ -6,6 +6,7 @@
  */
 
 import { utf8 } from "../../bytes/text.ts";
+import { storedNameTest } from "../../labels/metadata-name.ts";
 import type { Block } from "../../model/block.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import { type Simplified, simplifyRegex } from "../../regex/simplify.ts";
@@ -24,7 +25,7 @@ const TRIAL_ROWS = 4096;
 const SHARE_MAX = 0.7;
 
 export class Prefilter {
-  readonly #name: string;
+  readonly #isName: (symbol: string) => boolean;
   readonly #id: number;
   readonly #test: LineTest;
   #symbols: readonly string[] | undefined;
@@ -33,7 +34,7 @@ export class Prefilter {
   #kept = 0;
 
   constructor(name: string, id: number, test: LineTest) {
-    this.#name = name;
+    this.#isName = storedNameTest(new Set([name, bareName(name)]));
     this.#id = id;
     this.#test = test;
   }
@@ -53,9 +54,8 @@ export class Prefilter {
   #isMetadata({ metadata }: Block): boolean {
     if (metadata === undefined) return false;
     if (metadata.symbols !== this.#symbols) {
-      const bare = bareName(this.#name);
       this.#symbols = metadata.symbols;
-      this.#isInMetadata = metadata.symbols.some((text) => text === this.#name || text === bare);
+      this.#isInMetadata = metadata.symbols.some(this.#isName);
     }
     return this.#isInMetadata;
   }
@@ -94,27 +94,12 @@ function needsOf(filter: LabelFilter): Need[] {
   if (name.startsWith("__")) return [];
   if (op === "=") return [{ name, literals: [value] }];
   if (op !== "=~") return [];
-  const literals = literalsOf(simplifyRegex(value, "label"));
-  return literals === undefined ? [] : [{ name, literals }];
+  return [{ name, literals: simplifyRegex(value, "label").flatMap(literalsOf) }];
 }
 
-function literalsOf(simplified: Simplified): string[] | undefined {
-  switch (simplified.kind) {
-    case "contains":
-    case "equals":
-      return simplified.fold ? undefined : [simplified.literal];
-    case "or": {
-      const branches = simplified.filters.map(literalsOf);
-      return branches.includes(undefined) ? undefined : branches.flatMap((texts) => texts ?? []);
-    }
-    case "regex": {
-      const decoder = new TextDecoder();
-      const texts = simplified.regex.literals.map((bytes) => decoder.decode(bytes));
-      return texts.length === 0 ? undefined : texts;
-    }
-    default:
-      return undefined;
-  }
+/** A matching value contains one of these. Every value contains "". */
+function literalsOf(filter: Simplified<"label">): readonly string[] {
+  return filter.kind === "regex" ? (filter.regex.literalSets()[0] ?? [""]) : [filter.literal];
 }
 
 /** Undefined when one of the texts has nothing to look for. */

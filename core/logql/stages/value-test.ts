@@ -1,36 +1,30 @@
 /** Conditions on the text of a label's value, as `| a=~"…"` has them. */
-import { type Simplified, simplifyRegex, type TextFilter } from "../../regex/simplify.ts";
-import { lowerRunes } from "./line-test.ts";
+import { type Simplified, simplifyRegex } from "../../regex/simplify.ts";
 
 export type ValueTest = (value: string) => boolean;
 
-/** A pattern on a label: not always a regular expression, and then not always anchored. */
+/** Whether the pattern matches the whole value. */
 export function patternTest(pattern: string): ValueTest {
-  return testOf(simplifyRegex(pattern, "label"));
+  if (pattern === ".+") return (value) => value !== "" && isOneLine(value);
+  const tests = simplifyRegex(pattern, "label").map(testOf);
+  return tests.length === 1 ? tests[0]! : (value) => tests.some((test) => test(value));
 }
 
-function testOf(simplified: Simplified): ValueTest {
-  switch (simplified.kind) {
-    case "true":
-      return () => true;
-    case "nonEmpty":
-      return (value) => value !== "";
-    case "or": {
-      const tests = simplified.filters.map(testOf);
-      return (value) => tests.some((test) => test(value));
-    }
-    case "regex":
-      return (value) => simplified.regex.test(value);
-    default:
-      return textTest(simplified);
+function testOf(filter: Simplified<"label">): ValueTest {
+  if (filter.kind === "regex") return (value) => filter.regex.test(value);
+  const { literal } = filter;
+  switch (filter.kind) {
+    case "equals":
+      return (value) => value === literal;
+    case "prefix":
+      return (value) => value.startsWith(literal) && isOneLine(value);
+    case "suffix":
+      return (value) => value.endsWith(literal) && isOneLine(value);
+    case "infix":
+      return (value) => value.includes(literal) && isOneLine(value);
   }
 }
 
-function textTest({ kind, literal, fold }: TextFilter): ValueTest {
-  if (kind === "contains") {
-    if (!fold) return (value) => value.includes(literal);
-    return (value) => lowerRunes(value).includes(literal);
-  }
-  if (!fold) return (value) => value === literal;
-  return (value) => value.length === literal.length && lowerRunes(value) === literal;
+function isOneLine(value: string): boolean {
+  return !value.includes("\n");
 }

@@ -8,7 +8,7 @@ import { formatFixed, formatFloat, formatV } from "../../golang/float.ts";
 import { quote } from "../../golang/quote.ts";
 import { printMatchers } from "../../labels/matcher.ts";
 import type { Matcher } from "../../model/matcher.ts";
-import { simplifyRegex } from "../../regex/simplify.ts";
+import { lokiRewrite } from "../../regex/loki-rewrite.ts";
 import type {
   BinaryExpr,
   Expr,
@@ -132,10 +132,10 @@ function printFilter(filter: LabelFilter): string {
   }
 }
 
-/** What `=~` wants stands in backticks if it stays a regular expression and has none itself. */
+/** As in Loki, a pattern that it does not rewrite is printed in backticks, unless it contains one. */
 function printFilterMatcher(matcher: Matcher): string {
   const { name, op, value } = matcher;
-  if (op !== "=~" || value.includes("`") || simplifyRegex(value, "label").kind !== "regex") {
+  if (op !== "=~" || value.includes("`") || lokiRewrite(value, "label") !== undefined) {
     return printMatcher(matcher);
   }
   return `${name}${op}\`${value}\``;

@@ -31,8 +31,8 @@ export function compilePrefilter(stages: readonly Stage[], context: PipelineCont
 /** Of a filter that is more than some texts. */
 function patternOf({ op, match, ip, or }: LineFilterStage): BytePattern | undefined {
   if (op !== "|~" || ip || or.length > 0) return undefined;
-  const simplified = simplifyRegex(match, "line");
-  const isText = simplified.kind !== "regex" && !("fold" in simplified && simplified.fold);
+  const filters = simplifyRegex(match, "line");
+  const isText = filters.every((filter) => filter.kind === "contains" && !filter.fold);
   return isText ? undefined : bytePattern(match);
 }
 

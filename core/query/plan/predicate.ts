@@ -1,4 +1,5 @@
 /** Conditions on stored rows, derived from a pipeline, in a form that an index can evaluate. */
+import { alternativesOf } from "../../logql/stages/line-filter.ts";
 import { TRAITS } from "../../logql/stages/traits.ts";
 import type { LabelFilter, LineFilterStage, Stage } from "../../logql/syntax/ast-stages.ts";
 import { captureName, splitPattern } from "../../logql/syntax/pattern-text.ts";
@@ -129,17 +130,14 @@ function unlessInvalid<T>(derive: () => T, fallback: T): T {
 
 function fromLineFilter(filter: LineFilterStage): Predicate {
   const { op } = filter;
-  const alternatives = [filter, ...filter.or].map(({ match, ip }) => {
+  const alternatives = alternativesOf(filter).map(({ match, ip }) => {
     if (ip) return UNDECIDED;
     if (op.endsWith("=")) return contains(match);
-    if (op.endsWith("~")) return fromRegex(simplifyRegex(match, "line"));
+    if (op.endsWith("~")) return or(simplifyRegex(match, "line").map(fromRegex));
     const literals = splitPattern(match).filter((part) => captureName(part) === undefined);
     return and([UNDECIDED, ...literals.map((literal) => fragments(literal, NOT_EXACT))]);
   });
-  if (op.startsWith("!")) return { kind: "not", operand: or(alternatives) };
-  // As in Loki, an alternative that every line passes is ignored beside others.
-  const selective = alternatives.filter((it) => it !== TRUE);
-  return selective.length === 0 ? TRUE : or(selective);
+  return op.startsWith("!") ? { kind: "not", operand: or(alternatives) } : or(alternatives);
 }
 
 function contains(text: string, ignoreCase = false): Predicate {
@@ -158,21 +156,9 @@ function fragments(text: string, separator: RegExp, ignoreCase = false): Predica
   return and(parts.map((part) => contains(part, ignoreCase)));
 }
 
-function fromRegex(regex: Simplified): Predicate {
-  switch (regex.kind) {
-    case "true":
-      return TRUE;
-    case "nonEmpty":
-      return UNDECIDED;
-    case "or":
-      return or(regex.filters.map(fromRegex));
-    case "regex":
-      return and([UNDECIDED, necessaryFor(parseRegex(regex.regex.source))]);
-    default:
-      return regex.fold && NOT_ASCII.test(regex.literal)
-        ? and([UNDECIDED, fragments(regex.literal, NOT_ASCII, true)])
-        : contains(regex.literal, regex.fold);
-  }
+function fromRegex(filter: Simplified<"line">): Predicate {
+  if (filter.kind === "contains") return contains(filter.literal, filter.fold);
+  return and([UNDECIDED, necessaryFor(parseRegex(filter.regex.source))]);
 }
 
 function necessaryFor(node: Node): Predicate {
@@ -206,13 +192,12 @@ function fromLabelFilter(filter: LabelFilter, isParsed: boolean): LabelPredicate
   const { name, op, value } = filter.matcher;
   // Labels with two underscores are set by the stages themselves.
   if (op.startsWith("!") || name.startsWith("__")) return [];
-  const values = op === "=" ? [value] : exactValues(simplifyRegex(value, "label"));
+  const values = op === "=" ? [value] : simplifyRegex(value, "label").map(exactValue);
   return [{ names: [name], predicate: or(values.map((it) => hasValue(name, it, isParsed))) }];
 }
 
-function exactValues(regex: Simplified): (string | undefined)[] {
-  if (regex.kind === "or") return regex.filters.flatMap(exactValues);
-  return [regex.kind === "equals" && !regex.fold ? regex.literal : undefined];
+function exactValue(filter: Simplified<"label">): string | undefined {
+  return filter.kind === "equals" ? filter.literal : undefined;
 }
 
 function hasValue(label: string, value: string | undefined, isParsed: boolean): Predicate {

@@ -1,7 +1,7 @@
 /** Normalizes a pipeline, so that its cost does not depend on its spelling. No rule changes a result. */
 import { portableSearch } from "../../bytes/search.ts";
 import { ERROR } from "../../logql/stages/error-labels.ts";
-import { compileLineFilter } from "../../logql/stages/line-filter.ts";
+import { alternativesOf, compileLineFilter } from "../../logql/stages/line-filter.ts";
 import { patternParts } from "../../logql/stages/pattern-parts.ts";
 import { TRAITS } from "../../logql/stages/traits.ts";
 import type { LabelFilter, LineFilterStage, Stage } from "../../logql/syntax/ast-stages.ts";
@@ -48,25 +48,20 @@ export function splitLineFilters(stages: readonly Stage[]): {
 /** Turns literal regexes into literals, and drops a filter that every line passes. */
 function simplifyLineFilter(filter: LineFilterStage): LineFilterStage[] {
   const { op } = filter;
-  const alternatives = [filter, ...filter.or];
+  const alternatives = alternativesOf(filter);
   if (op === "|>" || op === "!>" || alternatives.some(({ ip }) => ip)) return [filter];
   const literals = alternatives.flatMap(({ match }) =>
-    op.endsWith("~") ? regexLiterals(simplifyRegex(match, "line")) : [match],
+    op.endsWith("~") ? simplifyRegex(match, "line").map(exactLiteral) : [match],
   );
   if (!literals.every((literal) => literal !== undefined)) return [filter];
   const isNegated = op.startsWith("!");
-  // As in Loki, an empty alternative of a positive filter is ignored.
-  const [first, ...or] = literals
-    .filter((match) => isNegated || match !== "")
-    .map((match) => ({ match, ip: false }));
-  return first ? [{ kind: "line-filter", op: isNegated ? "!=" : "|=", ...first, or }] : [];
+  if (!isNegated && literals.includes("")) return [];
+  const [first, ...or] = literals.map((match) => ({ match, ip: false }));
+  return [{ kind: "line-filter", op: isNegated ? "!=" : "|=", ...first!, or }];
 }
 
-/** One entry per alternative; undefined where that is not a case-sensitive literal. */
-function regexLiterals(regex: Simplified): (string | undefined)[] {
-  if (regex.kind === "or") return regex.filters.flatMap(regexLiterals);
-  if (regex.kind === "true") return [""];
-  return [regex.kind === "contains" && !regex.fold ? regex.literal : undefined];
+function exactLiteral(filter: Simplified<"line">): string | undefined {
+  return filter.kind === "contains" && !filter.fold ? filter.literal : undefined;
 }
 
 function simplifyLabelStage(stage: Stage): Stage {
@@ -81,9 +76,9 @@ function simplifyLabelFilter(filter: LabelFilter): LabelFilter {
   }
   if (filter.kind !== "string" || !filter.matcher.op.endsWith("~")) return filter;
   const { name, op, value } = filter.matcher;
-  const regex = simplifyRegex(value, "label");
-  if (regex.kind !== "equals" || regex.fold || !regex.literal.isWellFormed()) return filter;
-  return { kind: "string", matcher: { name, op: op === "=~" ? "=" : "!=", value: regex.literal } };
+  const [only, ...others] = simplifyRegex(value, "label");
+  if (only?.kind !== "equals" || others.length > 0) return filter;
+  return { kind: "string", matcher: { name, op: op === "=~" ? "=" : "!=", value: only.literal } };
 }
 
 /** Only stages that cannot fail: an error is part of the result even when no label is. */

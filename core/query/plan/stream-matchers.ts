@@ -36,7 +36,6 @@ function matchersOf(filter: LabelFilter): Matcher[] {
   if (filter.kind !== "string") return [];
   const { name, op, value } = filter.matcher;
   if (name.startsWith("__")) return [];
-  // Regexes of label filters are not anchored like those of selectors, so they stay where they are.
   if (op === "!=" && value !== "") return [{ name, op, value }];
   if (op !== "=") return [];
   if (value === "") return [{ name, op, value }];

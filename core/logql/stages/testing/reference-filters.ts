@@ -1,8 +1,8 @@
 /** What filters say of a line and of labels, as the spec tells it. */
 import { compileIp } from "../../../regex/ip.ts";
+import { compileRegex } from "../../../regex/regex.ts";
 import type { LabelFilter, LineFilterStage } from "../../syntax/ast-stages.ts";
 import { QUANTITIES } from "../quantity.ts";
-import { patternTest } from "../value-test.ts";
 
 export interface FilteredRow {
   error: string;
@@ -10,14 +10,10 @@ export interface FilteredRow {
   get(name: string): string | undefined;
 }
 
-function isIdle(op: LineFilterStage["op"], match: string): boolean {
-  return match === "" || (op === "|~" && match === ".*");
-}
-
 export function passesLineFilter(line: string, { op, match, ip, or }: LineFilterStage): boolean {
   const texts = [{ match, ip }, ...or].filter(({ match }, _, all) => {
     // An alternative that says nothing is left out beside others.
-    return !isIdle(op, match) || op.startsWith("!") || all.every((one) => isIdle(op, one.match));
+    return match !== "" || op.startsWith("!") || all.every((one) => one.match === "");
   });
   const found = texts.some((text) => {
     if (text.ip) return compileIp(text.match).test(line);
@@ -38,7 +34,10 @@ export function passesFilter(row: FilteredRow, filter: LabelFilter): boolean {
     case "string": {
       const { name, op, value } = filter.matcher;
       const text = name === "__error__" ? row.error : (row.get(name) ?? "");
-      const holds = op === "=" || op === "!=" ? text === value : patternTest(value)(text);
+      const holds =
+        op === "=" || op === "!="
+          ? text === value
+          : compileRegex(value, { anchored: true }).test(text);
       return holds !== op.startsWith("!");
     }
     case "ip": {

@@ -1,0 +1,129 @@
+/** Every row is from Loki; `failed.*(card|expired)` is as Loki 2.9.1 and 3.7.6 answered. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { findLokiDifference, type LokiRewrite, lokiRewrite } from "./loki-rewrite.ts";
+import type { SimplifyMode } from "./simplify.ts";
+
+const given = (mode: SimplifyMode) => (pattern: string, filter: string) => {
+  const rewrite = lokiRewrite(pattern, mode);
+  assert.equal(rewrite ? print(rewrite) : `regex ${pattern}`, filter, pattern);
+};
+
+test("lokiRewrite() makes searches of line filters", () => {
+  const line = given("line");
+  line("foo", "contains foo");
+  line("(foo)", "contains foo");
+  line("(?i)Foo", "contains foo in any case");
+  line("foo.*", "contains foo");
+  line(".*foo", "contains foo");
+  line(".*foo.*", "contains foo");
+  line("foo|bar", "contains foo or contains bar");
+  line("foo|foobar", "contains foo or contains foobar");
+  line("error|fail|timeout", "contains error or contains fail or contains timeout");
+  line(".*", "true");
+  line("", "true");
+  line(".+", "not empty");
+  line("foo(bar|baz).*", "regex foo(bar|baz).*");
+  line("foo(bar|quux).*", "contains foobar or contains fooquux");
+  line("foo(b.*|quux)", "contains foob or contains fooquux");
+  line("foo(ab(cd|ef)|x)", "contains fooabcd or contains fooabef or contains foox");
+});
+
+test("lokiRewrite() drops branches that are always true", () => {
+  const line = given("line");
+  line("foo|.*", "contains foo");
+  line("foo|", "contains foo");
+  line(".*|", "true");
+  line("a|b|", "regex a|b|");
+  line("foo|.+", "contains foo or not empty");
+});
+
+test("lokiRewrite() forgets what stands between a text and the alternatives after it", () => {
+  given("line")("failed.*(card|expired)", "contains failedcard or contains failedexpired");
+});
+
+test("lokiRewrite() leaves the rest to the engine", () => {
+  const line = given("line");
+  const kept = (pattern: string) => line(pattern, `regex ${pattern}`);
+  kept("^foo");
+  kept("foo$");
+  kept("fo+");
+  kept("a.c");
+  kept("foo.*bar");
+  kept("foo.+");
+  kept("(ab|cd)foo");
+  kept("[a-z]foo");
+  kept("ab{2}");
+  kept("abc(?i:def|xyz)");
+  kept(".*foo.*.*");
+  kept("(?s)ERROR.*Exception");
+});
+
+test("lokiRewrite() counts as Go's simplification does", () => {
+  const line = given("line");
+  line("(?:foo){1}", "contains foo");
+  line(".{0,}", "true");
+  line(".{1,}", "not empty");
+  line("(?:.*)*", "true");
+  line("x{0}", "true");
+  line("foo.{0,}", "contains foo");
+});
+
+test("lokiRewrite() makes comparisons of label filters", () => {
+  const label = given("label");
+  label("foo", "equals foo");
+  label("foo|bar", "equals foo or equals bar");
+  label("foo.*", "contains foo");
+  label(".*foo.*", "contains foo");
+  label("foo|foobar", "contains foo or contains foobar");
+  label("err|error", "contains err or contains error");
+  label("foo|.*bar", "equals foo or contains bar");
+  label("x|", "equals x");
+  label("x|.*", "equals x");
+  label("(?i)ab1", "equals ab1 in any case");
+  label("(?i)É", "equals é in any case");
+  label(".*", "true");
+  label("", "true");
+  label(".+", "not empty");
+  for (const pattern of ["fo+", "^foo", "foo.", ".+foo", "foo.*bar", "4..", "foobar|foobaz"]) {
+    label(pattern, `regex ${pattern}`);
+  }
+});
+
+test("findLokiDifference() gives a text on which Loki and RE2 disagree", () => {
+  for (const [mode, patterns, text, matchesInLoki] of [
+    ["line", ["GET.*(404|500)"], "GETx404", false],
+    ["line", ["job (.*late|lost)"], "job xlate", false],
+    ["line", ["404|.*"], "x", false],
+    ["line", ["4\\d+", ".*"], "x", false],
+    ["label", ["5.*"], "x5x", true],
+    ["label", ["warn|warning"], "xwarn", true],
+    ["label", ["prod|"], "", false],
+    ["label", [""], "x", true],
+    ["label", [".*a.*"], "xax\n", true],
+  ] as const)
+    assert.deepEqual(findLokiDifference(patterns, mode), { kind: "example", text, matchesInLoki });
+  for (const pattern of ["(?i)σφάλμα", "(?i)İstanbul"])
+    assert.deepEqual(findLokiDifference([pattern], "line"), { kind: "folding" });
+});
+
+test("findLokiDifference() finds nothing where Loki is right", () => {
+  for (const pattern of ["", ".*", "a.*", "warn|warning", "(?i)disk", "(?i)ошибка", "a.*b"])
+    assert.equal(findLokiDifference([pattern], "line"), undefined, pattern);
+  for (const pattern of ["foo", "foo|bar", "(?i)Zürich", "5..", "(?s).*a.*"])
+    assert.equal(findLokiDifference([pattern], "label"), undefined, pattern);
+});
+
+function print(filter: LokiRewrite): string {
+  switch (filter.kind) {
+    case "contains":
+    case "equals":
+      return `${filter.kind} ${filter.literal}${filter.fold ? " in any case" : ""}`;
+    case "or":
+      return filter.filters.map(print).join(" or ");
+    case "nonEmpty":
+      return "not empty";
+    case "true":
+      return "true";
+  }
+}

@@ -1,0 +1,242 @@
+/**
+ * Predicts the substring tests with which Loki replaces some patterns. They change the meaning:
+ * `foo|.*` requires foo, `failed.*(card|expired)` requires failedcard or failedexpired, and on a label
+ * `foo.*` is not anchored. No query is evaluated this way: `explain` reports the differences, and
+ * the printer quotes patterns as Loki does.
+ */
+import { type Node, stringOf } from "./node.ts";
+import { parseRegex } from "./parse.ts";
+import { compileRegex } from "./regex.ts";
+import type { SimplifyMode } from "./simplify.ts";
+
+export type LokiRewrite =
+  | TextFilter
+  /** Passes everything. */
+  | { readonly kind: "true" }
+  /** Passes all but the empty text. */
+  | { readonly kind: "nonEmpty" }
+  /** Passes when one of the filters does. */
+  | { readonly kind: "or"; readonly filters: readonly LokiRewrite[] };
+
+interface TextFilter {
+  readonly kind: "contains" | "equals";
+  /** In lower case when `fold`. */
+  readonly literal: string;
+  /** In any case of letters. */
+  readonly fold: boolean;
+}
+
+const CONCAT_MAX = 3;
+
+/** Undefined if Loki evaluates the pattern as a regex. Throws BadRequest if it is invalid. */
+export function lokiRewrite(pattern: string, mode: SimplifyMode): LokiRewrite | undefined {
+  return simplify(parseRegex(pattern), mode);
+}
+
+export type LokiDifference =
+  | { readonly kind: "example"; readonly text: string; readonly matchesInLoki: boolean }
+  /** Loki compares lower case, which for some letters is not case folding. */
+  | { readonly kind: "folding" };
+
+/** The search for an example is bounded, so it can miss a difference in a very long pattern. */
+const SAMPLES_MAX = 128;
+const SAMPLE_CHARS_MAX = 256;
+
+/** Searches for a text on which Loki and RE2 disagree. The patterns are the operands of one `or`. */
+export function findLokiDifference(
+  patterns: readonly string[],
+  mode: SimplifyMode,
+): LokiDifference | undefined {
+  const operands = patterns.map((pattern) => ({
+    rewrite: lokiRewrite(pattern, mode),
+    regex: compileRegex(pattern, { anchored: mode === "label" }),
+  }));
+  const filters = operands.flatMap(({ rewrite }) => textFiltersOf(rewrite));
+  if (filters.some(({ literal, fold }) => fold && foldsIrregularly(literal)))
+    return { kind: "folding" };
+
+  const selective = operands.filter(({ rewrite }) => rewrite?.kind !== "true");
+  const samples = [
+    ...operands.flatMap(({ rewrite, regex }) =>
+      rewrite ? samplesOf(parseRegex(regex.source)) : [],
+    ),
+    ...filters.map(({ literal }) => literal),
+  ]
+    .filter(({ length }) => length <= SAMPLE_CHARS_MAX)
+    .slice(0, 2 * SAMPLES_MAX);
+  const padded = samples.flatMap((text) => [`x${text}`, `${text}x`]);
+  for (const text of [...samples, ...padded, ...samples.map((text) => `${text}\n`), "\n"]) {
+    const matchesInLoki =
+      selective.length === 0 ||
+      selective.some(({ rewrite, regex }) => (rewrite ? passes(rewrite, text) : regex.test(text)));
+    if (matchesInLoki !== operands.some(({ regex }) => regex.test(text)))
+      return { kind: "example", text, matchesInLoki };
+  }
+  return undefined;
+}
+
+function textFiltersOf(rewrite: LokiRewrite | undefined): TextFilter[] {
+  if (rewrite?.kind === "or") return rewrite.filters.flatMap(textFiltersOf);
+  return rewrite !== undefined && "literal" in rewrite ? [rewrite] : [];
+}
+
+/** Whether a lower-case literal has a letter with two lower cases in common use, or came from `İ`. */
+function foldsIrregularly(literal: string): boolean {
+  return /\u0345|[\u00b5σς]|i\u0307/.test(literal);
+}
+
+function passes(rewrite: LokiRewrite, text: string): boolean {
+  if (rewrite.kind === "true") return true;
+  if (rewrite.kind === "nonEmpty") return text !== "";
+  if (rewrite.kind === "or") return rewrite.filters.some((filter) => passes(filter, text));
+  const value = rewrite.fold ? text.toLowerCase() : text;
+  return rewrite.kind === "equals" ? value === rewrite.literal : value.includes(rewrite.literal);
+}
+
+/** Texts that a rewritten pattern matches, with `x` for each repeated dot. */
+function samplesOf(node: Node): string[] {
+  const simple = withoutCaptures(node);
+  switch (simple?.kind) {
+    case "empty":
+      return [""];
+    case "literal":
+      return [stringOf(simple.runes)];
+    case "alternate":
+      return simple.subs.flatMap(samplesOf).slice(0, SAMPLES_MAX);
+    case "concat":
+      return simple.subs
+        .map(samplesOf)
+        .reduce((heads, tails) =>
+          heads.flatMap((head) => tails.map((tail) => head + tail)).slice(0, SAMPLES_MAX),
+        );
+    default:
+      return ["x"];
+  }
+}
+
+function simplify(node: Node, mode: SimplifyMode): LokiRewrite | undefined {
+  const simple = withoutCounts(node);
+  switch (simple?.kind) {
+    case "capture":
+      return simplify(simple.sub, mode);
+    case "alternate":
+      return eitherOf(simple.subs.map((sub) => simplify(sub, mode)));
+    case "concat":
+      return simplifyConcat(simple.subs, undefined);
+    case "literal": {
+      const kind = mode === "line" ? "contains" : "equals";
+      return textFilter(kind, stringOf(simple.runes), simple.fold);
+    }
+    case "star":
+      return isDot(simple.sub) ? { kind: "true" } : undefined;
+    case "plus":
+      return isDot(simple.sub) ? { kind: "nonEmpty" } : undefined;
+    case "empty":
+      return { kind: "true" };
+    default:
+      return undefined;
+  }
+}
+
+/** All or nothing, and a branch that is always true is left out: what remains decides. */
+function eitherOf(branches: readonly (LokiRewrite | undefined)[]): LokiRewrite | undefined {
+  const filters: LokiRewrite[] = [];
+  for (const branch of branches) {
+    if (branch === undefined) return undefined;
+    if (branch.kind === "or") filters.push(...branch.filters);
+    else if (branch.kind !== "true") filters.push(branch);
+  }
+  if (filters.length === 0) return { kind: "true" };
+  return filters.length === 1 ? filters[0] : { kind: "or", filters };
+}
+
+/** Text found so far on the way into nested alternatives. */
+interface Base {
+  readonly text: string;
+  readonly fold: boolean;
+}
+
+/** One literal, and beside it `.*` or, after it, alternatives of how it goes on. */
+function simplifyConcat(parts: readonly Node[], outer: Base | undefined): LokiRewrite | undefined {
+  const subs = parts.map(withoutCaptures).filter((sub) => sub?.kind !== "empty");
+  if (subs.length > CONCAT_MAX) return undefined;
+  let base = outer;
+  let literals = 0;
+  const filters: LokiRewrite[] = [];
+  for (const sub of subs) {
+    if (sub?.kind === "literal") {
+      if (++literals > 1) return undefined;
+      base = extend(base, sub);
+      if (base === undefined) return undefined;
+    } else if (sub?.kind === "alternate" && base !== undefined) {
+      const branches = continuations(sub.subs, base);
+      if (branches === undefined) return undefined;
+      filters.push(...branches);
+    } else if (sub?.kind !== "star" || !isDot(sub.sub)) return undefined;
+  }
+  if (filters.length > 0) return eitherOf(filters);
+  return base === undefined ? undefined : textFilter("contains", base.text, base.fold);
+}
+
+/** Each branch put behind the text that comes before the alternatives. */
+function continuations(branches: readonly Node[], base: Base): LokiRewrite[] | undefined {
+  const filters: LokiRewrite[] = [];
+  for (const branch of branches) {
+    const filter = continuation(withoutCounts(branch), base);
+    if (filter === undefined) return undefined;
+    filters.push(filter);
+  }
+  return filters;
+}
+
+function continuation(branch: Node | undefined, base: Base): LokiRewrite | undefined {
+  switch (branch?.kind) {
+    case "empty":
+      return textFilter("contains", base.text, base.fold);
+    case "literal": {
+      const longer = extend(base, branch);
+      return longer && textFilter("contains", longer.text, longer.fold);
+    }
+    case "star":
+      return isDot(branch.sub) ? textFilter("contains", base.text, base.fold) : undefined;
+    case "concat":
+      return simplifyConcat(branch.subs, base);
+    default:
+      return undefined;
+  }
+}
+
+/** Undefined when case matters in the text and not in the literal that follows it, or the reverse. */
+function extend(base: Base | undefined, literal: Node & { kind: "literal" }): Base | undefined {
+  const text = stringOf(literal.runes);
+  if (base === undefined) return { text, fold: literal.fold };
+  return base.fold === literal.fold ? { text: base.text + text, fold: base.fold } : undefined;
+}
+
+function textFilter(kind: "contains" | "equals", literal: string, fold: boolean): TextFilter {
+  return { kind, literal: fold ? literal.toLowerCase() : literal, fold };
+}
+
+/** Go's parser leaves `.` as one node only without the s flag, and Loki looks for that one. */
+function isDot(node: Node): boolean {
+  return node.kind === "anyNotNewline";
+}
+
+function withoutCaptures(node: Node): Node | undefined {
+  let inner = withoutCounts(node);
+  while (inner?.kind === "capture") inner = withoutCounts(inner.sub);
+  return inner;
+}
+
+/** `x{0,}` as `x*` and so on. Undefined for counts that only copies of x could express: no literal comes of it. */
+function withoutCounts(node: Node): Node | undefined {
+  if (node.kind === "star" && node.sub.kind === "star" && node.greedy === node.sub.greedy) {
+    return withoutCounts(node.sub);
+  }
+  if (node.kind !== "repeat") return node;
+  const { min, max, greedy, sub } = node;
+  if (max === 0) return { kind: "empty" };
+  if (min === 1 && max === 1) return withoutCounts(sub);
+  if (max === -1 && min <= 1) return { kind: min === 0 ? "star" : "plus", greedy, sub };
+  return undefined;
+}
