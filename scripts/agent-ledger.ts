@@ -31,7 +31,7 @@ const result = await runLedger({
   rotateSeconds: Number(values["rotate-seconds"]),
   killSeconds: Number(values["kill-seconds"]),
   port: Number(values.port),
-  tell: (text) => console.log(text),
+  report: (text) => console.log(text),
 });
 const { missing, twice, invented, ...rest } = result;
 const counts = { missing: missing.length, twice: twice.length, invented: invented.length };

@@ -110,7 +110,7 @@ async function startKeyServer(
   });
   const url = () => `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-  return { url: url(), asked: () => requests, close: () => server.close() };
+  return { url: url(), requests: () => requests, close: () => server.close() };
 }
 
 test("a JWKS URL is fetched once for many tokens", async () => {
@@ -118,7 +118,7 @@ test("a JWKS URL is fetched once for many tokens", async () => {
   const tokenVerifier = createVerifier({ keys: { kind: "url", url: server.url } });
   for (let time = 0; time < 3; time++)
     assert.equal((await tokenVerifier.verify(await signToken())).ok, true);
-  assert.equal(server.asked(), 1);
+  assert.equal(server.requests(), 1);
   server.close();
 });
 
@@ -201,7 +201,7 @@ async function startRotationTest() {
     },
   });
   return {
-    ...{ asked: server.asked, close: server.close },
+    ...{ requests: server.requests, close: server.close },
     stale: () => stale,
     verdict: async (made: TokenOptions = {}) => {
       const verdict = await tokenVerifier.verify(await signToken(made)).catch((error) => {
@@ -233,7 +233,7 @@ const formatJwks = async (keys: Readonly<Record<string, CryptoKey>>) => {
 const UNKNOWN = "no key that we know has signed the token";
 
 test("an unknown key ID triggers a refresh, at most twice a minute", async () => {
-  const { verdict, publish, advance, asked: requests, close } = await startRotationTest();
+  const { verdict, publish, advance, requests, close } = await startRotationTest();
   const renewed = { key: other.privateKey, kid: "k2" };
   assert.equal(await verdict(), "ok");
   publish(await formatJwks({ k1: pair.publicKey, k2: other.publicKey }));
@@ -257,7 +257,7 @@ test("a revoked key is rejected after the next periodic refresh", async () => {
 });
 
 test("when refreshes fail, keys stay trusted for a day and each retry is reported", async () => {
-  const { verdict, setUp, advance, asked: requests, stale, close } = await startRotationTest();
+  const { verdict, setUp, advance, requests, stale, close } = await startRotationTest();
   assert.equal(await verdict(), "ok");
   setUp(false);
   advance(11 * MINUTE);

@@ -61,8 +61,11 @@ async function ring(rawArgs: readonly string[]): Promise<number> {
   if (seed === undefined) throw new UsageError("--join HOST is wanted: a member of the cluster");
   const keyring = await readKeyring(flags.text("secret-file"));
   // A member that is still in `accept` mode responds unencrypted.
-  const seal = new Envelope({ label: flags.text("label") ?? "", keyring, mode: () => "send" });
-  const remoteState = await fetchState(await findMembers(seed, systemResolver, DEFAULT_PORT), seal);
+  const envelope = new Envelope({ label: flags.text("label") ?? "", keyring, mode: () => "send" });
+  const remoteState = await fetchState(
+    await findMembers(seed, systemResolver, DEFAULT_PORT),
+    envelope,
+  );
   const { clock } = runtime;
   const codec = ringCodec(clock, Number.POSITIVE_INFINITY);
   const store = new KeyValueStore([codec], SILENT);
@@ -86,13 +89,13 @@ async function readKeyring(
 }
 
 /** Returns the state of the first member that responds, or throws the last error. */
-async function fetchState(addresses: readonly string[], seal: Envelope): Promise<PushPull> {
+async function fetchState(addresses: readonly string[], envelope: Envelope): Promise<PushPull> {
   const timeouts = { dialTimeoutMs: TIMEOUT_MS, writeTimeoutMs: TIMEOUT_MS };
   const transport = await openTcpTransport({ hosts: [], port: 0, ...timeouts });
   let failure: unknown;
   for (const address of addresses) {
     try {
-      return await fetchMemberState(transport, address, { seal, compress: true });
+      return await fetchMemberState(transport, address, { seal: envelope, compress: true });
     } catch (error) {
       failure = error;
     }

@@ -35,7 +35,7 @@ for (const { name, tries, metrics, steps } of RUNS) {
   test(name, async () => {
     const statuses = tries.map((attempt) => Number(attempt.split(":")[0]));
     const drops = name.includes("drop_rate_limited");
-    const { asked: requests, printed } = await runSender(statuses, drops);
+    const { requests, printed } = await runSender(statuses, drops);
     if (statuses[0] === 413) {
       // Promtail drops the batch; here its halves are tried.
       assert.deepEqual(requests, ["l1,l2", "l1", "l2", "l3"]);
@@ -127,5 +127,5 @@ async function runSender(statuses: readonly number[], drops: boolean) {
   await clock.advance(60_000);
   controller.abort();
   await running;
-  return { asked: requests, printed: meter.print() };
+  return { requests, printed: meter.print() };
 }

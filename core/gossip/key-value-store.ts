@@ -64,7 +64,7 @@ export class KeyValueStore implements GossipApplication {
   }
 
   /** Returns the codec ID for the status page, or undefined for an unknown key. */
-  codecOf(key: string): string | undefined {
+  getCodecId(key: string): string | undefined {
     return this.#entries.get(key)?.codec.id;
   }
 

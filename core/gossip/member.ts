@@ -86,8 +86,8 @@ export class GossipMember {
   }
 
   /** Lifeguard's local health score; 0 is healthy. */
-  get weakness(): number {
-    return this.#state.weakness;
+  get healthScore(): number {
+    return this.#state.healthScore;
   }
 
   /** Does a push/pull with each address, and returns how many were reached. */

@@ -34,7 +34,7 @@ function ping(context: StepContext, node: GossipNode): void {
   state.probe = {
     ...{ seq, node: node.name, expectedNacks: 0, nacks: 0 },
     indirectAtMs: nowMs + probeTimeoutMs,
-    endMs: nowMs + probeIntervalMs * (state.weakness + 1),
+    endMs: nowMs + probeIntervalMs * (state.healthScore + 1),
   };
   if (node.state === "alive") {
     sendTo(context, node.address, message);

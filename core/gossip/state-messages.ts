@@ -14,7 +14,7 @@ import { confirmSuspicion, newSuspicion } from "./suspicion.ts";
 const HEALTH_SCORE_MAX = 7;
 
 export function adjustHealthScore({ state }: StepContext, delta: number): void {
-  state.weakness = Math.min(HEALTH_SCORE_MAX, Math.max(0, state.weakness + delta));
+  state.healthScore = Math.min(HEALTH_SCORE_MAX, Math.max(0, state.healthScore + delta));
 }
 
 export function handleStateMessage(context: StepContext, message: Alive | SuspectOrDead): void {

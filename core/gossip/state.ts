@@ -42,7 +42,7 @@ export interface GossipState {
   readonly nodes: ReadonlyMap<string, GossipNode>;
   readonly isLeaving: boolean;
   /** Lifeguard's local health score; 0 is healthy. A higher score delays suspecting others. */
-  readonly weakness: number;
+  readonly healthScore: number;
   readonly seq: number;
   /** The member names in probe order, and the index of the next. */
   readonly order: readonly string[];

@@ -42,7 +42,7 @@ export function createInitialState(
     ...{ nowMs, random, effects: [] },
     state: {
       ...{ settings, envelopeSize, self: name, nodes: new Map([[name, node]]), isLeaving: false },
-      ...{ weakness: 0, seq: 0, order: [name], orderAt: 0, probe: undefined, relays: new Map() },
+      ...{ healthScore: 0, seq: 0, order: [name], orderAt: 0, probe: undefined, relays: new Map() },
       ...{ suspicions: new Map(), broadcasts: [], userBroadcasts: [] },
       nextProbeMs: stagger(settings.probeIntervalMs),
       nextGossipMs: stagger(settings.gossipIntervalMs),

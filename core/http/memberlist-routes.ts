@@ -7,8 +7,8 @@ import { type Route, route } from "./route.ts";
 import { MEMBERS, textAnswer } from "./route-docs.ts";
 
 export interface MemberlistView {
-  readonly member: { nodes(): readonly GossipNode[]; readonly weakness: number };
-  readonly store: { keys(): readonly string[]; codecOf(key: string): string | undefined };
+  readonly member: { nodes(): readonly GossipNode[]; readonly healthScore: number };
+  readonly store: { keys(): readonly string[]; getCodecId(key: string): string | undefined };
 }
 
 export function memberlistRoutes({ member, store }: MemberlistView, clock: Clock): Route[] {
@@ -17,11 +17,11 @@ export function memberlistRoutes({ member, store }: MemberlistView, clock: Clock
     const members = nodes.map(({ name, address, state, incarnation }) => [
       ...[name, toDialAddress(address), state, String(incarnation)],
     ]);
-    const keys = store.keys().map((key) => [key, store.codecOf(key) ?? ""]);
+    const keys = store.keys().map((key) => [key, store.getCodecId(key) ?? ""]);
     const now = new Date(clock.nowMs()).toISOString();
     const body =
       `<h1>Memberlist Status</h1><p>Current time: ${now}</p>` +
-      `<ul><li>Health Score: ${member.weakness} (lower = better, 0 = healthy)</li>` +
+      `<ul><li>Health Score: ${member.healthScore} (lower = better, 0 = healthy)</li>` +
       `<li>Members: ${nodes.length}</li></ul>` +
       `<h2>KV Store</h2>${table(["Key", "Codec"], keys)}` +
       `<h2>Memberlist Cluster Members</h2>${table(["Name", "Address", "State", "Incarnation"], members)}`;

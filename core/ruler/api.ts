@@ -15,7 +15,7 @@ import type { RuleStore } from "./store/store.ts";
 
 export interface RuleApiDeps {
   readonly store: RuleStore;
-  tenantOf(tenant: Tenant): TenantRulerSettings;
+  getTenantSettings(tenant: Tenant): TenantRulerSettings;
   status(tenant: Tenant, signal: AbortSignal): Promise<TenantStatus>;
   changed(): void;
 }
@@ -87,9 +87,9 @@ function decodeBody(body: Uint8Array): string {
 
 async function checkLimits(
   { tenant, namespace, name, rules }: StoredGroup,
-  { store, tenantOf }: RuleApiDeps,
+  { store, getTenantSettings }: RuleApiDeps,
 ): Promise<void> {
-  const { rulesMax, groupsMax } = tenantOf(tenant);
+  const { rulesMax, groupsMax } = getTenantSettings(tenant);
   if (rulesMax > 0 && rules.length > rulesMax) {
     throw new LimitExceeded(
       "ruler_max_rules_per_rule_group",

@@ -19,19 +19,19 @@ export interface RemoteQueryDeps {
   readonly peers: Pick<PeerPool, "at">;
   readonly signal: AbortSignal;
   frontends(): Promise<readonly string[]>;
-  tenantOf(tenant: Tenant): TenantRulerSettings;
+  getTenantSettings(tenant: Tenant): TenantRulerSettings;
 }
 
 /** Uses the frontends round-robin, and fails over to the next if one is unavailable. */
 export function createRemoteQuerier({
   peers,
   frontends,
-  tenantOf,
+  getTenantSettings,
   signal,
 }: RemoteQueryDeps): (tenant: Tenant, request: QueryRequest) => Promise<QueryAnswer> {
   let nextIndex = 0;
   const send: Queriers["ask"] = async (tenant, { url = "" }) => {
-    const { remoteTimeoutMs: timeoutMs, remoteBytesMax } = tenantOf(tenant as Tenant);
+    const { remoteTimeoutMs: timeoutMs, remoteBytesMax } = getTenantSettings(tenant as Tenant);
     const [path = "", form = ""] = url.split("?");
     const headers = headerMessages({
       "Content-Type": "application/x-www-form-urlencoded",

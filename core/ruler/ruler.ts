@@ -20,11 +20,11 @@ export interface RulerDeps extends SendersDeps, Pick<ScheduleDeps, "offsetOf" | 
   readonly store: RuleStore;
   /** Where alerts are saved. */
   readonly objects: ObjectStore;
-  readonly ask: RunQuery;
+  readonly runQuery: RunQuery;
   readonly settings: RulerSettings;
   /** Without sharding, this ruler owns all groups. */
   readonly sharding?: Sharding | undefined;
-  tenantOf(tenant: Tenant): TenantRulerSettings;
+  getTenantSettings(tenant: Tenant): TenantRulerSettings;
 }
 
 /** A missed heartbeat raises no ring event, so the ring is polled. */
@@ -47,7 +47,7 @@ export class Ruler {
   #knownIds: ReadonlySet<string> | undefined;
 
   constructor(deps: RulerDeps) {
-    const { settings, clock, objects, tenantOf } = deps;
+    const { settings, clock, objects, getTenantSettings } = deps;
     const [queries, calls] = [
       new Semaphore(settings.queryConcurrency),
       new Semaphore(OBJECT_CONCURRENCY),
@@ -57,7 +57,7 @@ export class Ruler {
         // Yield first: in-memory queries never block, and thousands in a row would starve requests.
         await clock.sleep(0);
         this.#controller.signal.throwIfAborted();
-        return await deps.ask(tenant, request);
+        return await deps.runQuery(tenant, request);
       });
     const scans = new SharedScans(runQuery, clock);
     this.#deps = deps;
@@ -65,9 +65,9 @@ export class Ruler {
     this.#senders = new Senders(deps);
     this.#scheduleDeps = {
       ...deps,
-      ask: runQuery,
-      measure: (tenant, ...args) =>
-        tenantOf(tenant).sharesScans
+      runQuery,
+      evaluateExpression: (tenant, ...args) =>
+        getTenantSettings(tenant).sharesScans
           ? scans.evaluate(tenant, ...args)
           : scans.evaluateSeparately(tenant, ...args),
       objects: {
@@ -79,7 +79,7 @@ export class Ruler {
       jitterMaxMs: settings.jitterMaxMs,
       hasGroupLabel: settings.hasGroupLabel,
       isShared: deps.sharding !== undefined,
-      getDelayMs: (tenant) => tenantOf(tenant).delayMs,
+      getDelayMs: (tenant) => getTenantSettings(tenant).delayMs,
       dispatch: (tenant, outcome) => this.#senders.dispatch(tenant, outcome),
     };
   }
@@ -110,7 +110,7 @@ export class Ruler {
     this.#controller.abort();
     this.#wakeup.abort();
     const groups = [...this.#scheduled.values()];
-    for (const group of groups) group.halt();
+    for (const group of groups) group.stop();
     await this.#senders.close(waitMs / 2);
     const { clock, journal } = this.#deps;
     await withTimeout({ clock, ms: waitMs / 2 }, () =>
@@ -168,7 +168,7 @@ export class Ruler {
     for (const [id, group] of this.#scheduled) {
       if (owned.has(id)) continue;
       this.#scheduled.delete(id);
-      group.halt();
+      group.stop();
       void (allIds.has(id) ? group.save() : group.remove());
     }
     for (const [id, shard] of owned) {

@@ -62,7 +62,7 @@ export class ScheduledGroup {
   }
 
   /** Discards any evaluation in progress. */
-  halt(): void {
+  stop(): void {
     for (const { account } of this.state.rules) account?.close();
     this.#controller.abort();
     this.#wakeup.abort();

@@ -133,7 +133,7 @@ function watchForPeers(rings: Rings, found: () => void): void {
 function gaugeCluster(meter: Meter, rings: Rings, gossip: Gossip | undefined): void {
   if (gossip !== undefined) {
     meter.gauge("loki_memberlist_client_cluster_members_count", gossip.member.nodes().length);
-    meter.gauge("loki_memberlist_client_cluster_node_health_score", gossip.member.weakness);
+    meter.gauge("loki_memberlist_client_cluster_node_health_score", gossip.member.healthScore);
     meter.gauge("loki_memberlist_client_kv_store_count", gossip.store.keys().length);
   }
   const nowMs = runtime.clock.nowMs();

@@ -72,11 +72,11 @@ export async function makeRuler(
   };
   const prefix = loaded.isSet("ruler.wal.dir") ? "" : config.text("common.path_prefix");
   const ruler = new Ruler({
-    ...{ ...rulerNetwork(), store, tenantOf, sharding, journal },
+    ...{ ...rulerNetwork(), store, getTenantSettings: tenantOf, sharding, journal },
     deletes: world.deletes,
     settings: rulerSettings(config),
     meter: releaseOf(config) === "3" ? world.meter : withOlderNames(world.meter),
-    ask: await queriesOf(config, tenantOf, world),
+    runQuery: await queriesOf(config, tenantOf, world),
     objects: storage.stores.at(-1)!.objects,
     disk: new DiskObjectStore(join(prefix, config.text("ruler.wal.dir"), "lokits")),
   });
@@ -88,7 +88,12 @@ export async function makeRuler(
   };
   return {
     ruler,
-    api: createRuleApi({ store, tenantOf, status, changed: () => ruler.changed() }),
+    api: createRuleApi({
+      store,
+      getTenantSettings: tenantOf,
+      status,
+      changed: () => ruler.changed(),
+    }),
     answer: (tenant, asked) => buildRulesResponse(tenant, ruler.status(tenant), asked),
   };
 }
@@ -105,7 +110,7 @@ async function queriesOf(
         (tenant, request) => querier.prepare([tenant], request).run(AbortSignal.any([signal]))
       : createRemoteQuerier({
           ...{
-            tenantOf,
+            getTenantSettings: tenantOf,
             signal,
             peers: await poolOf(config, "ruler.evaluation.query_frontend", world),
           },

@@ -58,7 +58,7 @@ export class AlertEvaluator {
   #tree: MetricExpr | undefined;
 
   constructor(alertingRule: AlertingRule, context: EvaluationContext) {
-    const { settings, group, timeMs, delayMs, ask: runQuery } = context;
+    const { settings, group, timeMs, delayMs, runQuery } = context;
     this.#alertingRule = alertingRule;
     this.#context = context;
     const query = async (text: string) =>
@@ -133,7 +133,8 @@ export class AlertEvaluator {
    */
   async #catchUp(alerts: Alerts, matches: Matches, sinceMs: number): Promise<void> {
     const { rule, expression } = this.#alertingRule;
-    const { group, timeMs, delayMs, intervalMs, settings, measure, journal } = this.#context;
+    const { group, timeMs, delayMs, intervalMs, settings, evaluateExpression, journal } =
+      this.#context;
     const states = [...matches.keys()].map(
       (key) => alerts.has(key) && getAlertState(alerts.get(key)!),
     );
@@ -148,7 +149,7 @@ export class AlertEvaluator {
     try {
       for (let back = missed; back > 0; back -= Math.ceil(missed / CATCH_UP_QUERIES_MAX)) {
         const atMs = timeMs - back * intervalMs;
-        const past = await measure(group.tenant, expression, atMs - delayMs);
+        const past = await evaluateExpression(group.tenant, expression, atMs - delayMs);
         const refund = this.#alertingRule.account?.checkpoint();
         const pastMatches = await this.#labelSamples(past).finally(refund);
         history.push([new Map([...pastMatches].filter(([key]) => matches.has(key))), atMs]);
@@ -165,7 +166,7 @@ export class AlertEvaluator {
 
   /** An alert is sent without its lines rather than late or not at all. */
   async #fetchLines(candidates: readonly { alert: Alert; sample: Sample }[]): Promise<void> {
-    const { group, settings, ask: runQuery, journal, clock, intervalMs } = this.#context;
+    const { group, settings, runQuery, journal, clock, intervalMs } = this.#context;
     const { count } = getSampleLineOptions(this.#alertingRule.rule, settings.sampleLines);
     const untilMs = clock.ticksMs() + intervalMs / 2;
     try {

@@ -20,8 +20,8 @@ export interface EvaluationSettings extends LinkSettings {
 }
 
 export interface EvaluationDeps {
-  readonly ask: RunQuery;
-  readonly measure: EvaluateExpression;
+  readonly runQuery: RunQuery;
+  readonly evaluateExpression: EvaluateExpression;
   /** The generation changes with the delete requests of the tenants, and is "" without any. */
   readonly deletes?: { generation(tenants: readonly Tenant[]): Promise<string> } | undefined;
   readonly budget?: TextBudget;

@@ -228,14 +228,14 @@ export class GroupState implements EvaluationTiming {
     context: EvaluationContext,
     signal?: AbortSignal,
   ): Promise<EvaluationResult["notifications"] | undefined> {
-    const { group, timeMs, delayMs, measure, clock, journal } = context;
+    const { group, timeMs, delayMs, evaluateExpression, clock, journal } = context;
     const { rule, alerts, account } = state;
     const fired = listFired(state);
     const recordedSize = rule.alert === "" ? rule.record.length + textSize(rule.labels) : 0;
     const startMs = clock.ticksMs();
     try {
       const expression = state.expression ?? parseExpression(rule.expr);
-      const samples = await measure(group.tenant, expression, timeMs - delayMs);
+      const samples = await evaluateExpression(group.tenant, expression, timeMs - delayMs);
       account?.charge(samples.length * recordedSize);
       const isQuiet = rule.alert === "" || (samples.length === 0 && alerts.size === 0);
       const notifications = isQuiet

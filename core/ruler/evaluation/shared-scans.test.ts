@@ -51,10 +51,10 @@ const WIDE = `sum by (l) (count_over_time(${SHOP} | regexp "(?P<l>.*)" [1m]))`;
 async function countQueries(texts: readonly string[]): Promise<number[]> {
   const clock = new SimClock();
   const runQuery = createMemoryQuerier(LINES, clock);
-  const evaluateAll = (measure: EvaluateExpression) =>
+  const evaluateAll = (evaluateExpression: EvaluateExpression) =>
     Promise.all(
       texts.map((text) =>
-        measure(SINGLE_TENANT, parseExpression(text), START_MS + 60_000).then(
+        evaluateExpression(SINGLE_TENANT, parseExpression(text), START_MS + 60_000).then(
           (samples) => samples.map(({ labels, value }) => `${printLabels(labels)} ${value}`).sort(),
           (error) => error.message,
         ),

@@ -8,7 +8,7 @@ import { type WriteDeps, WriteQueue } from "./remote-write-queue.ts";
 
 export interface SendersDeps extends WriteDeps {
   readonly settings: { readonly externalLabels: Labels };
-  tenantOf(tenant: Tenant): TenantRulerSettings;
+  getTenantSettings(tenant: Tenant): TenantRulerSettings;
 }
 
 export class Senders {
@@ -38,13 +38,13 @@ export class Senders {
   /** Never blocks. */
   dispatch(tenant: Tenant, { notifications, points }: EvaluationResult): void {
     if (this.#isClosed) return;
-    const { settings, tenantOf, meter, journal } = this.#deps;
+    const { settings, getTenantSettings, meter, journal } = this.#deps;
     const queues = this.#getQueues(tenant);
     if (queues.length > 0)
       meter.count("loki_ruler_wal_samples_appended_total", points.length, { tenant });
     for (const queue of queues) queue.add(points);
     if (notifications.length === 0) return;
-    const { alertTargets } = tenantOf(tenant);
+    const { alertTargets } = getTenantSettings(tenant);
     if (!this.#notifiers.has(tenant)) {
       this.#notifiers.set(tenant, new Notifier(tenant, settings.externalLabels, this.#deps));
       if (alertTargets.length === 0)
@@ -65,7 +65,7 @@ export class Senders {
   }
 
   #getQueues(tenant: Tenant): WriteQueue[] {
-    return this.#deps.tenantOf(tenant).writeTargets.map((target) => {
+    return this.#deps.getTenantSettings(tenant).writeTargets.map((target) => {
       const key = `${tenant}/${target.name}`;
       const queue = this.#queues.get(key) ?? new WriteQueue(tenant, target, this.#deps);
       this.#queues.set(key, queue);

@@ -40,8 +40,8 @@ export async function runTest(
   const runQuery = createMemoryQuerier(test.lines, clock);
   const settings = { ...rulerSettings(new Config([])), intervalMs, externalLabels, externalUrl };
   const deps = {
-    ask: runQuery,
-    measure: createDirectEvaluator(runQuery),
+    runQuery,
+    evaluateExpression: createDirectEvaluator(runQuery),
     settings,
     clock,
     journal: SILENT,
@@ -96,7 +96,7 @@ class GroupRun {
 async function runCheck(
   check: Check,
   runs: readonly GroupRun[],
-  { ask: runQuery }: EvaluationDeps,
+  { runQuery }: EvaluationDeps,
 ): Promise<string | undefined> {
   const { kind, name, atMs } = check;
   if (kind === "expr") {

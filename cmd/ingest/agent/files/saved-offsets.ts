@@ -54,7 +54,7 @@ export class SavedOffsets {
   }
 
   /** Pass `name` if this is the last file that had that name. */
-  leave(
+  record(
     { identity, offset, head, trail, bornMs, copiedMs, isFinished = false }: FilePosition,
     name?: string,
   ): void {

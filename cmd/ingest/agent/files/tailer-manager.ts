@@ -111,7 +111,7 @@ export class TailerManager {
   retire(tailer: FileTailer): void {
     const { file, name } = tailer;
     this.active.delete(name);
-    this.#savedOffsets.leave(file, name);
+    this.#savedOffsets.record(file, name);
     if (!file.isAsleep && (file.change === "gone" || file.change === "replaced"))
       this.#startDraining(tailer);
     else this.#remove(tailer);
@@ -127,7 +127,7 @@ export class TailerManager {
     }
     const isLast = this.#savedOffsets.getLast(name)?.identity === file.identity;
     const position = { ...file, isFinished: true };
-    this.#savedOffsets.leave(position, isLast ? name : undefined);
+    this.#savedOffsets.record(position, isLast ? name : undefined);
     if (isLast) this.#processor.recordPosition(name, toPosition(position));
     this.#processor.recordPosition(tailer.source, FINISHED);
     this.#remove(tailer);

@@ -31,7 +31,7 @@ const FORGET_MS = 3_600_000;
 interface SinkState {
   readonly queue: Queue;
   readonly saved: Sink["saved"];
-  readonly delivered: CommittedPositions;
+  readonly committed: CommittedPositions;
   /** One for each client. */
   readonly deferred: readonly DeferredBatches[];
   readonly unlock: () => void;
@@ -63,7 +63,7 @@ export class QueuedSink implements Sink {
   }
 
   private constructor(deps: SinkDeps, state: SinkState) {
-    const { queue, delivered, saved, deferred } = state;
+    const { queue, committed, saved, deferred } = state;
     const { isOnce = false } = deps;
     const [{ clock, random }, { journal, meter }, { clients }] = [runtime, deps, deps.config];
     this.#deps = deps;
@@ -87,13 +87,13 @@ export class QueuedSink implements Sink {
     const { signal } = this.#controller;
     const sending = clients.flatMap(({ name }, index) => {
       const sent = (record: QueueRecord) => {
-        delivered.markSent(name, record);
-        queue.markSent(delivered.seq);
+        committed.markSent(name, record);
+        queue.markSent(committed.seq);
       };
       const sender = this.#senders[index]!;
       const senderSignal = AbortSignal.any([signal]);
       const loops = [
-        sender.run(queue, { done: delivered.getClientSeq(name), sent, signal: senderSignal }),
+        sender.run(queue, { done: committed.getClientSeq(name), sent, signal: senderSignal }),
         sender.retryDeferred(senderSignal),
       ];
       // Once a sender has stopped, a full queue stays full.
@@ -111,20 +111,20 @@ export class QueuedSink implements Sink {
   }
 
   #isSending(): boolean {
-    const { queue, delivered, deferred } = this.#state;
+    const { queue, committed, deferred } = this.#state;
     const awaitsDeferred = this.#deps.isOnce && !this.#isShuttingDown;
     return this.#deps.config.clients.some(({ name }, index) => {
       if (this.#senders[index]!.hasGivenUp) return false;
       return (
-        delivered.getClientSeq(name) < queue.seq || (awaitsDeferred && deferred[index]!.size > 0)
+        committed.getClientSeq(name) < queue.seq || (awaitsDeferred && deferred[index]!.size > 0)
       );
     });
   }
 
   isBehind(): boolean {
     if (this.#hasGivenUp) return false;
-    const { queue, delivered } = this.#state;
-    return queue.seq - Math.max(...delivered.state.clients.values()) >= BEHIND_RECORDS;
+    const { queue, committed } = this.#state;
+    return queue.seq - Math.max(...committed.state.clients.values()) >= BEHIND_RECORDS;
   }
 
   beginShutdown(): void {
@@ -137,7 +137,7 @@ export class QueuedSink implements Sink {
    * accepts pushes. Unsent lines stay on disk.
    */
   async close(): Promise<void> {
-    const [{ clock }, { queue, delivered, unlock }] = [runtime, this.#state];
+    const [{ clock }, { queue, committed, unlock }] = [runtime, this.#state];
     const end = clock.ticksMs() + SHUTDOWN_GRACE_MS;
     const shouldWait = () =>
       clock.ticksMs() < end && this.#senders.some(({ isFailing }) => !isFailing);
@@ -146,7 +146,7 @@ export class QueuedSink implements Sink {
     this.#controller.abort();
     await this.#running;
     await this.#save();
-    if (delivered.seq < queue.seq || this.#deferredBytes > 0)
+    if (committed.seq < queue.seq || this.#deferredBytes > 0)
       this.#deps.journal.log("info", "lines wait in the queue for the next start", {
         bytes: queue.size + this.#deferredBytes,
       });
@@ -155,7 +155,7 @@ export class QueuedSink implements Sink {
 
   /** Runs independently of the sources, which may be blocked until this frees queue space. */
   async #runSaveLoop(signal: AbortSignal): Promise<void> {
-    const [{ clock }, { queue, delivered }, { config, meter, journal }] = [
+    const [{ clock }, { queue, committed }, { config, meter, journal }] = [
       runtime,
       this.#state,
       this.#deps,
@@ -167,7 +167,7 @@ export class QueuedSink implements Sink {
     meter.gauge("lokits_agent_queue_limit_bytes", sizeMax);
     for (let savedMs = clock.ticksMs(), wasFull = false; !signal.aborted; ) {
       const isHalfFull = queue.size > sizeMax / 2;
-      if (delivered.isDirty && (isHalfFull || clock.ticksMs() - savedMs >= saveMs)) {
+      if (committed.isDirty && (isHalfFull || clock.ticksMs() - savedMs >= saveMs)) {
         await this.#save();
         savedMs = clock.ticksMs();
       }
@@ -184,14 +184,14 @@ export class QueuedSink implements Sink {
   }
 
   async #save(): Promise<void> {
-    const [{ queue, delivered }, { config, journal }] = [this.#state, this.#deps];
+    const [{ queue, committed }, { config, journal }] = [this.#state, this.#deps];
     try {
       savePositions(
         getPositionsLocation(config.settings),
-        delivered.state,
+        committed.state,
         this.#findMissingSources(),
       );
-      [this.#isFailing, delivered.isDirty] = [false, false];
+      [this.#isFailing, committed.isDirty] = [false, false];
     } catch (error) {
       if (!this.#isFailing)
         journal.log("error", "error writing positions file", { error: String(error) });
@@ -199,7 +199,7 @@ export class QueuedSink implements Sink {
     }
     // Release even if the save failed, since the queue may be what fills the disk. A crash then
     // resends lines.
-    await queue.release(delivered.seq);
+    await queue.release(committed.seq);
   }
 
   /**
@@ -207,15 +207,15 @@ export class QueuedSink implements Sink {
    * that name can find its predecessors.
    */
   #findMissingSources(): ReadonlySet<string> {
-    const { delivered } = this.#state;
+    const { committed } = this.#state;
     const now = runtime.clock.ticksMs();
     const missing = new Map<string, number>();
-    for (const source of delivered.state.positions.keys()) {
+    for (const source of committed.state.positions.keys()) {
       const exists = /^(cursor|journal)-/.test(source) || existsSync(rotatedFrom(source) ?? source);
       if (!exists) missing.set(source, this.#missingSinceMs.get(source) ?? now);
     }
     this.#missingSinceMs = missing;
-    delivered.prune((source) => now - (missing.get(source) ?? now) > FORGET_MS);
+    committed.prune((source) => now - (missing.get(source) ?? now) > FORGET_MS);
     return new Set(missing.keys());
   }
 }
@@ -240,7 +240,7 @@ async function recover(deps: SinkDeps): Promise<Omit<SinkState, "unlock">> {
     journal,
     sizeMax: getQueueSizeLimit(deps),
   };
-  const delivered = new CommittedPositions(
+  const committed = new CommittedPositions(
     config.clients.map(({ name }) => name),
     state,
   );
@@ -248,7 +248,7 @@ async function recover(deps: SinkDeps): Promise<Omit<SinkState, "unlock">> {
   for (const { files } of deferred)
     for (const { entries } of files.values()) deps.progress?.(entries, 0);
   const queue = await Queue.open(options, ({ seq, positions, batches }) => {
-    if (seq > delivered.seq)
+    if (seq > committed.seq)
       for (const { entries, lineBytes } of batches) deps.progress?.(entries, lineBytes);
     for (const [source, position] of positions) {
       queued.set(source, position);
@@ -263,6 +263,6 @@ async function recover(deps: SinkDeps): Promise<Omit<SinkState, "unlock">> {
     else if (ownSources.has(source)) saved.set(source, position);
   }
   // The last run may have crashed between saving positions and releasing segments.
-  await queue.release(delivered.seq);
-  return { queue, saved, delivered, deferred };
+  await queue.release(committed.seq);
+  return { queue, saved, committed, deferred };
 }

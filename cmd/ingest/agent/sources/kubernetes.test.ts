@@ -111,7 +111,7 @@ users: [{name: u, user: {tokenFile: token}}]`,
       await run(
         async ({ agent }) => {
           await until("a watch", () => api.isWatched);
-          assert.equal(api.asked[0]!.searchParams.get("resourceVersion"), "0");
+          assert.equal(api.requests[0]!.searchParams.get("resourceVersion"), "0");
           const first = pod("a");
           api.sendEvent("ADDED", first);
           api.sendEvent("DELETED", first);
@@ -122,7 +122,7 @@ users: [{name: u, user: {tokenFile: token}}]`,
           api.endWatch();
           await until("the next watch", () => api.isWatched);
           assert.match(
-            api.asked.at(-1)!.href,
+            api.requests.at(-1)!.href,
             /namespaces\/shop\/pods\?fieldSelector=spec.nodeName.*resourceVersion=600/,
           );
           api.pods = [first, { ...pod("b"), status: { phase: "Failed" } }];

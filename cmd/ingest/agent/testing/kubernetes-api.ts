@@ -9,7 +9,7 @@ const PAGE_SIZE = 3;
 export class FakeKubernetesApi {
   readonly #server: ReturnType<typeof Bun.serve>;
   #watch: ReadableStreamDefaultController<string> | undefined;
-  readonly asked: URL[] = [];
+  readonly requests: URL[] = [];
   pods: readonly Pod[] = [];
   token = "first";
 
@@ -50,7 +50,7 @@ export class FakeKubernetesApi {
   #handle({ url, headers }: Request): Response {
     if (headers.get("authorization") !== `Bearer ${this.token}`)
       return Response.json({ kind: "Status", message: "Unauthorized" }, { status: 401 });
-    this.asked.push(new URL(url));
+    this.requests.push(new URL(url));
     const query = new URL(url).searchParams;
     if (query.has("watch"))
       return new Response(

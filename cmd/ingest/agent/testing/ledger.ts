@@ -21,7 +21,7 @@ export interface LedgerOptions {
   /** Mean seconds from one kill to the next. */
   readonly killSeconds: number;
   readonly port?: number;
-  readonly tell?: (text: string) => void;
+  readonly report?: (text: string) => void;
 }
 
 export interface LedgerResult {
@@ -38,7 +38,7 @@ export interface LedgerResult {
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 export async function runLedger(options: LedgerOptions): Promise<LedgerResult> {
-  const { folder, seconds, seed, killSeconds, tell: report = () => {} } = options;
+  const { folder, seconds, seed, killSeconds, report = () => {} } = options;
   const random = new Random(seed);
   mkdirSync(join(folder, "logs"), { recursive: true });
   const kills = { agent: 0, server: 0 };
