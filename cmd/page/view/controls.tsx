@@ -129,9 +129,9 @@ export function Select({
         value={value}
         onChange={({ currentTarget }) => onChange(currentTarget.value)}
       >
-        {[...new Set([...options, value])].map((each) => (
-          <option key={each} value={each}>
-            {format(each)}
+        {[...new Set([...options, value])].map((item) => (
+          <option key={item} value={item}>
+            {format(item)}
           </option>
         ))}
       </select>
