@@ -95,7 +95,7 @@ async function startMember(
     self: { name, address: transport.address, meta: encodeTags("role=one"), versions },
     ...{
       settings: SETTINGS,
-      seal: new Envelope({ label: "", keyring }),
+      envelope: new Envelope({ label: "", keyring }),
       compress: true,
       transport,
     },

@@ -66,7 +66,10 @@ async function checkGossip(config: Config): Promise<Result[]> {
   let refusal: unknown;
   for (const address of addresses) {
     try {
-      const { userState } = await fetchMemberState(transport, address, { seal, compress: true });
+      const { userState } = await fetchMemberState(transport, address, {
+        envelope: seal,
+        compress: true,
+      });
       return [...unresolved, ...checkState(config, userState)];
     } catch (error) {
       refusal = error;

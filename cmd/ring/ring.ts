@@ -95,7 +95,7 @@ async function fetchState(addresses: readonly string[], envelope: Envelope): Pro
   let failure: unknown;
   for (const address of addresses) {
     try {
-      return await fetchMemberState(transport, address, { seal: envelope, compress: true });
+      return await fetchMemberState(transport, address, { envelope, compress: true });
     } catch (error) {
       failure = error;
     }

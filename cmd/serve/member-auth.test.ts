@@ -95,7 +95,7 @@ async function assertClosed(): Promise<void> {
     dialTimeoutMs: 60_000,
     writeTimeoutMs: 60_000,
   });
-  const plain = { seal: new Envelope({ label: "" }), compress: true };
+  const plain = { envelope: new Envelope({ label: "" }), compress: true };
   await assert.rejects(
     fetchMemberState(transport, `127.0.0.1:${port + 2}`, plain),
     /does not answer/,

@@ -30,7 +30,7 @@ test("a stream is rejected by its declared size, before the rest arrives", async
       close: () => {},
     };
     await assert.rejects(
-      readMessage(stream, { seal: new Envelope({ label: "" }), compress: true }),
+      readMessage(stream, { envelope: new Envelope({ label: "" }), compress: true }),
       expected,
     );
   }

@@ -25,7 +25,7 @@ import { createInitialState, type GossipSelf, nextDeadlineMs, step } from "./swi
 export interface GossipDeps {
   readonly self: GossipSelf;
   readonly settings: GossipSettings;
-  readonly seal: Envelope;
+  readonly envelope: Envelope;
   readonly compress: boolean;
   /** The timeout for a whole stream exchange. */
   readonly streamTimeoutMs: number;
@@ -57,7 +57,7 @@ export class GossipMember {
   #isStopped = false;
 
   constructor(deps: GossipDeps) {
-    const { self, settings, seal: envelope, transport, clock, random } = deps;
+    const { self, settings, envelope, transport, clock, random } = deps;
     this.#deps = deps;
     const at = { nowMs: clock.ticksMs(), random, envelopeSize: envelope.overheadBytes };
     this.#state = createInitialState(self, settings, at);
@@ -201,7 +201,7 @@ export class GossipMember {
   }
 
   async #send({ to, messages, crc }: GossipEffect & { kind: "send" }): Promise<void> {
-    const { seal: envelope, transport, compress, meter } = this.#deps;
+    const { envelope, transport, compress, meter } = this.#deps;
     const last = this.#lastEncoded;
     const isSame =
       last?.crc === crc &&
@@ -218,7 +218,7 @@ export class GossipMember {
   }
 
   async #handlePacket(from: PeerAddress, packet: Uint8Array): Promise<void> {
-    const { seal: envelope, journal, meter } = this.#deps;
+    const { envelope, journal, meter } = this.#deps;
     meter.count("loki_memberlist_tcp_transport_packets_received_total", 1);
     meter.count("loki_memberlist_tcp_transport_packets_received_bytes_total", packet.length);
     // Dropping is safe, because gossip retransmits.

@@ -13,14 +13,14 @@ import { decodePushPull, encodePushPull, type PushPull } from "./push-pull.ts";
 export type StreamMessage = { readonly kind: "pushPull"; readonly state: PushPull } | GossipMessage;
 
 export interface StreamOptions {
-  readonly seal: Envelope;
+  readonly envelope: Envelope;
   readonly compress: boolean;
 }
 
 export async function writeMessage(
   stream: GossipStream,
   message: StreamMessage,
-  { seal: envelope, compress }: StreamOptions,
+  { envelope, compress }: StreamOptions,
   isResponse = false,
 ): Promise<void> {
   const plain =
@@ -33,7 +33,7 @@ export async function writeMessage(
 /** Reads until a message is complete. */
 export async function readMessage(
   stream: GossipStream,
-  { seal: envelope }: StreamOptions,
+  { envelope }: StreamOptions,
   isResponse = false,
 ): Promise<StreamMessage> {
   const buffer = new ByteWriter(4096);

@@ -47,7 +47,7 @@ async function replay(
   const sent = harness.postsTo("am.test").flatMap(decodeAlerts);
   await stop();
   await harness.advanceTo(RESTARTED);
-  return { world: harness, start, sent, expected: posts.filter(({ at }) => at < STOPPED), writes };
+  return { harness, start, sent, expected: posts.filter(({ at }) => at < STOPPED), writes };
 }
 
 const rename = ({ files }: RulerHarness) =>
@@ -70,7 +70,7 @@ for (const [name, rule, options] of [
   ["restart-for", { ...ALERT, for: "6s" }, {}],
 ] as const) {
   test(`notifications match Loki, and a restart keeps startsAt: ${name}`, async () => {
-    const { world: harness, start, sent, expected, writes } = await replay(name, rule, options);
+    const { harness, start, sent, expected, writes } = await replay(name, rule, options);
     assert.equal(sent.length, expected.length);
     expected.forEach((post, index) => {
       for (const time of ["at", "startsAt", "endsAt"] as const)
@@ -96,11 +96,7 @@ for (const [name, rule, options] of [
 }
 
 test("restart-pending: the `for` timer survives a restart, unlike in Loki", async () => {
-  const {
-    world: harness,
-    start,
-    writes,
-  } = await replay("restart-pending", { ...ALERT, for: "40s" });
+  const { harness, start, writes } = await replay("restart-pending", { ...ALERT, for: "40s" });
   await start();
   await harness.advanceTo(42);
   assert.deepEqual(
@@ -116,7 +112,7 @@ test("am-500: a failed POST is sent again before the next is due", async () => {
 });
 
 test("rw-500: the same samples are retried with Loki's backoff", async () => {
-  const { world: harness, writes } = await replay("rw-500", RECORD, { status: 500 });
+  const { harness, writes } = await replay("rw-500", RECORD, { status: 500 });
   const attempts = harness.postsTo("prometheus.test");
   writes.slice(0, 10).forEach(({ at }, index) => {
     assert.ok(isNear(attempts[index]!.at - attempts[0]!.at, at - writes[0]!.at));
@@ -126,7 +122,7 @@ test("rw-500: the same samples are retried with Loki's backoff", async () => {
 
 for (const status of [400, 429]) {
   test(`rw-${status}: each sample is sent once`, async () => {
-    const { world: harness } = await replay("rw-400", RECORD, { status });
+    const { harness } = await replay("rw-400", RECORD, { status });
     const times = harness
       .postsTo("prometheus.test")
       .flatMap(decodeSamples)

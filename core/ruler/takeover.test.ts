@@ -61,7 +61,7 @@ function createCluster(seed: number, { isByRule = false, size = 0, heartbeatTime
     await rulers.get(id)![how]();
     rulers.delete(id);
   };
-  return { world: harness, random, rulers, join, leave };
+  return { harness, random, rulers, join, leave };
 }
 
 /** Each alert with its start, and its end once it has one. */
@@ -78,17 +78,11 @@ function episodes(harness: RulerHarness, host: string): string[] {
 test("alerts start and end at the same times when rulers are stopped, killed or added", async () => {
   const baseline = createCluster(0);
   await baseline.join("only");
-  await baseline.world.advanceTo(19);
-  const expected = episodes(baseline.world, "hook.test");
+  await baseline.harness.advanceTo(19);
+  const expected = episodes(baseline.harness, "hook.test");
   assert.equal(expected.length, 28);
   for (const seed of [1, 2, 3, 4]) {
-    const {
-      world: harness,
-      random,
-      rulers,
-      join,
-      leave,
-    } = createCluster(seed, { isByRule: seed > 2 });
+    const { harness, random, rulers, join, leave } = createCluster(seed, { isByRule: seed > 2 });
     // Rulers poll the ring once a second. Each change falls after an evaluation and before the
     // poll.
     await harness.advanceTo(0.9);
@@ -112,7 +106,7 @@ test("alerts start and end at the same times when rulers are stopped, killed or 
 
 test("each group runs on one ruler, and a tenant uses only the rulers of its shard", async () => {
   for (const size of [0, 1]) {
-    const { world: harness, rulers, join } = createCluster(5, { size });
+    const { harness, rulers, join } = createCluster(5, { size });
     for (const id of ["a", "b", "c"]) await join(id);
     await harness.advanceTo(1.5);
     const owned = [...rulers.values()].map((running) =>
@@ -124,7 +118,7 @@ test("each group runs on one ruler, and a tenant uses only the rulers of its sha
 });
 
 test("a dead ruler's groups are taken over while it is still in the ring", async () => {
-  const { world: harness, rulers, join } = createCluster(5, { heartbeatTimeoutMs: 4000 });
+  const { harness, rulers, join } = createCluster(5, { heartbeatTimeoutMs: 4000 });
   await join("a");
   await harness.advanceTo(3.5);
   rulers.get("a")!.kill();

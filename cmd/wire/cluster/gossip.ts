@@ -63,7 +63,7 @@ export async function openGossip(config: Config, told: GossipTold): Promise<Goss
       ...{ meta: new Uint8Array(), versions: VERSIONS },
     },
     settings: gossipSettings(config),
-    seal: new Envelope({
+    envelope: new Envelope({
       ...auth.gossip,
       label: config.text("memberlist.cluster_label"),
       anyLabel: config.bool("memberlist.cluster_label_verification_disabled"),

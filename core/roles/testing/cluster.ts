@@ -153,7 +153,7 @@ export class SimCluster {
       },
       ...{
         settings: { ...DSKIT_GOSSIP, gossipIntervalMs: 1000 },
-        seal: new Envelope({ label: "" }),
+        envelope: new Envelope({ label: "" }),
         compress: false,
       },
       ...{ streamTimeoutMs: 10_000, transport: this.#gossip.transport(address) },
