@@ -171,6 +171,7 @@ export class Bucket implements ChunkSink {
   async uploadIndex(): Promise<void> {
     const { uploader, codecs, schema, journal, meter = UNMETERED } = this.#options;
     if (schema === undefined) return;
+    const keys: string[] = [];
     await this.#head.flush(async (tables) => {
       const build = () => tables.map((head) => ({ table: head.table, bytes: buildHeadFile(head) }));
       const files = await counted(meter, "loki_tsdb_build_index_attempts_total", build);
@@ -178,9 +179,12 @@ export class Bucket implements ChunkSink {
       for (const { table, bytes } of files) {
         const fileName = isBolt(table.period) ? boltIngesterName : ingesterFileName;
         const packed = await packIndex(bytes, { table, schema }, codecs);
-        await this.files.upload(table.name, fileName(this.#nextName(), uploader), bytes, packed);
+        const name = fileName(this.#nextName(), uploader);
+        keys.push(await this.files.upload(table.name, name, bytes, packed));
       }
     });
+    // The caller now drops its copy of the lines, or tells the compactor that it can find them.
+    if (this.#options.form !== "filesystem") await this.files.waitUntilListed(keys);
     await this.segmentWriter?.flush();
   }
 

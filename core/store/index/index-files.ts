@@ -21,6 +21,10 @@ import { fetchStoredIndex } from "./stored-index.ts";
 export const CONCURRENT_FETCHES = 8;
 /** Default limit of open files: their decompressed bytes and decoded series. */
 const READERS_BYTES = 256 << 20;
+/** Bounds of the wait until uploads are listed. */
+const LISTED_WAIT_MS = 60_000;
+const LISTED_POLL_MS = 1000;
+const LISTED_FAILURES_MAX = 4;
 
 /** How index files are kept; each has a default. */
 export interface IndexKeeping {
@@ -114,8 +118,13 @@ export class IndexFiles {
     return isBoltKey(key) ? (await fetchStoredIndex({ key }, this.#options))?.schema : undefined;
   }
 
-  /** Writes an index file and makes it known. `packed` is what the bucket gets of it, when that is not the same compressed. */
-  async upload(table: string, name: string, bytes: Uint8Array, packed?: Uint8Array): Promise<void> {
+  /** Writes an index file and returns its key. `packed` is what the bucket gets of it, when that is not the same compressed. */
+  async upload(
+    table: string,
+    name: string,
+    bytes: Uint8Array,
+    packed?: Uint8Array,
+  ): Promise<string> {
     const { codecs, prefix, objects, meter = UNMETERED, cache } = this.#options;
     const stored = packed ?? (await codecs.compress(ENCODINGS.gzip, bytes));
     const key = `${prefix}${table}/${name}${GZIP_SUFFIX}`;
@@ -124,6 +133,42 @@ export class IndexFiles {
     this.#listings.add(key);
     await this.#options.onUpload?.(table, name, stored);
     await cache?.put(this.cachePath(key), bytes);
+    return key;
+  }
+
+  /**
+   * Waits until other processes can find uploaded files. It gives up with a warning rather than an error:
+   * the files are stored, and a writer may lack the permission to list.
+   */
+  async waitUntilListed(keys: readonly string[]): Promise<void> {
+    const { clock, journal } = this.#options;
+    const deadlineMs = clock.ticksMs() + LISTED_WAIT_MS;
+    const pending = [...keys];
+    let errors: unknown[] = [];
+    while (pending.length > 0 && errors.length < LISTED_FAILURES_MAX) {
+      try {
+        if (await this.#isListedOrReplaced(pending.at(-1)!)) pending.pop();
+        else if (clock.ticksMs() >= deadlineMs) break;
+        else await clock.sleep(LISTED_POLL_MS);
+        errors = [];
+      } catch (error) {
+        errors.push(error);
+      }
+    }
+    if (pending.length === 0) return;
+    journal?.log("warn", "an uploaded index file is not listed yet; other processes may miss it", {
+      file: pending.at(-1),
+      err: errors.at(-1) ?? "the store's listing lags by more than a minute",
+    });
+  }
+
+  async #isListedOrReplaced(key: string): Promise<boolean> {
+    const { objects } = this.#options;
+    for await (const listed of objects.list(key, { impatient: true }))
+      if (listed.key === key) return true;
+    return (
+      (await objects.get(key, { range: { offset: 0, size: 0 }, impatient: true })) === undefined
+    );
   }
 
   /** Forgets listings and readers, so that the next look asks the store. */
