@@ -10,15 +10,21 @@ interface Sleeper {
 
 export class SimClock implements Clock {
   readonly #startNs: bigint;
-  readonly #turns: number;
+  readonly #settle: () => Promise<void>;
   #elapsedMs = 0;
   /** The one who wakes next is the last. */
   readonly #sleepers: Sleeper[] = [];
 
-  /** Starts at this moment, Unix nanoseconds. Fewer turns are for worlds in which much happens, each thing of it short. */
-  constructor(startNs = 1_700_000_000_000_000_000n, turns = MICROTASKS) {
+  /**
+   * Starts at this moment, Unix nanoseconds. Fewer turns are for worlds in which much happens, each thing of it short.
+   * Instead of a number, `turns` may be a function that resolves when the microtask queue is empty.
+   */
+  constructor(
+    startNs = 1_700_000_000_000_000_000n,
+    turns: number | (() => Promise<void>) = MICROTASKS,
+  ) {
     this.#startNs = startNs;
-    this.#turns = turns;
+    this.#settle = typeof turns === "number" ? () => settle(turns) : turns;
   }
 
   now(): bigint {
@@ -72,14 +78,14 @@ export class SimClock implements Clock {
    */
   async advance(ms: number): Promise<void> {
     const end = this.#elapsedMs + ms;
-    await settle(this.#turns);
+    await this.#settle();
     for (;;) {
       const next = this.#sleepers.at(-1);
       if (next === undefined || next.wakeMs > end) break;
       this.#elapsedMs = Math.max(this.#elapsedMs, next.wakeMs);
       this.#sleepers.pop();
       next.wake();
-      await settle(this.#turns);
+      await this.#settle();
     }
     this.#elapsedMs = end;
   }

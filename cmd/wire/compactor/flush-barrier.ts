@@ -5,6 +5,7 @@ import { filtersByTenant } from "../../../core/deletes/filter.ts";
 import { WalLines } from "../../../core/ingester/wal-lines.ts";
 import type { DeleteRequest } from "../../../core/model/delete-request.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
+import type { Codecs } from "../../../core/ports/codecs.ts";
 import type { Journal } from "../../../core/ports/journal.ts";
 import type { LogDisk } from "../../../core/ports/log-disk.ts";
 import {
@@ -19,7 +20,11 @@ import type { CheckedSettings } from "../config.ts";
 import type { IngesterParts } from "../ingest/ingester.ts";
 import { runtime } from "../runtime.ts";
 
-export function localFlush({ life, patterns, journal }: IngesterParts): FlushForDeletes {
+export function localFlush({
+  life,
+  patterns,
+  journal,
+}: Pick<IngesterParts, "life" | "patterns" | "journal">): FlushForDeletes {
   return async (requests) => {
     const filters = filtersByTenant(requests);
     for (const [tenant, filter] of filters) patterns?.forget(tenant, filter);
@@ -77,7 +82,7 @@ export function commandBarrier(settings: CheckedSettings, journal: Journal): Flu
     const disk = new DiskLogDisk(walDir);
     const isLocal = schema.at(-1)?.objectStore === "filesystem" || (await disk.list("")).length > 0;
     if (!isLocal) return await byTime(requests);
-    const waiting = await selectingWal(requests, disk);
+    const waiting = await selectingWal(requests, disk, runtime.codecs);
     if (waiting.size > 0) {
       journal.log("warn", "delete requests wait for unflushed lines in the WAL", {
         requests: [...new Set(Array.from(waiting, ({ id }) => id))].join(","),
@@ -88,12 +93,13 @@ export function commandBarrier(settings: CheckedSettings, journal: Journal): Flu
   };
 }
 
-async function selectingWal(
+export async function selectingWal(
   requests: readonly DeleteRequest[],
   disk: LogDisk,
+  codecs: Codecs,
 ): Promise<Set<DeleteRequest>> {
   const filters = filtersByTenant(requests);
-  const lines = new WalLines(runtime.codecs);
+  const lines = new WalLines(codecs);
   const selecting = new Set<DeleteRequest>();
   await replay(disk, async (record) => {
     const filter = filters.get(record.tenant as Tenant);
@@ -105,7 +111,7 @@ async function selectingWal(
   return selecting;
 }
 
-function flushDelayMs({ ingester }: CheckedSettings): number {
+export function flushDelayMs({ ingester }: Pick<CheckedSettings, "ingester">): number {
   const { maxChunkAgeMs, chunkIdlePeriodMs, flushCheckPeriodMs, indexUploadPeriodMs } = ingester;
   return maxChunkAgeMs + chunkIdlePeriodMs + flushCheckPeriodMs + 2 * indexUploadPeriodMs;
 }

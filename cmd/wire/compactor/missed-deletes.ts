@@ -8,24 +8,48 @@ import type { IngesterLife } from "../../../core/ingester/lifecycle.ts";
 import { unindexedChunks } from "../../../core/ingester/unindexed-chunks.ts";
 import type { DeleteRequest } from "../../../core/model/delete-request.ts";
 import { BadRequest } from "../../../core/model/errors.ts";
-import type { Journal } from "../../../core/ports/journal.ts";
+import type { DeleteRequests } from "../../../core/ports/delete-requests.ts";
 import { sharesRings } from "../cluster/rings.ts";
 import type { AppSettings } from "../config.ts";
-import { runtime } from "../runtime.ts";
 import { bucketRequests } from "./deletes.ts";
 
 const RETRY_MS = 10_000;
 /** The start does not wait longer than this for the store. */
 const START_WAIT_MS = 3000;
 
+export interface MissedDeletesOptions {
+  readonly life: IngesterLife;
+  readonly ingester: Ingester;
+  readonly openRequests: () => Promise<DeleteRequests>;
+  /** When the previous process last wrote to the WAL. */
+  readonly writtenMs: number;
+  readonly cancelPeriodMs: number;
+  readonly isClustered: boolean;
+  readonly signal: AbortSignal;
+}
+
 /** Replays the WAL and starts the ingester. */
 export async function startWithMissedDeletes(
   settings: AppSettings,
-  { life, ingester, journal }: { life: IngesterLife; ingester: Ingester; journal: Journal },
+  { life, ingester }: Pick<MissedDeletesOptions, "life" | "ingester">,
   signal: AbortSignal,
 ): Promise<void> {
-  if (!settings.loaded.config.bool("compactor.retention_enabled")) return await life.start();
-  const writtenMs = await lastWriteMs(settings.walDir);
+  const { config } = settings.loaded;
+  if (!config.bool("compactor.retention_enabled")) return await life.start();
+  await startAndRepeatDeletes({
+    life,
+    ingester,
+    signal,
+    openRequests: () => bucketRequests(settings, ingester.parts.journal),
+    writtenMs: await lastWriteMs(settings.walDir),
+    cancelPeriodMs: config.ms("compactor.delete_request_cancel_period"),
+    isClustered: sharesRings(config),
+  });
+}
+
+export async function startAndRepeatDeletes(options: MissedDeletesOptions): Promise<void> {
+  const { life, ingester, signal } = options;
+  const { clock, journal } = ingester.parts;
   await life.start();
   const replayed = Array.from(unindexedChunks(ingester), ({ tenant, stream, minTime, maxTime }) => {
     return { tenant, labels: stream.labels, minTime, maxTime };
@@ -34,31 +58,29 @@ export async function startWithMissedDeletes(
   const repeat = async () => {
     while (!signal.aborted) {
       try {
-        return await repeatMissed(settings, replayed, writtenMs, journal);
+        return await repeatMissed(options, replayed);
       } catch (err) {
         journal.log("warn", "replayed lines are not yet checked against delete requests", { err });
-        await runtime.clock.sleep(RETRY_MS, signal);
+        await clock.sleep(RETRY_MS, signal);
       }
     }
   };
-  await Promise.race([repeat(), runtime.clock.sleep(START_WAIT_MS, signal)]);
+  await Promise.race([repeat(), clock.sleep(START_WAIT_MS, signal)]);
 }
 
 async function repeatMissed(
-  settings: AppSettings,
+  { ingester, openRequests, writtenMs, cancelPeriodMs, isClustered }: MissedDeletesOptions,
   replayed: readonly ReplayedRange[],
-  writtenMs: number,
-  journal: Journal,
 ): Promise<void> {
-  const { config } = settings.loaded;
-  const dueMs = runtime.clock.nowMs() - config.ms("compactor.delete_request_cancel_period");
+  const { clock, journal, limits } = ingester.parts;
+  const dueMs = clock.nowMs() - cancelPeriodMs;
   const isMissed = ({ tenant, status, receipt, createdMs }: DeleteRequest) => {
     if (status === "processed" || receipt) return (receipt?.processedMs ?? 0) > writtenMs;
     // The compactor of another process may be in the middle of it.
-    const isRemoved = settings.limits.of(tenant).deletionMode === "filter-and-delete";
-    return sharesRings(config) && isRemoved && createdMs < dueMs;
+    const isRemoved = limits.of(tenant).deletionMode === "filter-and-delete";
+    return isClustered && isRemoved && createdMs < dueMs;
   };
-  const requests = await bucketRequests(settings, journal);
+  const requests = await openRequests();
   const missed = [...(await requests.rewritten()), ...(await requests.list())].filter(isMissed);
   for (const request of repeatedRequests(missed, replayed, writtenMs)) {
     await requests.add([request]).catch((error) => {
