@@ -21,6 +21,7 @@ import { MULTILINE_ARG, TIME_FIELD_ARG, TIME_FORMAT_ARG } from "../query/query-f
 import { guessedTimeRemarks } from "../query/time-remarks.ts";
 import { runtime } from "../wire/runtime.ts";
 import { isForAgent } from "./agent/detect-mode.ts";
+import { DistinctEntries } from "./distinct.ts";
 import { type Batch, LineReader, type TimeField } from "./lines.ts";
 import { deliverWhileWaiting, piecesOf } from "./pieces.ts";
 import { ServerSink } from "./server-sink.ts";
@@ -125,14 +126,16 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
   if (store === undefined) unused("without --store", ["store-config", "config.file"]);
   else unused("with --store", ["addr"]);
   if (fromJson) unused("with --from-json", ["detect-level"]);
+  const distinct = new DistinctEntries({ comparesMetadata: fromJson });
   const sink: Sink =
     store === undefined
-      ? new ServerSink(flags)
+      ? new ServerSink(flags, distinct)
       : await StoreSink.open({
           store,
           config: flags.text("store-config") ?? flags.text("config.file"),
           tenant: flags.text("org-id"),
           isExport: fromJson,
+          distinct,
         });
   const progress = new Progress("ingest", { quiet: flags.on("quiet") });
   const untimed = { lines: 0, ahead: 0, first: "" };
@@ -170,7 +173,7 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
           }
         }
         await proof.send(batch, { lines: piece.lines.length, reader });
-        lines += piece.lines.length;
+        for (const { entries } of batch.streams) lines += entries.length;
         progress.add({ bytes: piece.bytes, lines: piece.lines.length, total: text.bytes });
       }
       text.done(log);
@@ -188,6 +191,7 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
     console.error(`ingest failed after ${lines} lines were read; ${await sink.abandon()}`);
     throw error;
   } finally {
+    distinct.close();
     free();
   }
   // A read that waits on an idle pipe would keep the process alive.

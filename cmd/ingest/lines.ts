@@ -174,8 +174,8 @@ const AHEAD_NS = 1_000_000n;
 const REPEATS_MAX = 10_000;
 
 /**
- * Loki takes an entry that comes twice for one that was sent twice. In a log it was written twice, so that the second
- * is stored a nanosecond later, and what follows it in that moment not before it.
+ * Moves a repeat within a run of equal timestamps one nanosecond later. Doing so before the sort lets its continuation
+ * lines move with it. All other repeats are separated after the sort, by DistinctEntries.
  */
 class Repeats {
   #moment: bigint | undefined;

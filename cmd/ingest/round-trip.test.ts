@@ -85,3 +85,44 @@ test("a strict sort that spills to disk gives every line in order, with its meta
     Array.from({ length: 500 }, (_, time) => entry(time)),
   );
 });
+
+test("a query returns as many lines as ingest reports, whatever repeats in the files", () =>
+  inFolder(async (cwd) => {
+    const times = [1, 2, 1, 1, 2].map((second) => `2024-05-14T10:00:0${second}Z`);
+    const inputs = [
+      { flags: [], text: times.map((time) => `${time} failed\n  at main\n`), count: 20 },
+      { flags: ["--timestamp-field", "at"], text: times.map((time) => `at=${time}\n`), count: 10 },
+      {
+        flags: ["--from-json"],
+        text: times.map((timestamp) => `${jsonl([{ timestamp, line: "x" }])}\n`),
+        count: 10,
+      },
+    ];
+    const server = await startServer([], { cwd });
+    try {
+      const commands = inputs.flatMap(({ flags, text }, index) => {
+        const files = ["a", "b"].map((name) => join(cwd, `${name}${index}.log`));
+        for (const file of files) writeFileSync(file, text.join(""));
+        return [`--store=${cwd}/bucket`, `--addr=${server.url}`].flatMap((place) => [
+          ["ingest", place, "--label", `filename=${index}`, ...flags, ...files],
+          [
+            "query",
+            place,
+            `{filename="${index}"}`,
+            "-o",
+            "raw",
+            "--from=2024-05-13",
+            "--to=2024-05-16",
+          ],
+        ]);
+      });
+      const results = await manyCommands(commands.map((args) => ({ args })));
+      for (const { count } of inputs.flatMap((input) => [input, input])) {
+        const [ingested, found] = results.splice(0, 2);
+        assert.match(ingested!.stderr, new RegExp(`^${count} lines ingested$`, "m"));
+        assert.equal(found!.stdout.trimEnd().split("\n").length, count);
+      }
+    } finally {
+      await server.stop("SIGKILL");
+    }
+  }));

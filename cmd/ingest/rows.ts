@@ -2,7 +2,8 @@
 
 import { fromUtf8, utf8 } from "../../core/bytes/text.ts";
 import { ByteWriter } from "../../core/bytes/writer.ts";
-import { copyRows } from "../../core/chunk/sort.ts";
+import { concatenate } from "../../core/chunk/merge.ts";
+import { copyRows, sortedByTime } from "../../core/chunk/sort.ts";
 import type { Block, Entry } from "../../core/model/block.ts";
 import type { Label } from "../../core/model/labels.ts";
 import { MetadataBuilder } from "../../core/model/metadata-builder.ts";
@@ -64,4 +65,9 @@ export function sliceRows(block: Block, first: number, end: number): Block {
     ends[row] = at;
   }
   return { rows, times: block.times.slice(first, end), text, starts, ends };
+}
+
+/** All rows of the blocks in time order. The sort is stable and keeps duplicates. */
+export function sortRows(blocks: readonly Block[]): Block {
+  return sortedByTime(blocks.length === 1 ? blocks[0]! : concatenate(blocks));
 }

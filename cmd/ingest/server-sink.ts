@@ -5,6 +5,7 @@ import type { Labels } from "../../core/model/labels.ts";
 import { Client } from "../client/client.ts";
 import type { Flags } from "../common/flags.ts";
 import { Progress } from "../common/progress.ts";
+import type { DistinctEntries } from "./distinct.ts";
 import type { Batch } from "./lines.ts";
 import { entryAt } from "./rows.ts";
 import { MetadataFallback, type Sink } from "./sinks.ts";
@@ -19,14 +20,16 @@ const RATE_WAIT_MS = 500;
 
 export class ServerSink implements Sink {
   readonly #writer: PushWriter;
+  readonly #distinct: DistinctEntries;
   #sorter: LineSorter | undefined;
 
-  constructor(flags: Flags) {
+  constructor(flags: Flags, distinct: DistinctEntries) {
+    this.#distinct = distinct;
     this.#writer = new PushWriter(flags);
   }
 
   async send(batch: Batch): Promise<void> {
-    this.#sorter ??= new LineSorter(this.#writer, { isStrict: true });
+    this.#sorter ??= new LineSorter(this.#writer, { isStrict: true, distinct: this.#distinct });
     await this.#sorter.send(batch);
   }
 

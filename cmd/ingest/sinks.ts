@@ -10,6 +10,7 @@ import { runtime } from "../wire/runtime.ts";
 import { writableBuckets } from "../wire/storage/bucket.ts";
 import { stderrJournal } from "../wire/telemetry/journal.ts";
 import { ChunkWriter, type ChunkWriterParts } from "./chunks.ts";
+import type { DistinctEntries } from "./distinct.ts";
 import type { Batch } from "./lines.ts";
 import { LineSorter } from "./sort.ts";
 
@@ -70,19 +71,30 @@ export class StoreSink implements Sink {
     config: string | undefined;
     tenant: string | undefined;
     isExport?: boolean;
+    distinct?: DistinctEntries;
   }): Promise<StoreSink> {
     const journal = stderrJournal("warn");
     const { buckets, schema } = await writableBuckets({ ...place, journal });
     const tenant = place.tenant === undefined ? SINGLE_TENANT : literalTenant(place.tenant);
     const { codecs } = runtime;
-    return new StoreSink({ sink: buckets, schema, codecs, tenant }, place.store, place.isExport);
+    return new StoreSink(
+      { sink: buckets, schema, codecs, tenant },
+      place.store,
+      place.isExport,
+      place.distinct,
+    );
   }
 
-  private constructor(parts: ChunkWriterParts, store: string, isExport = false) {
+  private constructor(
+    parts: ChunkWriterParts,
+    store: string,
+    isExport = false,
+    distinct?: DistinctEntries,
+  ) {
     this.#fallback = new MetadataFallback({ isExport });
     this.#parts = parts;
     this.#chunks = new ChunkWriter(parts);
-    this.#sorter = new LineSorter(this.#chunks);
+    this.#sorter = new LineSorter(this.#chunks, { distinct });
     this.#store = store;
   }
 

@@ -5,15 +5,16 @@
  * written as it comes and needs no disk, and one without any order is sorted.
  */
 import { firstRowAt, lanesOf } from "../../core/bytes/lanes.ts";
-import { mergeBlocks } from "../../core/chunk/merge.ts";
-import { sortedByTime } from "../../core/chunk/sort.ts";
+import { pickRows } from "../../core/chunk/sort.ts";
+import { withoutDuplicates } from "../../core/chunk/twins.ts";
 import { fingerprint } from "../../core/labels/fingerprint.ts";
 import { printLabels } from "../../core/labels/labels.ts";
 import type { Block, StreamId } from "../../core/model/block.ts";
 import type { Labels } from "../../core/model/labels.ts";
 import type { ChunkWriter } from "./chunks.ts";
+import type { DistinctEntries } from "./distinct.ts";
 import type { Batch } from "./lines.ts";
-import { rowsOf, sliceRows } from "./rows.ts";
+import { rowsOf, sliceRows, sortRows } from "./rows.ts";
 import { RunFile } from "./sorted-runs.ts";
 
 /** Bytes of lines held in order, and of late ones. */
@@ -36,10 +37,13 @@ export interface SorterOptions {
   readonly heldBytes?: number;
   /** Nothing is written before `close`, and then each stream strictly in order: a server rejects late lines. */
   readonly isStrict?: boolean;
+  /** Keeps repeated entries. Without it they are deduplicated. */
+  readonly distinct?: DistinctEntries | undefined;
 }
 
 export class LineSorter {
   readonly #chunks: SortedWriter;
+  readonly #distinct: DistinctEntries | undefined;
   readonly #isStrict: boolean;
   readonly #heldBytesMax: number;
   readonly #streams = new Map<string, Held>();
@@ -50,6 +54,7 @@ export class LineSorter {
   constructor(chunks: SortedWriter, options: SorterOptions = {}) {
     this.#isStrict = options.isStrict ?? false;
     this.#chunks = chunks;
+    this.#distinct = options.distinct;
     this.#heldBytesMax = options.heldBytes ?? HELD_BYTES;
   }
 
@@ -90,7 +95,7 @@ export class LineSorter {
     this.#heldBytes = 0;
     for (const held of this.#streams.values()) {
       if (held.blocks.length === 0) continue;
-      const { block } = mergeBlocks(held.blocks.map(sortedByTime));
+      const block = sortRows(held.blocks);
       held.blocks = [];
       const first = this.#isStrict
         ? block.rows
@@ -104,7 +109,7 @@ export class LineSorter {
       }
       const end = first + Math.ceil((block.rows - first) * share);
       if (end > first) {
-        await this.#chunks.write(held.id, sliceRows(block, first, end));
+        await this.#write(held.id, sliceRows(block, first, end));
         held.written = block.times[end - 1]!;
       }
       if (end === block.rows) continue;
@@ -113,6 +118,11 @@ export class LineSorter {
       this.#heldBytes += bytesOf(rest);
     }
     if (this.#lateBytes >= this.#heldBytesMax) await this.#spill();
+  }
+
+  #write(stream: StreamId, block: Block): Promise<void> {
+    const rows = this.#distinct?.separate(stream.labels, block) ?? deduplicate(block);
+    return this.#chunks.write(stream, rows);
   }
 
   async #spill(): Promise<void> {
@@ -124,7 +134,7 @@ export class LineSorter {
   *#takeLate(): Generator<readonly [number, Block]> {
     for (const held of this.#streams.values()) {
       if (held.late.length === 0) continue;
-      const { block } = mergeBlocks(held.late);
+      const block = sortRows(held.late);
       held.late = [];
       yield [held.number, block];
     }
@@ -133,7 +143,7 @@ export class LineSorter {
   async #writeLate(): Promise<void> {
     const byNumber = [...this.#streams.values()];
     for (const [number, block] of this.#takeLate()) {
-      await this.#chunks.write(byNumber[number]!.id, block);
+      await this.#write(byNumber[number]!.id, block);
     }
   }
 
@@ -142,10 +152,15 @@ export class LineSorter {
     const byNumber = [...this.#streams.values()];
     for (const number of runs.streams()) {
       for await (const block of runs.merged(number)) {
-        await this.#chunks.write(byNumber[number]!.id, block);
+        await this.#write(byNumber[number]!.id, block);
       }
     }
   }
+}
+
+function deduplicate(block: Block): Block {
+  const found = withoutDuplicates(block, undefined);
+  return found === undefined ? block : pickRows(block, found.kept);
 }
 
 function firstRow({ times, rows }: Block, time: bigint): number {

@@ -9,9 +9,9 @@ import { type FileHandle, mkdtemp, open, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fromUtf8, utf8 } from "../../core/bytes/text.ts";
-import { mergeBlocks, rowsWithin } from "../../core/chunk/merge.ts";
+import { rowsWithin } from "../../core/chunk/merge.ts";
 import type { Block } from "../../core/model/block.ts";
-import { sliceRows } from "./rows.ts";
+import { sliceRows, sortRows } from "./rows.ts";
 
 /** Lines of one page, bytes. A longer line has a page for itself. */
 const PAGE_BYTES = 128 << 10;
@@ -99,7 +99,7 @@ export class RunFile {
         if (end > 0) ready.push(sliceRows(block, 0, end));
         cursor.block = end === block.rows ? undefined : sliceRows(block, end, block.rows);
       }
-      yield mergeBlocks(ready).block;
+      yield sortRows(ready);
     }
   }
 

@@ -78,7 +78,8 @@ export function rowsWithin(
   return { first, end: Math.max(first, firstRowAt(lanes, rows, through)) };
 }
 
-function concatenate(blocks: readonly Block[]): Block {
+/** All rows in the order of the blocks, duplicates included. */
+export function concatenate(blocks: readonly Block[]): Block {
   const rows = blocks.reduce((sum, block) => sum + block.rows, 0);
   const text = new Uint8Array(blocks.reduce((sum, block) => sum + block.text.length, 0));
   const times = new BigInt64Array(rows);
