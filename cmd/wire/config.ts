@@ -213,6 +213,7 @@ function ingesterSettings(loaded: LoadedConfig): IngesterSettings {
     ...DEFAULT_INGESTER,
     chunkIdlePeriodMs: ms("chunk_idle_period"),
     maxChunkAgeMs: ms("max_chunk_age"),
+    acceptLateLines: config.bool("ingester.accept_late_lines"),
     chunkTargetSize: number("chunk_target_size"),
     chunkBlockSize: number("chunk_block_size"),
     chunkRetainPeriodMs: ms("chunk_retain_period"),

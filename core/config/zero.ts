@@ -48,6 +48,8 @@ export const ZERO_LAYER: Layer = new Map<string, Value>([
   ],
   ["limits_config.allow_structured_metadata", true],
   ["limits_config.reject_old_samples", false],
+  ["ingester.accept_late_lines", true],
+  ["limits_config.max_query_length", 0n],
   ["limits_config.volume_enabled", true],
   ["limits_config.query_timeout", 300n * SECOND_NS],
 ]);

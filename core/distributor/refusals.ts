@@ -102,11 +102,14 @@ export function tooOld(
   time: bigint,
   { oldest, newest }: { oldest: bigint; newest: bigint },
 ): Refusal {
+  const remedy =
+    unitHint(time, newest) ||
+    "; see reject_old_samples and reject_old_samples_max_age in limits_config";
   return {
     reason: "greater_than_max_sample_age",
     text:
       `entry for stream '${stream}' has timestamp too old: ${printSeconds(time)}, ` +
-      `oldest acceptable timestamp is: ${printSeconds(oldest)}${unitHint(time, newest)}`,
+      `oldest acceptable timestamp is: ${printSeconds(oldest)}${remedy}`,
   };
 }
 

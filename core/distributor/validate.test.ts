@@ -87,7 +87,7 @@ test("validate() refuses in Loki's words and lets the rest go on", () => {
   given(
     {},
     [at(NOW - 8n * DAY, "old")],
-    `entry for stream '{app="x"}' has timestamp too old: 2023-10-20T03:00:00Z, oldest acceptable timestamp is: 2023-10-21T03:00:00Z`,
+    `entry for stream '{app="x"}' has timestamp too old: 2023-10-20T03:00:00Z, oldest acceptable timestamp is: 2023-10-21T03:00:00Z; see reject_old_samples and reject_old_samples_max_age in limits_config`,
     ["good"],
   );
   given({}, [at(NOW - 7n * DAY, "edge")], undefined, ["good", "edge"]);

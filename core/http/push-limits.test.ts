@@ -156,7 +156,7 @@ const CASES: Readonly<Record<string, Case>> = {
     limits: { rejectOldSamplesMaxAgeMs: 60_000 },
     push: (age) => [stream({ app: "x" }, [secondsAfter(-age), "line"])],
     ...{ at: 60, status: 400 },
-    text: `entry for stream '{app="x"}' has timestamp too old: 2023-11-14T22:12:19Z, oldest acceptable timestamp is: 2023-11-14T22:12:20Z`,
+    text: `entry for stream '{app="x"}' has timestamp too old: 2023-11-14T22:12:19Z, oldest acceptable timestamp is: 2023-11-14T22:12:20Z; see reject_old_samples and reject_old_samples_max_age in limits_config`,
     ...{ reason: "greater_than_max_sample_age", discarded: [1, 4] },
   },
   creation_grace_period: {
@@ -200,7 +200,7 @@ const CASES: Readonly<Record<string, Case>> = {
     before: ({ push }) => push(stream({ app: "x" }, [now, "newest"])),
     push: (seconds) => [stream({ app: "x" }, [secondsAfter(-seconds), "line"])],
     ...{ at: 3600, status: 400 },
-    text: `entry with timestamp 2023-11-14 21:13:19 +0000 UTC ignored, reason: 'entry too far behind, oldest acceptable timestamp is: 2023-11-14T21:13:20Z',\nuser 't', total ignored: 1 out of 1 for stream: {app="x"}`,
+    text: `entry with timestamp 2023-11-14 21:13:19 +0000 UTC ignored, reason: 'entry too far behind, oldest acceptable timestamp is: 2023-11-14T21:13:20Z',\nuser 't', total ignored: 1 out of 1 for stream: {app="x"}; to accept late lines, set ingester.accept_late_lines: true`,
     ...{ reason: "too_far_behind", discarded: [1, 4] },
   },
   "unordered_writes: false": {
@@ -208,7 +208,7 @@ const CASES: Readonly<Record<string, Case>> = {
     before: ({ push }) => push(stream({ app: "x" }, [now, "newest"])),
     push: (seconds) => [stream({ app: "x" }, [secondsAfter(-seconds), "line"])],
     ...{ at: 0, status: 400 },
-    text: `entry with timestamp 2023-11-14 22:13:19 +0000 UTC ignored, reason: 'entry out of order',\nuser 't', total ignored: 1 out of 1 for stream: {app="x"}`,
+    text: `entry with timestamp 2023-11-14 22:13:19 +0000 UTC ignored, reason: 'entry out of order',\nuser 't', total ignored: 1 out of 1 for stream: {app="x"}; to accept them, set limits_config.unordered_writes: true`,
     ...{ reason: "out_of_order", discarded: [1, 4] },
   },
   enforced_labels: {

@@ -236,7 +236,10 @@ test("numbers of another unit than nanoseconds are said to be that", async () =>
   }
   for (const time of ["1", before(30 * 86_400)]) {
     const { text } = await serve({}).push(stream({ app: "x" }, [time, "l"]));
-    assert.match(text, /timestamp is: \d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ\n$/);
+    assert.match(
+      text,
+      /timestamp is: \d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ; see reject_old_samples and reject_old_samples_max_age in limits_config\n$/,
+    );
   }
   const taken = serve({ rejectOldSamples: false });
   const { text } = await taken.push(stream({ app: "x" }, [now, "l"], [now.slice(0, 13), "l"]));

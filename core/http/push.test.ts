@@ -70,7 +70,11 @@ test("pushes are answered as Loki 2.9.1 answers them", async () => {
     const text = await response.text();
     assert.equal(response.status, want.status, `${given.name}: ${text}`);
     const ours = OUR_WORDS[given.name];
-    if (ours === undefined) assert.equal(untimed(text), want.text, given.name);
+    const expected = want.text.replace(
+      /timestamp too old: .*/,
+      "$&; see reject_old_samples and reject_old_samples_max_age in limits_config",
+    );
+    if (ours === undefined) assert.equal(untimed(text), expected, given.name);
     else assert.match(text, ours, given.name);
     assert.equal(response.headers.get("content-type"), want.type, given.name);
   }

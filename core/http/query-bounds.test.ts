@@ -141,7 +141,7 @@ test("max_query_lookback leaves max_query_length what is left of the time", asyn
   const shorter = { ...limits, maxQueryLengthMs: 59_000 };
   assert.deepEqual(await (await given(shorter)).answer("query_range", year), {
     status: 400,
-    text: "the query time range exceeds the limit (query length: 1m0s, limit: 59s)",
+    text: "the query time range exceeds the limit (query length: 1m0s, limit: 59s); shorten the range or raise limits_config.max_query_length",
   });
 });
 

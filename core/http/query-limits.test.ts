@@ -56,7 +56,8 @@ const instant = (query: string, limits: Partial<Limits>): Asked => ({
   params: { query, time: String(START + 30n * SECOND) },
 });
 
-const TOO_LONG = "the query time range exceeds the limit (query length: 1h0m1s, limit: 1h)";
+const TOO_LONG =
+  "the query time range exceeds the limit (query length: 1h0m1s, limit: 1h); shorten the range or raise limits_config.max_query_length";
 const HOUR_MAX = { maxQueryLengthMs: 3_600_000, volumeEnabled: true };
 /** A route that is asked for a time of so many seconds. */
 const ofLength = (path: string, params = {}): Case => ({

@@ -1,13 +1,16 @@
 /**
  * Appends the rows of a push to a stream, one after the other: drops a repeat of the last entry, refuses
- * what is over the rate or too old, and puts the rest into the open chunk.
+ * what is over the rate or too old, and puts the rest into the open chunk. Accepted late lines go into a
+ * chunk for their day: in the open one they would add it to the index of every day in between.
  */
 
 import { lanesOf } from "../bytes/lanes.ts";
-import type { ChunkBuilder } from "../chunk/builder.ts";
 import { pairsOf, samePairs, sameTimeAndLine, type TimedLines } from "../chunk/same-entry.ts";
 import { TokenBucket } from "../concurrency/token-bucket.ts";
 import { type Block, lineBytes } from "../model/block.ts";
+import { DAY_MS } from "../model/schema.ts";
+import { msOf, NS_PER_MS } from "../model/time.ts";
+import type { ChunkMaker } from "./chunk-maker.ts";
 import {
   OUT_OF_ORDER,
   type RefusalReason,
@@ -15,12 +18,14 @@ import {
   streamRateExceeded,
   tooFarBehind,
 } from "./refusals.ts";
+import type { IngesterSettings } from "./settings.ts";
 import type { MemChunk, Stream } from "./stream.ts";
 
 export interface AppendContext {
   readonly nowMs: number;
-  /** Entries further behind the newest than this are refused, nanoseconds; undefined while replaying. */
-  readonly window: bigint | undefined;
+  /** Entries further behind the newest than this are late, nanoseconds. */
+  readonly window: bigint;
+  readonly acceptsLate: boolean;
   /** `unordered_writes: false`: no entry may be older than the newest. */
   readonly ordered: boolean;
   /** Bytes a second and at once; undefined means no limit. */
@@ -28,7 +33,7 @@ export interface AppendContext {
   /** Where streams are divided the rate was asked for all rows of a push at once: all or none. */
   readonly ofPush: RateOfPush | undefined;
   readonly refusalsListed: number;
-  readonly newChunk: () => ChunkBuilder;
+  readonly newChunk: ChunkMaker;
 }
 
 export interface RateOfPush {
@@ -54,6 +59,10 @@ export interface Appended {
 export interface Discarded {
   readonly lines: number;
   readonly bytes: number;
+}
+
+export function lateWindow({ maxChunkAgeMs }: IngesterSettings): bigint {
+  return (BigInt(maxChunkAgeMs) * NS_PER_MS) / 2n;
 }
 
 export function appendRows(stream: Stream, rows: Block, context: AppendContext): Appended {
@@ -86,7 +95,7 @@ export function appendRows(stream: Stream, rows: Block, context: AppendContext):
   let hasHighest = stream.highestTime !== undefined;
   /** The row that was taken last; before the first, the stream remembers its own. */
   let last = -1;
-  let chunk = openChunk(stream);
+  let current = ifOpen(stream.chunks.findLast(({ lateDay }) => lateDay === undefined));
   for (let row = 0; row < rows.rows; row++) {
     const low = lanes[2 * row]!;
     const high = lanes[2 * row + 1]! | 0;
@@ -109,24 +118,33 @@ export function appendRows(stream: Stream, rows: Block, context: AppendContext):
     }
     const isNewest =
       !hasHighest || high > highestHigh || (high === highestHigh && low > highestLow);
+    let lateDay: number | undefined;
     // Fast path: what is newer than everything is not too old.
-    if (!isNewest && window !== undefined) {
+    if (!isNewest) {
       const oldest = joinHalves(highestHigh, highestLow) - (context.ordered ? 0n : window);
       if (times[row]! < oldest) {
         if (context.ordered) refuse(row, "out_of_order", OUT_OF_ORDER);
+        else if (context.acceptsLate) lateDay = Math.floor(msOf(times[row]!) / DAY_MS);
         else refuse(row, "too_far_behind", tooFarBehind(times[row]!, oldest));
-        continue;
+        if (lateDay === undefined) continue;
       }
     }
+    let chunk = lateDay === undefined ? current : ifOpen(stream.lateChunks?.get(lateDay));
     const isLeap = isNewest && high - highestHigh > LEAP_HIGH && isTooLong(chunk, times[row]!);
     if (chunk === undefined || isLeap || !chunk.builder.spaceFor(rows, row)) {
       if (chunk !== undefined) {
         chunk.closed = true;
         filled += chunk.builder.compressedSize;
       }
-      chunk = addChunk(stream, context, isLeap ? undefined : chunk);
+      chunk = addChunk(stream, times[row]!, context, isLeap ? undefined : chunk);
+      if (lateDay === undefined) current = chunk;
+      else {
+        chunk.lateDay = lateDay;
+        (stream.lateChunks ??= new Map()).set(lateDay, chunk);
+      }
     }
     if (chunk.builder.append(rows, row) === "duplicate") duplicates++;
+    chunk.lastUpdatedMs = context.nowMs;
     if (row > count) taken ??= rowsBelow(count, rows.rows);
     if (taken !== undefined) taken[count] = row;
     count++;
@@ -139,7 +157,6 @@ export function appendRows(stream: Stream, rows: Block, context: AppendContext):
   }
 
   if (count > 0) {
-    if (chunk !== undefined) chunk.lastUpdatedMs = context.nowMs;
     stream.held = undefined;
     stream.entryCount += count;
     stream.keepLast(rows, last);
@@ -211,14 +228,18 @@ function takeRate(stream: Stream, size: number, { rate, nowMs }: RateContext): b
   return stream.bucket.take(size, rate!, nowMs);
 }
 
-function openChunk(stream: Stream): MemChunk | undefined {
-  const last = stream.chunks.at(-1);
-  return last?.closed ? undefined : last;
+function ifOpen(chunk: MemChunk | undefined): MemChunk | undefined {
+  return chunk?.closed ? undefined : chunk;
 }
 
-function addChunk(stream: Stream, { newChunk, nowMs }: AppendContext, full?: MemChunk): MemChunk {
+function addChunk(
+  stream: Stream,
+  time: bigint,
+  { newChunk, nowMs }: AppendContext,
+  full?: MemChunk,
+): MemChunk {
   const chunk: MemChunk = {
-    builder: newChunk(),
+    builder: newChunk(time),
     lastUpdatedMs: nowMs,
     closed: false,
     flushedMs: undefined,

@@ -43,13 +43,14 @@ function seriesRecord({ tenant }: Instance, stream: Stream): CheckpointSeries {
   const { fingerprint, labels, lastTime, lastLine, entryCount, highestTime } = stream;
   const chunks = stream.chunks
     .filter(({ indexed, builder }) => !indexed && builder.rows > 0)
-    .map(({ builder, lastUpdatedMs, closed }) => {
+    .map(({ builder, lastUpdatedMs, closed, lateDay }) => {
       const { minTime: from, maxTime: to } = builder.bounds();
       return {
         from,
         to,
         lastUpdated: nsOf(lastUpdatedMs),
-        closed,
+        // The format cannot mark a late chunk, and after a replay it must not take current lines.
+        closed: closed || lateDay !== undefined,
         synced: false,
         ...builder.toCheckpoint(),
       };

@@ -7,8 +7,8 @@ import { type Codecs, ENCODINGS } from "../ports/codecs.ts";
 import type { Meter } from "../ports/meter.ts";
 import type { IngesterSettings } from "./settings.ts";
 
-/** The first of the times decides. */
-export type ChunkMaker = (times: BigInt64Array) => () => ChunkBuilder;
+/** Takes the timestamp of the chunk's first line. */
+export type ChunkMaker = (time: bigint) => ChunkBuilder;
 
 interface MakerParts {
   readonly settings: IngesterSettings;
@@ -20,9 +20,9 @@ interface MakerParts {
 export function chunkMakerOf({ settings, schema, codecs, meter }: MakerParts): ChunkMaker {
   // The same object for all chunks of a format.
   const known = new Map<WrittenFormat, ChunkOptions>();
-  return (times) => () => {
+  return (time) => {
     meter.count("loki_ingester_chunks_created_total", 1);
-    const format = chunkFormatOf(periodAt(schema, msOf(times[0] ?? 0n)));
+    const format = chunkFormatOf(periodAt(schema, msOf(time)));
     const options = known.get(format) ?? {
       format,
       encoding: ENCODINGS[settings.chunkEncoding],

@@ -43,3 +43,43 @@ test("a clock that is set late costs a few index tables, and no line", async () 
   // A day between two lines is no reason for another chunk.
   assert.deepEqual([tables.size, chunks], [6, 9]);
 });
+
+test("late lines fill chunks of their day, and a repeated push doubles none", async () => {
+  const served = await new Served({
+    limits: { rejectOldSamples: false, maxQueryLengthMs: 0 },
+    ingester: { acceptLateLines: true },
+  }).start();
+  const lines = Array.from({ length: 600 }, (_, index): [number, string] => [
+    -(index % 3) * 40 * 86_400 - ((index * 137) % 600),
+    `line ${index}`,
+  ]);
+  const expected = lines.toSorted(([a], [b]) => b - a).map(([, line]) => line);
+  const assertFound = async () => {
+    for (const limit of [250, 1000]) {
+      const response = await served.get("query_range", {
+        query: '{app="a"}',
+        start: "1",
+        limit: String(limit),
+      });
+      const { data } = (await response.json()) as { data: { result: { values: string[][] }[] } };
+      assert.deepEqual(
+        data.result[0]!.values.map(([, line]) => line),
+        expected.slice(0, limit),
+      );
+    }
+  };
+  await served.push({ app: "a" }, lines.slice(0, 400));
+  await served.restart();
+  await served.push({ app: "a" }, lines.slice(300));
+  await assertFound();
+  await served.flush();
+  await assertFound();
+  const tables = new Set<string>();
+  let chunks = 0;
+  for await (const { key } of served.objects.list("")) {
+    if (key.startsWith("index/")) tables.add(key.split("/")[1]!);
+    else chunks++;
+  }
+  assert.equal(tables.size, 3);
+  assert.ok(chunks < 20, `${chunks} chunks`);
+});

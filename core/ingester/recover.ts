@@ -10,7 +10,7 @@ import { msOf } from "../model/time.ts";
 import { ENCODINGS } from "../ports/codecs.ts";
 import type { CheckpointChunk, CheckpointSeries } from "../wal/checkpoint-record.ts";
 import type { EntriesRecord, SeriesRecord, WalRecord } from "../wal/record.ts";
-import { appendRows } from "./append.ts";
+import { appendRows, lateWindow } from "./append.ts";
 import type { Flusher } from "./flush.ts";
 import type { Ingester } from "./ingester.ts";
 import type { MemChunk, Stream } from "./stream.ts";
@@ -122,10 +122,11 @@ export class Recovery {
           ordered: false,
           ofPush: undefined,
           nowMs: this.#ingester.parts.clock.nowMs(),
-          window: undefined,
+          window: lateWindow(this.#ingester.parts.settings),
+          acceptsLate: true,
           rate: undefined,
           refusalsListed: 0,
-          newChunk: this.#ingester.chunkMaker(rows.times),
+          newChunk: this.#ingester.chunkMaker,
         });
         this.#entries += appended.count;
         this.#bytesSinceLook += rows.text.length;

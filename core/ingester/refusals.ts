@@ -42,6 +42,11 @@ export function streamLimitExceeded(
   );
 }
 
+const REMEDIES = {
+  too_far_behind: "to accept late lines, set ingester.accept_late_lines: true",
+  out_of_order: "to accept them, set limits_config.unordered_writes: true",
+};
+
 /** The error of one stream of a push: the first refusals by themselves, then how many of how many. */
 export function streamRefused(options: {
   tenant: Tenant;
@@ -57,7 +62,8 @@ export function streamRefused(options: {
     ({ time, text }) => `entry with timestamp ${printGoTime(time)} ignored, reason: '${text}',\n`,
   );
   const text = `${lines.join("")}user '${tenant}', total ignored: ${refused} out of ${total} for stream: ${labelText}`;
-  if (last.reason !== "per_stream_rate_limit") return new BadRequest(text, { entries: refused });
+  if (last.reason !== "per_stream_rate_limit")
+    return new BadRequest(`${text}; ${REMEDIES[last.reason]}`, { entries: refused });
   return new LimitExceeded("per_stream_rate_limit", text, { status: 429, entries: refused });
 }
 

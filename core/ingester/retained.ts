@@ -39,8 +39,7 @@ export class RetainedChunks {
       const { stream, chunk, indexedMs } = retained;
       if (chunk.flushedMs! > oldest || indexedMs > seen) break;
       count++;
-      const at = stream.chunks.indexOf(chunk);
-      if (at >= 0) stream.chunks.splice(at, 1);
+      stream.removeChunk(chunk);
       // No query finds it any more; those that did have a loan of its blocks, or have them for good.
       for (const block of chunk.builder.blocks) block.release();
       stream.held = undefined;

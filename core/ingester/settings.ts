@@ -4,6 +4,8 @@ import type { EncodingName } from "../ports/codecs.ts";
 export interface IngesterSettings {
   readonly chunkIdlePeriodMs: number;
   readonly maxChunkAgeMs: number;
+  /** Ours: accept lines that are more than half of `maxChunkAgeMs` behind the newest of their stream. */
+  readonly acceptLateLines: boolean;
   readonly chunkTargetSize: number;
   readonly chunkBlockSize: number;
   readonly chunkRetainPeriodMs: number;
@@ -39,6 +41,7 @@ export interface WalSettings {
 export const DEFAULT_INGESTER: IngesterSettings = {
   chunkIdlePeriodMs: 30 * 60_000,
   maxChunkAgeMs: 2 * 3_600_000,
+  acceptLateLines: false,
   chunkTargetSize: 1_572_864,
   chunkBlockSize: 262_144,
   chunkRetainPeriodMs: 0,

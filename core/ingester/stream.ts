@@ -23,6 +23,8 @@ export class Stream implements StreamId {
   readonly fingerprint: bigint;
   known = 0;
   readonly chunks: MemChunk[] = [];
+  /** The latest chunk for late lines of each day. These are also in `chunks`. */
+  lateChunks: Map<number, MemChunk> | undefined;
   /** See held.ts. */
   held: Held | undefined;
   /** Entries taken since the stream came into memory; the WAL's counter. */
@@ -57,6 +59,14 @@ export class Stream implements StreamId {
     this.#lastPairs = metadata === undefined ? NONE : textsOf(pairsOf(metadata, row));
   }
 
+  removeChunk(chunk: MemChunk): void {
+    const index = this.chunks.indexOf(chunk);
+    if (index >= 0) this.chunks.splice(index, 1);
+    const { lateDay } = chunk;
+    if (lateDay !== undefined && this.lateChunks?.get(lateDay) === chunk)
+      this.lateChunks.delete(lateDay);
+  }
+
   /** Keeps the text of the last entry out of later checkpoints. */
   forgetLastLine(): void {
     this.lastLine = NO_LINE;
@@ -82,6 +92,8 @@ const NONE: readonly string[] = [];
 /** A chunk in memory and where it is on its way to the store. */
 export interface MemChunk {
   readonly builder: ChunkBuilder;
+  /** Set if the chunk takes only late lines of this day, counted from the Unix epoch. */
+  lateDay?: number;
   /** When the last entry came, Unix milliseconds. */
   lastUpdatedMs: number;
   /** No entry is added any more. */

@@ -4,11 +4,10 @@ import { lineBytes } from "../model/block.ts";
 import type { BadRequest } from "../model/errors.ts";
 import type { Limits, LimitsOf } from "../model/limits.ts";
 import type { PushStream } from "../model/push.ts";
-import { NS_PER_MS } from "../model/time.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Meter } from "../ports/meter.ts";
 import type { EntriesToLog } from "../wal/record.ts";
-import { type Appended, appendRows, type RateOfPush, takeWholePush } from "./append.ts";
+import { type Appended, appendRows, lateWindow, type RateOfPush, takeWholePush } from "./append.ts";
 import type { ChunkMaker } from "./chunk-maker.ts";
 import type { Instance } from "./instance.ts";
 import type { Piece } from "./portions.ts";
@@ -109,13 +108,14 @@ export class TakenPush {
     if (shardStreams.enabled) atHand.ofPush ??= takeWholePush(stream, pushed.rows, { rate, nowMs });
     const appended = appendRows(stream, rows, {
       nowMs,
-      window: (BigInt(parts.settings.maxChunkAgeMs) * NS_PER_MS) / 2n,
+      window: lateWindow(parts.settings),
+      acceptsLate: parts.settings.acceptLateLines,
       ordered: !this.#limits.unorderedWrites,
       ofPush: atHand.ofPush,
       rate,
       refusalsListed:
         parts.settings.maxReturnedStreamErrors - (atHand.refusals?.listed.length ?? 0),
-      newChunk: chunkMaker(rows.times),
+      newChunk: chunkMaker,
     });
     if (shardStreams.enabled && appended.count > 0 && !atHand.isCounted) {
       rates.add(tenant, stream, lineBytes(pushed.rows));

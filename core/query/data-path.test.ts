@@ -101,7 +101,7 @@ test("lines out of order are taken within the window and refused beyond it, in L
       assert.equal(error.status, 400);
       assert.match(
         error.message,
-        /^entry with timestamp 2023-11-14 23:13:19 \+0000 UTC ignored, reason: 'entry too far behind, oldest acceptable timestamp is: 2023-11-14T23:13:21Z',\nuser 'fake', total ignored: 1 out of 2 for stream: \{app="a"\}$/,
+        /^entry with timestamp 2023-11-14 23:13:19 \+0000 UTC ignored, reason: 'entry too far behind, oldest acceptable timestamp is: 2023-11-14T23:13:21Z',\nuser 'fake', total ignored: 1 out of 2 for stream: \{app="a"\}; to accept late lines, set ingester.accept_late_lines: true$/,
       );
       return true;
     },

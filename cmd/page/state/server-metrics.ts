@@ -27,7 +27,7 @@ export interface ServerMetrics {
 const REASONS: Readonly<Record<string, readonly [why: string, key: string]>> = {
   greater_than_max_sample_age: ["too old", "reject_old_samples_max_age"],
   too_far_in_future: ["too far in the future", "creation_grace_period"],
-  too_far_behind: ["too far behind their stream", "ingester.max_chunk_age"],
+  too_far_behind: ["too far behind their stream", "ingester.accept_late_lines"],
   out_of_order: ["out of order", "unordered_writes"],
   rate_limited: ["too fast", "ingestion_rate_mb"],
   per_stream_rate_limit: ["too fast for one stream", "per_stream_rate_limit"],

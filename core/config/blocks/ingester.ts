@@ -40,6 +40,15 @@ export const INGESTER: readonly Row[] = [
   // Loki has gzip: 6 % smaller, half as fast to write and to read. It reads either.
   ["chunk_encoding", "string", "zstd", "ingester.chunk-encoding"],
   ["max_chunk_age", "duration", "2h", "ingester.max-chunk-age"],
+  [
+    "accept_late_lines",
+    "bool",
+    "false",
+    "ingester.accept-late-lines",
+    {
+      ours: "accepts lines that are more than half of `max_chunk_age` behind the newest line of their stream, and stores them in separate chunks. On in the default server",
+    },
+  ],
   ["autoforget_unhealthy", "bool", "false", "ingester.autoforget-unhealthy"],
   ["sync_period", "duration", "0s", "ingester.sync-period", { newer: "1h" }],
   ["sync_min_utilization", "float", "0", "ingester.sync-min-utilization", { newer: "0.1" }],

@@ -80,7 +80,7 @@ const CASES: readonly (readonly [
     "max_query_length",
     { maxQueryLengthMs: 60_000 },
     range('{app="a1"}'),
-    /^the query time range exceeds the limit \(query length: 1h0m0s, limit: 1m\)$/,
+    /^the query time range exceeds the limit \(query length: 1h0m0s, limit: 1m\); shorten the range or raise limits_config.max_query_length$/,
   ],
   [
     "max_query_range",

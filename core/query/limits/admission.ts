@@ -71,7 +71,7 @@ function checkLength(
   throw new LimitExceeded(
     "max_query_length",
     `the query time range exceeds the limit (query length: ${printGoDuration(length)}, ` +
-      `limit: ${printPromDuration(most)})`,
+      `limit: ${printPromDuration(most)}); shorten the range or raise limits_config.max_query_length`,
     options,
   );
 }

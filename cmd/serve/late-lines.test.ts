@@ -1,0 +1,38 @@
+/** The default server accepts lines of any age in any order, and searches all of them. */
+import assert from "node:assert/strict";
+import { readdir } from "node:fs/promises";
+import { test } from "node:test";
+import { inFolder, pushLines, startServer } from "../testing/process.ts";
+
+const DAY_NS = 86_400_000_000_000n;
+
+test("late lines survive a crash and a flush in their own stream, in the index of their day only", () =>
+  inFolder(async (cwd) => {
+    const newest = BigInt(Date.UTC(2024, 4, 14, 12)) * 1_000_000n;
+    const lines = [0, 4, 400, 0, 4, 90, 400].map((days, index): [bigint, string] => [
+      newest - BigInt(days) * DAY_NS + BigInt(index),
+      `line ${index}`,
+    ]);
+    const expected = lines.map(([time, line]) => [String(time), line]).sort();
+    const assertFound = async (url: string) => {
+      const response = await fetch(
+        `${url}/loki/api/v1/query_range?query={app="a"}&direction=forward&start=2020-01-01T00:00:00Z`,
+      );
+      const { data } = (await response.json()) as { data: { result: { values: string[][] }[] } };
+      assert.deepEqual(
+        data.result.map(({ values }) => values),
+        [expected],
+      );
+    };
+    for (const stage of ["memory", "replay", "store"]) {
+      const server = await startServer(["-ingester.flush-on-shutdown"], { cwd });
+      try {
+        if (stage === "memory") await pushLines(server.url, { app: "a" }, lines);
+        await assertFound(server.url);
+      } finally {
+        await server.stop(stage === "replay" ? "SIGTERM" : "SIGKILL");
+      }
+    }
+    const tables = await readdir(`${cwd}/lokits-data/chunks/index`);
+    assert.equal(tables.filter((name) => name.startsWith("index_")).length, 4);
+  }));
