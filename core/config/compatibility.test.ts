@@ -31,8 +31,8 @@ function missesOf({ config, isSet }: LoadedConfig): string {
   return drilldownMisses(config, isSet) ?? "";
 }
 
-test("a file keeps 2.9.1's defaults, and what Drilldown misses is said in a line", async () => {
-  const loaded = await load("");
+test("a file with an older schema keeps 2.9.1's defaults, and what Drilldown misses is said in a line", async () => {
+  const loaded = await load("", "v12");
   assert.deepEqual(loaded.config.list(LABELS), []);
   assert.equal(
     missesOf(loaded),
@@ -79,4 +79,67 @@ test("without a file a new folder has what Drilldown lives on, and an older one 
   const older = await builtIn(async () => false);
   assert.deepEqual(older.config.list(LABELS), []);
   assert.match(missesOf(older), /service names/);
+});
+
+/** The features that are on, and whether the release is reported as ambiguous. */
+function features({ config, warnings }: LoadedConfig): string {
+  const states = {
+    metadata: config.bool("limits_config.allow_structured_metadata"),
+    volumes: config.bool("limits_config.volume_enabled"),
+    services: config.list(LABELS).length > 0,
+    levels: config.bool("limits_config.discover_log_levels"),
+    warning: warnings.some((text) => /service_name.*compatibility/.test(text)),
+  };
+  return Object.entries(states)
+    .flatMap(([name, isOn]) => (isOn ? name : []))
+    .join(" ");
+}
+
+const ALL = "metadata volumes services levels";
+const LOKI_3 = "pattern_ingester: {enabled: false}\n";
+const LOKI_2 = "compactor: {shared_store: filesystem}\n";
+
+for (const [text, version, expected] of [
+  ["", "v13", "metadata volumes warning"],
+  ["", "v12", ""],
+  ["limits_config: {allow_structured_metadata: false}", "v12", "warning"],
+  ["limits_config: {allow_structured_metadata: false, volume_enabled: false}", "v13", "warning"],
+  [LOKI_3, "v13", ALL],
+  ["bloom_compactor: {enabled: false}", "v13", ALL],
+  ["query_range: {series_results_cache: {cache: {default_validity: 1h}}}", "v13", ALL],
+  [`${LOKI_3}ruler: {remote_write: {client: {url: "http://a"}}}`, "v13", ALL],
+  ["limits_config: {discover_service_name: []}", "v13", "metadata volumes levels"],
+  [LOKI_3, "v12", "volumes services levels"],
+  [LOKI_2, "v13", "metadata volumes"],
+  [LOKI_2 + LOKI_3, "v13", "metadata volumes warning"],
+  [`${LOKI_3}compatibility: 2`, "v13", ""],
+] as const) {
+  test(`${JSON.stringify(text)} with schema ${version} gives: ${expected}`, async () => {
+    const loaded = await load(text, version);
+    assert.equal(features(loaded), expected);
+    assert.equal(loaded.config.bool("legacy_read_target"), true);
+    assert.equal(loaded.config.bytes("limits_config.max_line_size"), 0);
+  });
+}
+
+test("metadata is accepted only once the v13 period has begun", async () => {
+  const text = `${schema("v12")}    - {from: 2024-01-01, store: tsdb, object_store: filesystem, schema: v13, index: {prefix: i_, period: 24h}}`;
+  const at = (day: string) =>
+    loadConfig({
+      args: ["-config.file=x"],
+      readFile: async () => text,
+      env: {},
+      nowMs: Date.parse(day),
+    });
+  assert.equal(features(await at("2023-12-31")), "volumes warning");
+  assert.equal(features(await at("2024-01-01")), "metadata volumes warning");
+});
+
+test("a key of Loki 3 does not change the labels in an older default server's directory", async () => {
+  const loaded = await loadConfig({
+    args: ["-config.file=x"],
+    readFile: async () => LOKI_3,
+    env: {},
+  });
+  assert.equal(features(loaded), "metadata volumes");
 });

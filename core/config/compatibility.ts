@@ -1,21 +1,26 @@
 /**
  * Which Loki the defaults are of. They are those of 2.9.1, so that no upgrade changes anybody's labels;
  * `compatibility: "3"` gives those of 3.x. What Grafana's Logs Drilldown lives on is on from the first start of a
- * server that was begun without a file: nobody's labels change there.
+ * server that was begun without a file: nobody's labels change there. Without `compatibility`, a file's schema and keys
+ * decide a few of the defaults.
  */
 import { quote } from "../golang/quote.ts";
-import type { Config } from "./config.ts";
+import { Config } from "./config.ts";
 import { KEYS } from "./keys.ts";
+import { activePeriod } from "./validate-schema.ts";
 import type { Layer, Value } from "./value.ts";
 
 const PATTERNS = "pattern_ingester.enabled";
+const METADATA = "limits_config.allow_structured_metadata";
+const VOLUMES = "limits_config.volume_enabled";
+const DISCOVERY = ["limits_config.discover_service_name", "limits_config.discover_log_levels"];
 
 /** What Drilldown shows by each key. */
 const DRILLDOWN: Readonly<Record<string, string>> = {
   "limits_config.discover_service_name": "service names",
   "limits_config.discover_log_levels": "levels",
-  "limits_config.volume_enabled": "volumes",
-  "limits_config.allow_structured_metadata": "structured metadata",
+  [VOLUMES]: "volumes",
+  [METADATA]: "structured metadata",
   [PATTERNS]: "patterns",
 };
 
@@ -38,7 +43,71 @@ export function applyCompatibility(
   set(PATTERNS, true);
   // Older chunks have no place for it, and Loki 3.x does not start then.
   const schema = config.items("schema_config.configs").at(-1)?.["schema"];
-  if (schema !== "v13") set("limits_config.allow_structured_metadata", false);
+  if (schema !== "v13") set(METADATA, false);
+}
+
+export interface InferredDefaults {
+  readonly layer: Layer;
+  readonly warnings: readonly string[];
+}
+
+export const NOTHING_INFERRED: InferredDefaults = { layer: new Map(), warnings: [] };
+
+/**
+ * The defaults of Loki 3 that a file implies when `compatibility` is not set. Metadata and volumes change no labels, so
+ * schema v13 is enough for them. Labels change only for a file that Loki 2 would reject. Limits and roles never change.
+ */
+export function inferDefaults(
+  file: Layer,
+  overrides: readonly Layer[],
+  nowMs: number | undefined,
+): InferredDefaults {
+  const layers = [...overrides, file];
+  const isSet = (path: string) => layers.some((layer) => layer.has(path));
+  if (isSet("compatibility")) return NOTHING_INFERRED;
+  const periods = new Config(layers).items("schema_config.configs");
+  const schemas = periods
+    .slice(Math.max(0, activePeriod(periods, nowMs)))
+    .map(({ schema }) => schema);
+  const newerKey = [...file.keys()].find(isOnlyInLoki3);
+  const olderKey = [...file.keys()].find(isOnlyInLoki2);
+  const isLoki3 = newerKey !== undefined && olderKey === undefined;
+
+  const enabled = isLoki3 ? [...DISCOVERY] : [];
+  if (isLoki3 || schemas.includes("v13")) enabled.push(VOLUMES);
+  // Chunks of an older schema would drop the metadata.
+  if (schemas.every((schema) => schema === "v13")) enabled.push(METADATA);
+  const layer = new Map(enabled.map((path) => [path, KEYS.get(path)!.newer!]));
+
+  // Loki 3 starts on an older schema only if metadata is turned off.
+  const suitsLoki3 = schemas.includes("v13") || isSet(METADATA);
+  const isAmbiguous = olderKey === undefined ? !isLoki3 && suitsLoki3 : newerKey !== undefined;
+  if (!isAmbiguous || DISCOVERY.every(isSet)) return { layer, warnings: [] };
+  const reason =
+    olderKey === undefined
+      ? "the file suits both Loki 2 and Loki 3"
+      : `the file has keys of both Loki 2 (${olderKey}) and Loki 3 (${newerKey})`;
+  const warning = `${reason}, so service_name and detected_level are not added by default; set compatibility (LOKITS_COMPATIBILITY) to "3" for the defaults of Loki 3, or to "2" for those of Loki 2`;
+  return { layer, warnings: [warning] };
+}
+
+/** Blocks that Loki 3 added. Their keys are shared with older blocks, and so are not marked as added. */
+const LOKI_3_BLOCKS = [
+  /^query_range\.(volume|instant_metric|series|label)_results_cache\./,
+  /^frontend_worker\.query_(frontend|scheduler)_grpc_client\./,
+  /^analytics\.tls_config\./,
+];
+
+function isOnlyInLoki3(path: string): boolean {
+  const { added, only = "" } = KEYS.get(path)!.note;
+  return added || only.startsWith("3") || LOKI_3_BLOCKS.some((block) => block.test(path));
+}
+
+function isOnlyInLoki2(path: string): boolean {
+  // Deprecated, but still common in files for Loki 3.
+  if (path === "ruler.remote_write.client") return false;
+  const { removed, only = "" } = KEYS.get(path)!.note;
+  return removed || /^[12]/.test(only);
 }
 
 /** `3` of 3, 3.7 and v3; undefined when it is no release that we know. */

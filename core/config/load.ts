@@ -4,7 +4,7 @@
  */
 
 import { blame } from "./blame.ts";
-import { DRILLDOWN_LAYER } from "./compatibility.ts";
+import { DRILLDOWN_LAYER, inferDefaults, NOTHING_INFERRED } from "./compatibility.ts";
 import { Config } from "./config.ts";
 import { ConfigError } from "./config-error.ts";
 import { configuredStore, type DefaultStore } from "./default-store.ts";
@@ -99,11 +99,15 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
     isDefaultServer && file.problems.length === 0 && (text ?? asked.store) !== undefined;
   const store = mayMove ? configuredStore(new Config(chosen)) : undefined;
   const defaults = isDefaultServer ? await builtIn(chosen, store, options) : NO_FILE;
+  const inferred = isDefaultServer
+    ? NOTHING_INFERRED
+    : inferDefaults(file.layer, given, options.nowMs);
 
   const unexpanded =
     name === undefined || text === undefined || expand ? [] : unexpandedWarnings(name, text);
 
-  const check = (layer: Layer) => settle([...given, layer, defaults.layer], options);
+  const check = (layer: Layer) =>
+    settle([...given, layer, defaults.layer], inferred.layer, options);
   const { config, set, layers, warnings, problems } = check(file.layer);
   // Follow-ups of keys that were not understood are told only to who wants to see everything.
   if (file.problems.length > 0 && (!verify || file.broken)) throw fileError(name, file, expand);
@@ -133,6 +137,7 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
       ...silentRetention(config),
       ...idleObjectStore(config),
       ...warnings,
+      ...inferred.warnings,
     ],
     target: config.text("target"),
     verify,
@@ -172,10 +177,14 @@ interface Settled {
   readonly problems: readonly string[];
 }
 
-function settle(set: readonly Layer[], { nowMs, folder, check }: LoadOptions): Settled {
+function settle(
+  set: readonly Layer[],
+  inferred: Layer,
+  { nowMs, folder, check }: LoadOptions,
+): Settled {
   const dynamic = dynamicLayer(new Config(set), folder);
   const late = lateLayer(new Config([...set, dynamic.layer]));
-  const layers = [late.layer, ...set, dynamic.layer];
+  const layers = [late.layer, ...set, dynamic.layer, inferred];
   const config = new Config(layers);
   const problems =
     dynamic.problems.length > 0

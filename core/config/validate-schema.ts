@@ -9,11 +9,15 @@ import type { Item } from "./value.ts";
 const OLDEST = 9;
 const NEWEST = 13;
 
+/** The index of the last period that has begun, or -1. */
+export function activePeriod(periods: readonly Item[], nowMs: number | undefined): number {
+  return periods.findLastIndex((period) => nowMs === undefined || fromMs(period) <= nowMs);
+}
+
 export function schemaProblems(config: Config, nowMs: number | undefined): readonly string[] {
   const periods = config.items("schema_config.configs");
   if (periods.length === 0) return ["must specify at least one schema configuration"];
-  // The active period is the last that has begun.
-  const active = periods.findLastIndex((period) => nowMs === undefined || fromMs(period) <= nowMs);
+  const active = activePeriod(periods, nowMs);
   return periods.flatMap((period, index) => [
     ...versionProblems(period),
     ...tableProblems(period, { active: index === active, upcoming: index > active }),

@@ -57,7 +57,7 @@ export const ROOT: readonly Row[] = [
     "2",
     "compatibility",
     {
-      ours: "which Loki's defaults apply: 2.9.1's (`2`) or 3.x's (`3`), which add the service names, levels and patterns that Logs Drilldown needs. In a cluster with Loki, name its release, such as `3.5`: ingesters then hash samples as that release does",
+      ours: "which Loki's defaults apply: 2.9.1's (`2`) or 3.x's (`3`), which add the service names, levels and patterns that Logs Drilldown needs. If unset, schema v13 turns on structured metadata and volumes, and a key that only Loki 3 knows also turns on service names and levels. In a cluster with Loki, name its release, such as `3.5`: ingesters then hash samples as that release does",
     },
   ],
   ["http_prefix", "string", "", "http.prefix"],
