@@ -87,7 +87,7 @@ export function inferDefaults(
     olderKey === undefined
       ? "the file suits both Loki 2 and Loki 3"
       : `the file has keys of both Loki 2 (${olderKey}) and Loki 3 (${newerKey})`;
-  const warning = `${reason}, so service_name and detected_level are not added by default; set compatibility (LOKITS_COMPATIBILITY) to "3" for the defaults of Loki 3, or to "2" for those of Loki 2`;
+  const warning = `${reason}, so service_name and detected_level are not added by default; set compatibility (LOKITS_COMPATIBILITY) to "3" for the defaults of Loki 3, or to "2" for those of Loki 2, which reject structured metadata`;
   return { layer, warnings: [warning] };
 }
 
@@ -99,6 +99,8 @@ const LOKI_3_BLOCKS = [
 ];
 
 function isOnlyInLoki3(path: string): boolean {
+  // Documented since Loki 3, but 2.9 accepts it.
+  if (path === "chunk_store_config.l2_chunk_cache_handoff") return false;
   const { added, only = "" } = KEYS.get(path)!.note;
   return added || only.startsWith("3") || LOKI_3_BLOCKS.some((block) => block.test(path));
 }

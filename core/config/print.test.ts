@@ -51,8 +51,11 @@ schema_config:
 limits_config:
   allow_structured_metadata: true
   reject_old_samples: false
+  max_query_length: 0
   volume_enabled: true
   query_timeout: 5m
+ingester:
+  accept_late_lines: true
 ruler:
   enable_alertmanager_v2: true
   storage: {local: {writable: true}}

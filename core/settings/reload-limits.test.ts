@@ -158,7 +158,7 @@ test("policies, fields and streams by time, as they are written", async () => {
   assert.equal(own.shardStreams.timeShardsAfterMs, 3_600_000);
   assert.deepEqual(await push("a", "l", { team: "money" }), [
     400,
-    "missing required labels 'zone' for user 'a' for stream '{team=\"money\"}' (policy: 'finance')\n",
+    "missing required labels 'zone' for user 'a' for stream '{service_name=\"unknown_service\", team=\"money\"}' (policy: 'finance')\n",
   ]);
   assert.equal((await push("a", "l", { team: "many", app: "x", zone: "z" }))[0], 260);
   assert.equal((await push("a", "l", { team: "other" }))[0], 204);

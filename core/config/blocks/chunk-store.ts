@@ -21,5 +21,5 @@ export const CHUNK_STORE: readonly Row[] = [
     "store.skip-query-writeback-older-than",
     { added: true },
   ],
-  ["l2_chunk_cache_handoff", "duration", "0s", "store.chunks-cache-l2.handoff"],
+  ["l2_chunk_cache_handoff", "duration", "0s", "store.chunks-cache-l2.handoff", { added: true }],
 ];
