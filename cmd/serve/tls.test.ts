@@ -12,6 +12,7 @@ import {
   WITHOUT_OPENSSL,
 } from "../../adapters/bun/testing/certificates.ts";
 import { until } from "../../adapters/bun/testing/until.ts";
+import { freePorts } from "../../scripts/services/free-port.ts";
 import type { RunningServer } from "../testing/process.ts";
 import { ask, basic, bearer, find, send, tailed, withServer } from "../testing/signed-in.ts";
 
@@ -255,3 +256,14 @@ secure(
     });
   },
 );
+
+secure("internal_server answers probes over TLS without a client certificate", async () => {
+  const port = await freePorts(1);
+  const auth = `internal_server: {enable: true, http_listen_port: ${port}, http_tls_config: {cert_file: server.pem, key_file: server.key}}\n`;
+  await given({ auth }, async ({ server, as }) => {
+    const status = async (url: string) => (await fetch(url, { tls: as() })).status;
+    assert.equal(await status(`https://127.0.0.1:${port}/ready`), 200);
+    assert.equal(await status(`https://127.0.0.1:${port}/loki/api/v1/labels`), 404);
+    await assert.rejects(status(`${server.url}/ready`));
+  });
+});

@@ -56,6 +56,7 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   "core/config/validate-auth.ts": { lbac: "enabled" },
   "cmd/wire/auth/auth.ts": {
     auth: "open_paths",
+    internal_server: "enable http_listen_address http_listen_port",
     server: "admin_routes files_reload_period trusted_proxies",
   },
   "cmd/wire/compactor/compactor.ts": {
@@ -81,6 +82,7 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     compactor: "delete_max_interval delete_request_store retention_enabled working_directory",
   },
   "cmd/wire/auth/listener-tls.ts": {
+    internal_server: "http_tls_config tls_cipher_suites tls_min_version",
     server: "http_tls_config tls_cipher_suites tls_min_version",
   },
   "cmd/wire/storage/named-store.ts": {

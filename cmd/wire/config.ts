@@ -5,6 +5,7 @@ import { type LoadedConfig, loadConfig } from "../../core/config/load.ts";
 import type { PrintMode } from "../../core/config/print.ts";
 import { flagsPage } from "../../core/config/reference.ts";
 import { targetWarnings } from "../../core/config/targets.ts";
+import { unsupportedProblems } from "../../core/config/unused.ts";
 import { DEFAULT_INGESTER, type IngesterSettings } from "../../core/ingester/settings.ts";
 import type { Schema } from "../../core/model/schema.ts";
 import { ENCODINGS, type EncodingName } from "../../core/ports/codecs.ts";
@@ -84,12 +85,12 @@ export async function loadSettings(
       return isNew;
     },
     locate: locateData,
-    check: limitProblems,
+    check: (config) => [...limitProblems(config), ...unsupportedProblems(config)],
   });
   const checked = checkedSettings(loaded);
   const warnings = [
     ...checked.warnings,
-    ...(await checkRuler(loaded.config)),
+    ...(await checkRuler(loaded.config, { isVerifying: loaded.verify })),
     ...(loaded.health === undefined ? await openPortWarnings(loaded.config) : []),
     ...(await abandonedChunks(loaded)),
   ];

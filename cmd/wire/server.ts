@@ -108,16 +108,19 @@ export async function openServer(
     served.frontend && querier
       ? makeApp({ ...services, query: querier }, { ...settings.http, pathPrefix: "" })
       : inner;
-  const listening = await entrance.listen({
-    hostname: settings.http.address,
-    port: settings.http.port,
-    fetch: (request, env) => web.fetch(request, env as object),
-    // Bodies are bounded where they are read, and refused with a word; what nobody reads is not held.
-    bodyBytesMax: Number.MAX_SAFE_INTEGER,
-    idleMs: config.ms("server.http_server_idle_timeout"),
-    writeMs: config.ms("server.http_server_write_timeout"),
-    failed: (error) => journal.log("error", "request failed", { err: error }),
-  });
+  const listening = await entrance.listen(
+    {
+      hostname: settings.http.address,
+      port: settings.http.port,
+      fetch: (request, env) => web.fetch(request, env as object),
+      // Bodies are bounded where they are read, and refused with a word; what nobody reads is not held.
+      bodyBytesMax: Number.MAX_SAFE_INTEGER,
+      idleMs: config.ms("server.http_server_idle_timeout"),
+      writeMs: config.ms("server.http_server_write_timeout"),
+      failed: (error) => journal.log("error", "request failed", { err: error }),
+    },
+    settings.http.pathPrefix,
+  );
   const { connections } = listening;
   watch(metrics, { memory: ingester, connections, isShared: sharesRings(config) });
   let stopped: Promise<void> | undefined;

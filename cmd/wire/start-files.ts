@@ -4,6 +4,7 @@ import { readFile } from "node:fs/promises";
 import { assertTls } from "../../adapters/bun/tls-front.ts";
 import type { Config } from "../../core/config/config.ts";
 import type { Role } from "../../core/config/targets.ts";
+import { enabledListeners, type ListenerBlock } from "../../core/config/tls.ts";
 import { signsIn } from "../../core/config/validate-auth.ts";
 import { SILENT } from "../../core/ports/journal.ts";
 import { ringHome } from "../../core/settings/ring-settings.ts";
@@ -44,7 +45,7 @@ export async function startProblems(settings: CheckedSettings): Promise<StartPro
     () => checkFolders(settings, roles),
     () => checkMemberTls(config, roles),
     () => readOverrides(settings),
-    () => checkTls(config),
+    ...enabledListeners(config).map((block) => () => checkTls(config, block)),
     () => signIn(config),
     () => clusterAuth(config),
   ]) {
@@ -71,9 +72,11 @@ async function checkMemberTls(config: Config, roles: readonly Role[]): Promise<v
   await withKeysInError("server.grpc_tls_config", () => serverTls(config));
 }
 
-async function checkTls(config: Config): Promise<void> {
-  if (!speaksTls(config)) return;
-  await withKeysInError(tlsKeys(config), async () => assertTls(await readTls(config, readText)));
+async function checkTls(config: Config, block: ListenerBlock): Promise<void> {
+  if (!speaksTls(config, block)) return;
+  await withKeysInError(tlsKeys(config, block), async () =>
+    assertTls(await readTls(config, readText, block)),
+  );
 }
 
 async function signIn(config: Config): Promise<void> {

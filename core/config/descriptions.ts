@@ -38,6 +38,11 @@ export const DESCRIPTIONS: Readonly<Record<string, string>> = {
     "gRPC address of the compactor; preferred to `compactor_address`",
 
   // Listeners
+  "internal_server.enable":
+    "Serves `/ready` on a second port with its own TLS settings, for probes that have no client certificate",
+  "internal_server.http_listen_address":
+    "Address of the internal listener; empty for all interfaces",
+  "internal_server.http_listen_port": "Port of the internal listener",
   "server.http_listen_address": "Address of the HTTP listener; empty for all interfaces",
   "server.http_listen_port": "HTTP port; 0 picks a free one",
   "server.grpc_listen_address":

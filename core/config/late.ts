@@ -34,10 +34,13 @@ export function lateLayer(config: Config): { layer: Layer; warnings: readonly st
  * A warning for each reason why keys that are set have no effect here, and for each that is on its way out. A default
  * that is written down asks for nothing: a dumped configuration has all of them.
  */
-export function noteWarnings(layers: readonly Layer[]): readonly string[] {
+export function noteWarnings(
+  layers: readonly Layer[],
+  keys: Iterable<Key> = KEYS.values(),
+): readonly string[] {
   const warnings: string[] = [];
   const ignored = new Map<string, string[]>();
-  for (const key of KEYS.values()) {
+  for (const key of keys) {
     const { path, note } = key;
     const value = layers.find((layer) => layer.has(path))?.get(path);
     if (value === undefined || asksForNothing(key, value)) continue;

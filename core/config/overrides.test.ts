@@ -91,3 +91,12 @@ refused(
 refused("overrides: [a]", "line 1: want a block of keys");
 refused("overrides:\n  a: {}\n  a: {}\n", 'line 3: key "a" already set in map');
 refused("overrides: {}\noverrides: {}\n", 'line 2: key "overrides" already set in map');
+
+test("keys without effect cause one warning for all tenants that set them", () => {
+  const { warnings } = read(
+    "overrides: {a: {s3_sse_type: SSE-KMS}, b: {s3_sse_type: SSE-S3}, c: {s3_sse_type: '', max_query_series: 1}}",
+  );
+  assert.deepEqual(warnings, [
+    "overrides of a, b: limits_config.s3_sse_type has no effect: encryption is set for the whole store, in storage_config",
+  ]);
+});

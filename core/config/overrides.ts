@@ -8,7 +8,8 @@ import type { Place } from "../model/place.ts";
 import { Config } from "./config.ts";
 import { ConfigError } from "./config-error.ts";
 import { freeValue, type Problem, readBlock } from "./file.ts";
-import { TREE, treeOf } from "./keys.ts";
+import { KEYS, TREE, treeOf } from "./keys.ts";
+import { noteWarnings } from "./late.ts";
 import { type Overrides, type PushSwitches, SILENT_PUSHES } from "./override-values.ts";
 import { limitsProblems } from "./validate-limits.ts";
 import type { Item, Layer } from "./value.ts";
@@ -46,12 +47,29 @@ export function readOverrides(files: readonly { name: string; text: string }[]):
     const list = problems.map(({ text }) => `  ${text}`).join("\n");
     throw new ConfigError("values", `${name}: yaml: unmarshal errors:\n${list}`, problems);
   }
+  warnings.push(...ignoredKeyWarnings(merged.limits));
   const logging = [...merged.switches].filter(([, item]) => asksForLog(item));
   if (logging.length > 0 || asksForLog(defaultSwitches)) {
     const whose = logging.length === 0 ? "default" : namesOf(logging.map(([tenant]) => tenant));
     warnings.push(`what to log of pushes (${whose}) has no effect: lokits does not log pushes`);
   }
   return { ...merged, defaultSwitches, warnings };
+}
+
+/** Tenants with the same warning share one line: there may be thousands. */
+function ignoredKeyWarnings(limits: ReadonlyMap<string, Layer>): string[] {
+  const tenantsByWarning = new Map<string, string[]>();
+  for (const [tenant, layer] of limits) {
+    const keys = Array.from(layer.keys(), (path) => KEYS.get(path)!);
+    for (const warning of noteWarnings([layer], keys)) {
+      if (!tenantsByWarning.has(warning)) tenantsByWarning.set(warning, []);
+      tenantsByWarning.get(warning)!.push(tenant);
+    }
+  }
+  return Array.from(
+    tenantsByWarning,
+    ([warning, tenants]) => `overrides of ${namesOf(tenants)}: ${warning}`,
+  );
 }
 
 const NAMES_MAX = 5;

@@ -50,7 +50,8 @@ const IGNORED_HEAD = `# Settings without effect
 
 ${GENERATED}
 
-lokits accepts these settings so that Loki's files load unchanged. Changing one from its default logs a warning with the reason.
+lokits accepts these settings so that Loki's files load unchanged. Changing one from its default logs a warning with the reason,
+except for the [three that stop the start](../configuration.md#precedence-and-checks).
 \`block.*\` stands for everything in the block, and \`block.{a, b}\` for \`block.a\` and \`block.b\`. All others are in [Settings](settings.md).
 
 | Reason | Settings |

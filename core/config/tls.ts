@@ -1,5 +1,14 @@
 /** Go's names of TLS versions and cipher suites as OpenSSL's. What is too weak for anybody today has none here. */
 
+import type { Config } from "./config.ts";
+
+/** A block that configures an HTTP listener and its TLS. */
+export type ListenerBlock = "server" | "internal_server";
+
+export function enabledListeners(config: Config): readonly ListenerBlock[] {
+  return config.bool("internal_server.enable") ? ["server", "internal_server"] : ["server"];
+}
+
 const VERSIONS: Readonly<Record<string, "TLSv1.2" | "TLSv1.3">> = {
   VersionTLS12: "TLSv1.2",
   VersionTLS13: "TLSv1.3",

@@ -53,7 +53,15 @@ export const UNUSED: readonly UnusedBlock[] = [
   },
   {
     paths: ["internal_server"],
-    why: "there is one listener, see server; its admin routes are closed to other machines",
+    except: [
+      "enable",
+      "http_listen_address",
+      "http_listen_port",
+      "http_tls_config",
+      "tls_cipher_suites",
+      "tls_min_version",
+    ].map((name) => `internal_server.${name}`),
+    why: "the internal listener serves only /ready, with the timeouts and logging of server",
   },
   ...UNUSED_IN_CLUSTER,
   {

@@ -11,7 +11,11 @@ schema_config:
 
 async function warningsOf(text: string, ...args: string[]): Promise<readonly string[]> {
   const readFile = async () => text + SCHEMA;
-  const { warnings } = await loadConfig({ args: ["-config.file=x", ...args], readFile, env: {} });
+  const { warnings } = await loadConfig({
+    args: ["-config.file=x", "-compatibility=2", ...args],
+    readFile,
+    env: {},
+  });
   return warnings.filter((warning) => !warning.startsWith("global timeout"));
 }
 
@@ -70,7 +74,9 @@ given("reports that are not wanted", "analytics: {reporting_enabled: false}", []
 given("reports that are wanted", "analytics: {reporting_enabled: true}", [
   "analytics.reporting_enabled",
 ]);
-given("a second listener", "internal_server: {enable: true}", ["internal_server.enable"]);
+given("a second listener", "internal_server: {enable: true, log_level: warn}", [
+  "internal_server.log_level",
+]);
 
 test("a start without a file has nothing to tell", async () => {
   const { warnings } = await loadConfig({ args: [], readFile: async () => undefined, env: {} });

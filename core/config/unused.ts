@@ -9,6 +9,25 @@ import { UNUSED } from "./unused-blocks.ts";
 import type { UnusedBlock } from "./unused-entry.ts";
 import { type Layer, sameValue } from "./value.ts";
 
+/** Ignoring these would break every request or lift a restriction. The values say what to do instead. */
+const UNSUPPORTED: Readonly<Record<string, string>> = {
+  "server.proxy_protocol_enabled":
+    "turn off the PROXY protocol at the load balancer, and use X-Forwarded-For with server.trusted_proxies",
+  "querier.per_request_limits_enabled":
+    "X-Loki-Query-Limits would restrict nothing, so set query limits per tenant",
+  "limits_config.policy_override_limits":
+    "the limits of a policy would not be enforced, so set ingestion limits per tenant",
+};
+
+/** These stop a server. Commands that only read a file's storage settings are not affected. */
+export function unsupportedProblems(config: Config): readonly string[] {
+  return Object.entries(UNSUPPORTED).flatMap(([path, advice]) => {
+    const value = config.value(path);
+    if (value === undefined || asksForNothing(KEYS.get(path)!, value)) return [];
+    return [`${path} is not supported and must be removed: ${advice}`];
+  });
+}
+
 /** Why a key has no effect here; undefined when it has one. */
 export function unusedWhy(path: string): string | undefined {
   return UNUSED.find((block) => covers(block, path))?.why;

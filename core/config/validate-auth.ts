@@ -5,7 +5,14 @@ import { CERTIFICATE_MARKS, normalDigest } from "../auth/certificates.ts";
 import { quote } from "../golang/quote.ts";
 import { storedTenant } from "../model/tenant.ts";
 import type { Config } from "./config.ts";
-import { suiteNames, TLS_SUITES, TLS_VERSIONS, tlsVersionMin } from "./tls.ts";
+import {
+  enabledListeners,
+  type ListenerBlock,
+  suiteNames,
+  TLS_SUITES,
+  TLS_VERSIONS,
+  tlsVersionMin,
+} from "./tls.ts";
 import type { Item } from "./value.ts";
 
 const HASH = /^(\$2[aby]\$\d\d\$[./A-Za-z0-9]{53}|\$argon2(id|i|d)\$.+)$/;
@@ -211,51 +218,55 @@ function listenerProblems(config: Config): string[] {
     const key = takesAnyCertificate(config) ? "client_certificate" : "certificates";
     problems.push(`${key} needs ${CLIENT_AUTH}: ${VERIFYING.join(" or ")}`);
   }
-  return [...problems, ...tlsProblems(config)];
+  return [...problems, ...enabledListeners(config).flatMap((block) => tlsProblems(config, block))];
 }
 
 const VERIFYING = ["RequireAndVerifyClientCert", "VerifyClientCertIfGiven"];
 const CLIENT_AUTH_TYPES = ["", "NoClientCert", ...VERIFYING];
 
-function tlsProblems(config: Config): string[] {
-  const text = (key: string) => config.text(`server.http_tls_config.${key}`);
+function tlsProblems(config: Config, block: ListenerBlock): string[] {
+  const text = (key: string) => config.text(`${block}.http_tls_config.${key}`);
   const problems: string[] = [];
   const [cert, key, authority] = ["cert", "key", "client_ca"].map((name) => {
     const inline = text(name) !== "";
     if (inline && text(`${name}_file`) !== "") {
-      problems.push(`server.http_tls_config has ${name} and ${name}_file, want one`);
+      problems.push(`${block}.http_tls_config has ${name} and ${name}_file, want one`);
     }
     return inline || text(`${name}_file`) !== "";
   });
   if (cert !== key) {
     const missing = cert ? "key" : "cert";
     problems.push(
-      `server.http_tls_config has no ${missing}_file: TLS needs cert_file and key_file`,
+      `${block}.http_tls_config has no ${missing}_file: TLS needs cert_file and key_file`,
     );
   }
   const type = text("client_auth_type");
   if (!CLIENT_AUTH_TYPES.includes(type)) {
     problems.push(
-      `${CLIENT_AUTH} is ${quote(type)}, want NoClientCert, VerifyClientCertIfGiven or RequireAndVerifyClientCert: unverified certificates are not supported`,
+      `${block}.http_tls_config.client_auth_type is ${quote(type)}, want NoClientCert, VerifyClientCertIfGiven or RequireAndVerifyClientCert: unverified certificates are not supported`,
     );
   }
   if (VERIFYING.includes(type) && (!cert || !authority)) {
-    problems.push(`${CLIENT_AUTH} ${type} needs cert_file, key_file and client_ca_file`);
+    problems.push(
+      `${block}.http_tls_config.client_auth_type ${type} needs cert_file, key_file and client_ca_file`,
+    );
   }
-  return [...problems, ...strengthProblems(config)];
+  return [...problems, ...strengthProblems(config, block)];
 }
 
 /** What Go would take and is too weak is refused, not raised: whoever asks for it has clients that need it. */
-function strengthProblems(config: Config): string[] {
+function strengthProblems(config: Config, block: ListenerBlock): string[] {
   const problems: string[] = [];
-  const version = config.text("server.tls_min_version");
+  const version = config.text(`${block}.tls_min_version`);
   if (version !== "" && tlsVersionMin(version) === undefined) {
-    problems.push(`server.tls_min_version is ${quote(version)}, want ${TLS_VERSIONS.join(" or ")}`);
+    problems.push(
+      `${block}.tls_min_version is ${quote(version)}, want ${TLS_VERSIONS.join(" or ")}`,
+    );
   }
-  for (const name of suiteNames(config.text("server.tls_cipher_suites"))) {
+  for (const name of suiteNames(config.text(`${block}.tls_cipher_suites`))) {
     if (TLS_SUITES.includes(name)) continue;
     problems.push(
-      `server.tls_cipher_suites has ${quote(name)}, want some of ${TLS_SUITES.join(", ")}`,
+      `${block}.tls_cipher_suites has ${quote(name)}, want some of ${TLS_SUITES.join(", ")}`,
     );
   }
   return problems;

@@ -18,6 +18,7 @@ const NOT_NEGATIVE: AllowedRange = { least: "0s" };
 
 const BOUNDS: Readonly<Record<string, AllowedRange>> = {
   "server.http_listen_port": PORT,
+  "internal_server.http_listen_port": PORT,
   "server.grpc_listen_port": PORT,
   "server.graceful_shutdown_timeout": NOT_NEGATIVE,
   "server.http_server_read_timeout": NOT_NEGATIVE,

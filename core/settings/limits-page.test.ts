@@ -10,7 +10,7 @@ const CONFIG = `storage_config: {filesystem: {directory: ./data}}
 schema_config:
   configs:
     - {from: 2023-01-01, store: tsdb, object_store: filesystem, schema: v13, index: {prefix: loki_index_, period: 24h}}
-limits_config: {volume_enabled: true}
+limits_config: {volume_enabled: true, metric_aggregation_enabled: true, pattern_persistence_enabled: true}
 runtime_config: {file: o.yaml}
 `;
 
@@ -41,4 +41,10 @@ test("published limits are few, a tenant's own, and name the attributes that are
 test("tenant_limits_allow_publish says which", async () => {
   const page = await given("tenant_limits_allow_publish: [query_timeout, nothing]\n");
   assert.deepEqual(Object.keys(page.published(A)), ["query_timeout"]);
+});
+
+test("features that lokits lacks are published as disabled", async () => {
+  const published = (await given()).published(A);
+  assert.equal(published["metric_aggregation_enabled"], false);
+  assert.equal(published["pattern_persistence_enabled"], false);
 });

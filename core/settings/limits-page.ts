@@ -34,6 +34,9 @@ export function limitsPage(loaded: LoadedConfig, limits: TenantLimits): LimitsPa
       const own = config.list("tenant_limits_allow_publish");
       const all: Readonly<Record<string, unknown>> = {
         ...shown(config),
+        // Otherwise Drilldown would query streams that lokits never writes.
+        metric_aggregation_enabled: false,
+        pattern_persistence_enabled: false,
         otlp_config: otlpOf(config, shown(config)["otlp_config"]),
       };
       const names = (own.length > 0 ? own : PUBLISHED).filter((name) => Object.hasOwn(all, name));

@@ -16,6 +16,7 @@ import { SignIn } from "../../../core/auth/sign-in.ts";
 import { Throttle } from "../../../core/auth/throttle.ts";
 import { toHex } from "../../../core/bytes/text.ts";
 import type { Config } from "../../../core/config/config.ts";
+import type { ListenerBlock } from "../../../core/config/tls.ts";
 import { signsIn } from "../../../core/config/validate-auth.ts";
 import { type AdminRoutes, type Gate, makeGate } from "../../../core/http/gate.ts";
 import type { TenantSettings } from "../../../core/http/tenant.ts";
@@ -44,8 +45,11 @@ export interface EntranceParts {
 
 export interface Entrance {
   readonly gate: Gate;
-  /** Opens the listener, with TLS where the configuration names a certificate; from then on files are watched. */
-  listen(options: ListenOptions): Promise<Listening>;
+  /**
+   * Opens the listeners, with TLS where the configuration names a certificate; from then on files are watched.
+   * `pathPrefix` is what `options.fetch` expects before `/ready`.
+   */
+  listen(options: ListenOptions, pathPrefix?: string): Promise<Listening>;
 }
 
 export async function openEntrance(config: Config, parts: EntranceParts): Promise<Entrance> {
@@ -73,15 +77,51 @@ export async function openEntrance(config: Config, parts: EntranceParts): Promis
       env instanceof RpcCaller ? env.isMember : members.verify(request.headers.get(MEMBER_HEADER)),
     closed: oncePerPath(journal),
   });
+  const open = (block: ListenerBlock, options: ListenOptions): Promise<Listening> =>
+    speaksTls(config, block)
+      ? openTls(config, block, { options, reload, groups })
+      : withKeysInError(listenerKeys(config, block), () => listen(options));
   return {
     gate,
-    listen: async (options) => {
-      const server = speaksTls(config)
-        ? await openTls(config, { options, reload, groups })
-        : await withKeysInError(listenerKeys(config), () => listen(options));
+    listen: async (options, pathPrefix = "") => {
+      const server = await open("server", options);
+      let internal: Listening | undefined;
+      try {
+        if (config.bool("internal_server.enable"))
+          internal = await open("internal_server", internalOptions(config, options, pathPrefix));
+      } catch (error) {
+        await server.stop(0);
+        throw error;
+      }
       const periodMs = config.ms("server.files_reload_period");
       void reloadEvery(groups, { periodMs, clock, signal });
-      return server;
+      return {
+        url: server.url,
+        connections: () => server.connections(),
+        stop: async (waitMs) => {
+          await Promise.all([server.stop(waitMs), internal?.stop(waitMs)]);
+        },
+      };
+    },
+  };
+}
+
+/** The internal listener usually requires no client certificate, so it serves nothing but the readiness check. */
+function internalOptions(config: Config, main: ListenOptions, pathPrefix: string): ListenOptions {
+  const address = config.text("internal_server.http_listen_address");
+  return {
+    ...main,
+    // Go prefers IPv4 for this name, and probes rely on that.
+    hostname: address === "localhost" ? "127.0.0.1" : address,
+    port: config.number("internal_server.http_listen_port"),
+    fetch: (request, env) => {
+      const url = new URL(request.url, "http://localhost");
+      if (url.pathname !== "/ready")
+        return new Response("internal_server serves only /ready\n", { status: 404 });
+      if (pathPrefix === "") return main.fetch(request, env);
+      url.pathname = `${pathPrefix}/ready`;
+      const { method, headers } = request;
+      return main.fetch(new Request(url.href, { method, headers }), env);
     },
   };
 }
@@ -111,10 +151,10 @@ function oncePerPath(journal: Journal): (path: string, peer: string) => void {
   };
 }
 
-function listenerKeys(config: Config): string {
-  const address = config.text("server.http_listen_address");
-  const port = `server.http_listen_port ${config.number("server.http_listen_port")}`;
-  return address === "" ? port : `${port}, server.http_listen_address ${address}`;
+function listenerKeys(config: Config, block: ListenerBlock): string {
+  const address = config.text(`${block}.http_listen_address`);
+  const port = `${block}.http_listen_port ${config.number(`${block}.http_listen_port`)}`;
+  return address === "" ? port : `${port}, ${block}.http_listen_address ${address}`;
 }
 
 async function openSignIn(
@@ -142,6 +182,7 @@ async function openSignIn(
 
 async function openTls(
   config: Config,
+  block: ListenerBlock,
   {
     options,
     reload,
@@ -151,17 +192,17 @@ async function openTls(
   let server: ListeningTls | undefined;
   const refused = tellRefused(reload);
   const files = new ReloadedFiles(
-    "tls",
+    block === "server" ? "tls" : "internal-tls",
     async (read) => {
-      const tls = await withKeysInError(tlsKeys(config), async () => {
-        const found = await readTls(config, read);
+      const tls = await withKeysInError(tlsKeys(config, block), async () => {
+        const found = await readTls(config, read, block);
         assertTls(found);
         return found;
       });
       if (server !== undefined) server.renew(tls);
       else {
         const open = () => listenTls({ ...options, tls, refused }, listen);
-        server = await withKeysInError(listenerKeys(config), open);
+        server = await withKeysInError(listenerKeys(config, block), open);
       }
     },
     reload,

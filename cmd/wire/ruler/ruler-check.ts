@@ -2,6 +2,7 @@
 
 import type { Config } from "../../../core/config/config.ts";
 import { ConfigError } from "../../../core/config/config-error.ts";
+import { rolesOf } from "../../../core/config/targets.ts";
 import { BadRequest } from "../../../core/model/errors.ts";
 import { SILENT } from "../../../core/ports/journal.ts";
 import { UNMETERED } from "../../../core/ports/meter.ts";
@@ -17,15 +18,18 @@ const OTHERS = [
   "evaluation.mode",
 ];
 
-/** Gives warnings, throws ConfigError. Nothing is loaded for a configuration that says nothing of these. */
-export async function checkRuler(config: Config): Promise<string[]> {
+/**
+ * Gives warnings, throws ConfigError. Nothing is loaded for a configuration that says nothing of these.
+ * `-verify-config` is stricter than a start: it also fails where the server would run without evaluating rules.
+ */
+export async function checkRuler(config: Config, { isVerifying = false } = {}): Promise<string[]> {
   const says = (keys: readonly string[]) => keys.some((key) => !config.isDefault(`ruler.${key}`));
   if (rulePlace(config) === undefined) {
-    return says(RECEIVERS)
-      ? [
-          "the ruler is not started: ruler.storage names no folder, and no bucket of s3, gcs or azure",
-        ]
-      : [];
+    if (!says(RECEIVERS)) return [];
+    const text =
+      "the ruler is not started: ruler.storage names no folder, and no bucket of s3, gcs or azure";
+    if (isVerifying && includesRuler(config)) throw new ConfigError("values", text, [{ text }]);
+    return [text];
   }
   if (!says([...RECEIVERS, ...OTHERS])) return [];
   const { rulerSettings, readTenantSettings } = await import("../../../core/ruler/settings.ts");
@@ -49,10 +53,18 @@ export async function checkRuler(config: Config): Promise<string[]> {
   } catch (error) {
     if (!(error instanceof BadRequest)) throw error;
     const text = `invalid ruler config: ${error.message}`;
-    if (await canServeWithoutRuler(config))
+    if (!isVerifying && (await canServeWithoutRuler(config)))
       return [`${text}; no rules are evaluated until this is corrected`];
     throw new ConfigError("values", text, [{ text }]);
   }
+}
+
+function includesRuler(config: Config): boolean {
+  const targets = config
+    .text("target")
+    .split(",")
+    .map((name) => name.trim());
+  return rolesOf(targets, { legacy: config.bool("legacy_read_target") }).includes("ruler");
 }
 
 /** The first release had no ruler and ignored its block, so a single process without rules must still start. */
