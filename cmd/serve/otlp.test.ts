@@ -123,8 +123,8 @@ runtime_config: {file: ${cwd}/overrides.yaml}
     await Bun.write(
       join(cwd, "overrides.yaml"),
       `overrides:
+  without: {allow_structured_metadata: false}
   with:
-    allow_structured_metadata: true
     otlp_config:
       resource_attributes:
         ignore_defaults: true

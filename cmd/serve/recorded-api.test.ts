@@ -25,6 +25,8 @@ limits_config:
   max_query_length: 0
   volume_enabled: true
   allow_structured_metadata: true
+  discover_service_name: []
+  discover_log_levels: false
   ingestion_rate_mb: 100
   ingestion_burst_size_mb: 100
 pattern_ingester: {enabled: true}

@@ -193,7 +193,10 @@ test("several tenants asked as one: the smallest limit that is one", async () =>
     text: "max entries limit per query exceeded, limit > max_entries_limit (8 > 7)",
   });
   const length = { a: { maxQueryLengthMs: 3_600_000 }, b: { maxQueryLengthMs: 60_000 } };
-  assert.match((await both(length, "labels", { end: at(61) })).text, /length: 1m1s, limit: 1m\)$/);
+  assert.match(
+    (await both(length, "labels", { end: at(61) })).text,
+    /length: 1m1s, limit: 1m\); .*max_query_length$/,
+  );
   assert.equal((await both(length, "labels", { end: at(60) })).status, 200);
   const lookback = { a: { maxQueryLookbackMs: 0 }, b: { maxQueryLookbackMs: 15_000 } };
   const { text } = await both(lookback, "label/app/values", { end: at(100) });
