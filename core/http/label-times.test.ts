@@ -68,3 +68,17 @@ test("a time that ends before it begins is refused by all who look at one", asyn
     assert.match(await response.text(), /^end timestamp must not be before or equal to start time/);
   }
 });
+
+test("a stream is listed for the whole millisecond of its line, in memory as in the index", async () => {
+  const served = await new Served().start();
+  await served.push({ c: "lv", ww: "job" }, [[1.0004, "crash"]]);
+  for (const place of ["memory", "store"]) {
+    for (const path of PATHS) {
+      for (const params of [{}, BOTH]) {
+        const response = await served.get(path, { start: at(1), end: at(1), ...params });
+        assert.match(await response.text(), /"ww"|"job"/, `${path} in ${place}`);
+      }
+    }
+    await served.flush();
+  }
+});

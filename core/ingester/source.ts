@@ -195,8 +195,18 @@ function isUsed(
 function isAlive(stream: Stream, select: Select, inner: Inner): boolean {
   // Fast path: most often all that is in memory is in the time asked for.
   if (heldInside(stream, inner) !== undefined) return true;
-  for (const chunk of stream.chunks) if (isIn(chunk, select)) return true;
+  for (const chunk of stream.chunks) if (isListed(chunk, select)) return true;
   return false;
+}
+
+/**
+ * In whole milliseconds, like the index. Grafana asks for the labels of a line at its timestamp
+ * truncated to milliseconds.
+ */
+function isListed({ builder }: MemChunk, { from, through }: Select): boolean {
+  if (builder.rows === 0) return false;
+  const { minTime, maxTime } = builder.bounds();
+  return msCeilOf(maxTime) >= msOf(from) && msOf(minTime) < msCeilOf(through);
 }
 
 function isIn({ builder }: MemChunk, { from, through }: Select): boolean {
