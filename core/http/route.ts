@@ -28,6 +28,8 @@ export interface Route extends RouteDoc {
   readonly acts?: true;
   /** A page that is shown whatever the method, as Loki's metrics are. */
   readonly anyMethod?: true;
+  /** The path parameter that may contain an escaped slash. */
+  readonly allowsSlashIn?: string;
 }
 
 /** What a route lets one do. */

@@ -56,7 +56,11 @@ async function serve(
   const done = observer.begin(request, label);
   const params = context.req.param();
   // An escaped slash parts a path, too, and there is no route with so many parts.
-  if (Object.values(params).some((part) => part.includes("/"))) {
+  if (
+    Object.entries(params).some(
+      ([name, part]) => part.includes("/") && name !== route.allowsSlashIn,
+    )
+  ) {
     done(404);
     return notFound();
   }

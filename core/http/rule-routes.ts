@@ -75,6 +75,8 @@ export function ruleRoutes(
         ...RULE_DOCS.group,
         newline: true,
         path: `${path}/:namespace/:group`,
+        // A group gets its name from a request body, where a slash is valid.
+        allowsSlashIn: "group",
         methods: { GET: get, DELETE: remove },
       },
     ]),
