@@ -212,3 +212,12 @@ test("lines that are nearly JSON cost nothing but their fields", async () => {
     "constructor:string:1:json:constructor",
   ]);
 });
+
+test("a JSON field with an empty value is listed, and the other values decide its type", async () => {
+  const served = await given([
+    [1, '{"note":"","took":""}'],
+    [2, '{"took":"5"}'],
+  ]);
+  const found = await fields(served, { query: '{pod="p1"}' });
+  assert.deepEqual(found.map(short), ["note:string:1:json:note", "took:int:2:json:took"]);
+});

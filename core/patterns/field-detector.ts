@@ -68,20 +68,23 @@ export class FieldDetector {
   }
 
   #addEntry(labels: Labels, { line, metadata = [], parsed = [] }: ResultEntry): void {
-    for (const [name, value] of metadata) this.#record(name, value, undefined);
+    for (const [name, value] of metadata) if (value !== "") this.#record(name, value, undefined);
     const extracted = new Map(parsed);
     const { parser, values } = this.#parse(
       line,
       labels.filter(([name]) => !extracted.has(name)),
     );
     // Labels from the query's own stages are attributed to the parser that fits the line.
-    for (const [name, value] of extracted) this.#record(name, value, parser, line);
+    for (const [name, value] of extracted) {
+      // A stage also makes an empty label for a field that the line lacks.
+      if (value !== "" || values.has(name)) this.#record(name, value, parser, line);
+    }
     for (const [name, value] of values)
       if (!extracted.has(name)) this.#record(name, value, parser, line);
   }
 
   #record(name: string, value: string, parser: Parser | undefined, line = ""): void {
-    if (value === "" || name.startsWith("__error")) return;
+    if (name.startsWith("__error")) return;
     let field = this.fields.get(name);
     if (field === undefined) {
       if (this.fields.size >= this.#options.fieldsMax) return;
