@@ -30,3 +30,9 @@ test("bytes that are cut off are told", () => {
   for (let size = 0; size < bytes.length; size++)
     assert.throws(() => decodePlain(bytes.subarray(0, size)), Corrupt, `${size}`);
 });
+
+test("a column cannot be used twice, which would multiply its memory", () => {
+  const bytes = encodePlain([new Uint8Array(4), new Uint8Array(0)]);
+  bytes[bytes.lastIndexOf("1".charCodeAt(0))] = "0".charCodeAt(0);
+  assert.throws(() => decodePlain(bytes), Corrupt);
+});

@@ -26,11 +26,17 @@ export function encodePlain(value: unknown): Uint8Array {
 /** Throws Corrupt. What it gives has nothing in common with the bytes. */
 export function decodePlain(bytes: Uint8Array): unknown {
   const cursor = new ByteCursor(bytes);
-  const parts: Uint8Array[] = [];
-  do parts.push(cursor.take(cursor.uvarint()));
-  while (cursor.left > 0);
+  const nextPart = () => cursor.take(cursor.uvarint());
+  let columnCount = 0;
+  // Each column is used once and in order, so that the copies are no larger than the input.
+  const takeColumn = (index: unknown) => {
+    if (index !== columnCount++) throw new Corrupt(`column ${index} is out of order`);
+    return nextPart();
+  };
   try {
-    return fromJson(JSON.parse(fromUtf8(parts[0]!)), parts.slice(1));
+    const value = fromJson(JSON.parse(fromUtf8(nextPart())), takeColumn);
+    if (cursor.left > 0) throw new Corrupt(`${cursor.left} bytes follow the last column`);
+    return value;
   } catch (cause) {
     throw new Corrupt(`${bytes.length} bytes that are no plain data`, { cause });
   }
@@ -54,17 +60,17 @@ function asJson(value: unknown, columns: Uint8Array[]): unknown {
   return eachField(value, (field) => asJson(field, columns));
 }
 
-function fromJson(json: unknown, columns: readonly Uint8Array[]): unknown {
+function fromJson(json: unknown, takeColumn: (index: unknown) => Uint8Array): unknown {
   if (typeof json !== "object" || json === null) return json;
-  if (!Array.isArray(json)) return eachField(json, (field) => fromJson(field, columns));
+  if (!Array.isArray(json)) return eachField(json, (field) => fromJson(field, takeColumn));
   const [kind, first] = json;
-  if (kind === "list") return json.slice(1).map((item) => fromJson(item, columns));
+  if (kind === "list") return json.slice(1).map((item) => fromJson(item, takeColumn));
   if (kind === "undefined") return undefined;
   if (kind === "bigint") return BigInt(first);
   if (kind === "number") return Number(first);
   if (!Object.hasOwn(COLUMNS, kind)) throw new Corrupt(`there is no kind ${kind}`);
   // Copied: a column has to begin at a multiple of its numbers' size.
-  return new COLUMNS[kind as keyof typeof COLUMNS](Uint8Array.from(columns[first]!).buffer);
+  return new COLUMNS[kind as keyof typeof COLUMNS](Uint8Array.from(takeColumn(first)).buffer);
 }
 
 function eachField(object: object, change: (field: unknown) => unknown): object {

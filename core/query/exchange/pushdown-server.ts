@@ -6,17 +6,14 @@ import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { StreamSpans, StreamWindow } from "../../ports/log-source.ts";
 import { openLeaves, packResult } from "../operators/partial-aggregate.ts";
-import { decodeMessage, encodeMessage } from "../plan/message.ts";
-import { type MetricFragment, planMetricScan } from "../plan/physical.ts";
+import { decodeFragment, encodeMessage, RESULT_BYTES_MAX } from "../plan/message.ts";
+import { planMetricScan } from "../plan/physical.ts";
 import { Budget } from "../runtime/budget.ts";
 import type { QueryMemory } from "../runtime/query-memory.ts";
 import { aggregateSpans } from "../scan/aggregate-scan.ts";
 import { byLow, clipSpan } from "../scan/scan-order.ts";
 import type { SpansInOrder } from "./partition.ts";
 import type { TaskWorkers } from "./tasks.ts";
-
-/** A result is one message. Larger aggregations are left to the querier. */
-const RESULT_BYTES_MAX = 64 << 20;
 
 export interface PushdownOptions {
   /** Windows refer to them by index. */
@@ -38,7 +35,7 @@ export async function aggregateWindows(
   options: PushdownOptions,
 ): Promise<Uint8Array> {
   const { workers, search, clock } = options;
-  const plan = planMetricScan(decodeMessage<MetricFragment>(encoded));
+  const plan = planMetricScan(decodeFragment(encoded));
   const memoryBytesMax = Math.min(options.memoryBytesMax || Infinity, RESULT_BYTES_MAX);
   const pacer = new Pacer(clock, options.signal);
   // Windows are disjoint, so each is scanned like a stream of its own.

@@ -1,5 +1,7 @@
+import { ReaderLost } from "../../model/errors.ts";
 import type { RemoteReader, StreamWindow } from "../../ports/log-source.ts";
 import type { MetricResult } from "../operators/partial-aggregate.ts";
+import { isConsistent } from "../operators/range/packed-series.ts";
 import { decodeMessage, encodeMessage } from "../plan/message.ts";
 import type { MetricFragment } from "../plan/physical.ts";
 import {
@@ -39,9 +41,23 @@ export class Pushdown {
   start({ scan, leaves, steps }: MetricFragment): Promise<MetricResult>[] {
     return Array.from(this.#windows, async ([reader, windows]) => {
       const fragment = encodeMessage({ scan, leaves, steps });
-      return decodeMessage<MetricResult>(await reader.collect(fragment, windows));
+      return decodeResult(await reader.collect(fragment, windows), leaves.length);
     });
   }
+}
+
+/** Throws ReaderLost for an invalid result, so that the query starts over without pushdown. */
+export function decodeResult(bytes: Uint8Array, leafCount: number): MetricResult {
+  let cause: unknown;
+  try {
+    const result = decodeMessage<MetricResult>(bytes);
+    const isLeaf = (leaf: number) => Number.isInteger(leaf) && leaf >= 0 && leaf < leafCount;
+    if (result.partials.every(([leaf, series]) => isLeaf(leaf) && isConsistent(series)))
+      return result;
+  } catch (error) {
+    cause = error;
+  }
+  throw new ReaderLost("an ingester returned an invalid partial result", { cause });
 }
 
 /** A span that fetches only the rows within these bounds. */

@@ -22,7 +22,7 @@ export interface QueryParams {
 }
 
 /** More points a series than this are refused, as Prometheus does: no screen can show them. */
-const STEPS_MAX = 11_000;
+export const STEPS_MAX = 11_000;
 
 /** Throws what Loki answers when the numbers make no sense together. */
 export function checkParams(params: QueryParams): void {

@@ -9,7 +9,7 @@ import { unlessAborted } from "../../concurrency/unless-aborted.ts";
 import { decodeProto } from "../../distributor/decode-proto.ts";
 import { printMatchers } from "../../labels/matcher.ts";
 import type { Block } from "../../model/block.ts";
-import { BadRequest, ReaderLost, Unavailable } from "../../model/errors.ts";
+import { BadRequest, Corrupt, ReaderLost, Unavailable } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type {
   RemoteReader,
@@ -19,6 +19,7 @@ import type {
   StreamWindow,
 } from "../../ports/log-source.ts";
 import type { CallOptions, RpcPeer } from "../../ports/rpc.ts";
+import { RESULT_BYTES_MAX } from "../../query/plan/message.ts";
 import { converse } from "../../rpc/call.ts";
 import type { DraftOf, MessageOf } from "../../rpc/message.ts";
 import { SNAPSHOT } from "../../rpc/methods.ts";
@@ -130,7 +131,12 @@ class Snapshot implements RemoteReader {
 
   async collect(work: Uint8Array, windows: readonly StreamWindow[]): Promise<Uint8Array> {
     const out = new ByteWriter();
-    await this.#guarded(() => this.#exchange({ work, windows }, ({ result }) => out.raw(result)));
+    const receive = ({ result }: Response) => {
+      if (out.view().length + result.length > RESULT_BYTES_MAX)
+        throw new Corrupt(`a partial result has more than ${RESULT_BYTES_MAX} bytes`);
+      out.raw(result);
+    };
+    await this.#guarded(() => this.#exchange({ work, windows }, receive));
     return out.view();
   }
 
@@ -161,6 +167,8 @@ class Snapshot implements RemoteReader {
       const { windows } = this.#batch!;
       this.#batch = undefined;
       return this.#exchange({ windows }, ({ window, rows }) => {
+        if (window >= windows.length)
+          throw new Corrupt(`rows for window ${window} of ${windows.length}`);
         for (const stream of decodeProto(rows)) (blocks[window] ??= []).push(trimmed(stream.rows));
       });
     });

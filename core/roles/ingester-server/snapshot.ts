@@ -62,6 +62,10 @@ const WIDTH_RATIO_MAX = 4;
 /** The encoded size of a span without its digests. */
 const SPAN_BYTES = 50;
 
+/** The windows of one request. A querier that needs more runs its query without pushdown. */
+const WINDOWS_BASE = 100_000;
+const WINDOWS_PER_STREAM = 32;
+
 /** By the bytes of a sealed block, which never change. */
 const sealedDigests = new WeakMap<Uint8Array, Digests>();
 
@@ -86,16 +90,30 @@ export async function* serveSnapshot(
     const streams = await inShards(parts.source, opening.shards).streams(select);
     const snapshot = { ...parts, streams, signal, memoryBytesMax, bounds, pacer, decoder };
     yield* describeStreams(snapshot);
-    const windows: (readonly StreamWindow[])[] = [];
+    const windows: StreamWindow[] = [];
     for await (const request of requests) {
-      windows.push(request.windows);
+      checkWindows(request.windows, windows.length, streams.length);
+      for (const window of request.windows) windows.push(window);
       if (!request.isLast) continue;
-      yield* withKeepalives(respond(request.work, windows.splice(0).flat(), snapshot), parts.clock);
+      yield* withKeepalives(respond(request.work, windows.splice(0), snapshot), parts.clock);
       yield { isLast: true };
     }
   } finally {
     loan.end();
   }
+}
+
+function checkWindows(
+  windows: readonly StreamWindow[],
+  earlier: number,
+  streamCount: number,
+): void {
+  const max = WINDOWS_BASE + WINDOWS_PER_STREAM * streamCount;
+  if (earlier + windows.length > max)
+    throw new BadRequest(`a snapshot request has more than ${max} windows`);
+  const unknown = windows.find(({ stream }) => stream >= streamCount);
+  if (unknown !== undefined)
+    throw new BadRequest(`a window refers to stream ${unknown.stream} of ${streamCount}`);
 }
 
 /** The partial aggregation of the windows or, without a plan, their rows. */

@@ -68,6 +68,22 @@ export function packSeries(
   };
 }
 
+/** Whether the count and the offsets, which bound the loops of a merge, agree with the columns. */
+export function isConsistent({ count, series, labels, states }: PackedSeries): boolean {
+  const columns = [labels, states.panes, states.numbers];
+  if (![series, ...columns].every((column) => ArrayBuffer.isView(column))) return false;
+  if (!Number.isInteger(count) || series.length !== SERIES_WIDTH * count) return false;
+  return columns.every((column, index) => {
+    let end = 0;
+    // The ends in these columns follow the two bounds of the key.
+    for (let at = 2 + index; at < series.length; at += SERIES_WIDTH) {
+      if (!(series[at]! >= end)) return false;
+      end = series[at]!;
+    }
+    return end === column.length;
+  });
+}
+
 /** The labels are decoded on demand, because another part may have brought the series already. */
 export function unpackSeries({ text, names, series, labels }: PackedSeries, index: number) {
   const end = (field: number) => series[SERIES_WIDTH * index + field]!;
