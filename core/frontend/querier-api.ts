@@ -3,6 +3,7 @@ import { fromUtf8 } from "../bytes/text.ts";
 import { printMatchers } from "../labels/matcher.ts";
 import { BadRequest, Unavailable } from "../model/errors.ts";
 import type { Tenant } from "../model/tenant.ts";
+import type { CountRequest, Counts } from "../ports/counts.ts";
 import type { PatternRequest, PatternSource } from "../ports/patterns.ts";
 import type { QueryAnswer, QueryRequest } from "../ports/query-service.ts";
 import type { Generation } from "./generation.ts";
@@ -46,8 +47,21 @@ export class QuerierApi implements PatternSource {
     if (request.kind === "instant")
       return readAnswer(await this.get(`${API}/query`, params, context), request.time);
     const interval = request.interval > 0n ? seconds(Number(request.interval) / 1e6) : undefined;
-    const range = { ...params, interval, cursor: request.cursor === "" ? "true" : request.cursor };
+    const cursor = request.cursor === "" ? "true" : request.cursor;
+    const range = { ...params, ...request.around, interval, cursor };
     return readAnswer(await this.get(`${API}/query_range`, range, context));
+  }
+
+  count(request: CountRequest, context: RequestContext) {
+    const { kind, query, start, end } = request;
+    const params = {
+      query,
+      start,
+      end,
+      ...(kind === "top_values" && { field: request.field, limit: request.limit }),
+      ...(kind === "line_counts" && { by: request.by, step: `${request.stepMs}ms` }),
+    };
+    return this.get<{ data: Counts; warnings?: string[] }>(`${API}/${kind}`, params, context);
   }
 
   async patterns(tenant: Tenant, request: PatternRequest, signal = new AbortController().signal) {

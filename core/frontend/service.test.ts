@@ -14,6 +14,7 @@ import { EmbeddedCache } from "../cache/embedded-cache.ts";
 import { BadRequest } from "../model/errors.ts";
 import type { QueryRequest, QueryService } from "../ports/query-service.ts";
 import { SimClock } from "../sim/clock.ts";
+import { resultEntries } from "./merge.ts";
 import type { Queriers } from "./queriers.ts";
 
 const QUERIES = [
@@ -175,4 +176,19 @@ test("an error of the user comes through as it is, one of a querier is tried aga
     return true;
   });
   assert.throws(() => given(0).frontend.prepare(TENANTS, range("{")), BadRequest);
+});
+
+test("neighbors of matches are those that a querier returns", async () => {
+  const { frontend, querier } = given(60_000);
+  const request = range('{__all__=~".*"} |= "token"', {
+    limit: 3,
+    around: { before: 2, after: 2 },
+  });
+  const lines = async (service: typeof frontend) =>
+    resultEntries(await resultOf(service, request))
+      .map(({ time, line }) => `${time} ${line}`)
+      .sort();
+  const expected = await lines(querier);
+  assert.ok(expected.length > 3);
+  assert.deepEqual(await lines(frontend), expected);
 });

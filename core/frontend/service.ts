@@ -53,7 +53,15 @@ export function createFrontend(options: FrontendOptions): QueryService {
     lines(tenants, request, signal) {
       if (request.around !== undefined)
         throw new BadRequest("lines around matches are not given through a query frontend");
-      return pagedLines(request, (page) => service.prepare(tenants, page).run(signal));
+      const { maxEntriesLimitPerQuery } = scopeOf(tenants, { sources: [], limits }).limits;
+      const pageLines = Math.min(PAGE_LINES, maxEntriesLimitPerQuery || PAGE_LINES);
+      return pagedLines(request, pageLines, (page) => service.prepare(tenants, page).run(signal));
+    },
+
+    async forwardCount(tenants, request, { warn, signal }) {
+      const { data, warnings = [] } = await api.count(request, { tenants, signal });
+      for (const text of warnings) warn(text);
+      return data;
     },
 
     async explain(tenants, request, { analyze, signal }) {
@@ -99,16 +107,23 @@ export function createFrontend(options: FrontendOptions): QueryService {
     // Queriers only see their own part.
     if (maxQueryBytesRead > 0) checkWhole(await query.totalBytes(), maxQueryBytesRead);
     if (request.kind === "instant") return await runSharded(query, request, context);
+    // The neighbors of a match may lie in another split, and do not count toward the limit.
+    if (expr.kind === "log" && request.around !== undefined)
+      return await query.send(request, context);
     return await runSplits(query, request, context, options);
   }
 }
 
-function pagedLines(request: LinesRequest, run: (page: LinesRequest) => Promise<QueryAnswer>) {
+function pagedLines(
+  request: LinesRequest,
+  pageLines: number,
+  run: (page: LinesRequest) => Promise<QueryAnswer>,
+) {
   const scan = newScanStats();
   let cursor: string | undefined = request.cursor ?? "";
   async function* pages() {
     for (let left = request.limit; left > 0 && cursor !== undefined; ) {
-      const answer = await run({ ...request, cursor, limit: Math.min(left, PAGE_LINES) });
+      const answer = await run({ ...request, cursor, limit: Math.min(left, pageLines) });
       addStats(scan, answer.stats.scan);
       const lines = await mergeLines([answer], request);
       left -= lines.length;

@@ -1,8 +1,9 @@
 /** `line_counts`, `field_counts` and `top_values`: exact counts over the whole time range of a log query. */
 import { quote } from "../golang/quote.ts";
 import { BadRequest } from "../model/errors.ts";
+import type { CountKind } from "../ports/counts.ts";
+import { FIELDS_MAX, runCount } from "../query/counts.ts";
 import { type AskContext, type Asking, ask } from "./asking.ts";
-import { FIELDS_MAX, LineCounter } from "./line-counter.ts";
 import { bounds, linesRequest, parseLimit } from "./params.ts";
 import { JSON_TYPE, jsonResponse } from "./responses.ts";
 import { type Handler, type Route, route } from "./route.ts";
@@ -21,13 +22,16 @@ import { warningHeaders } from "./warnings.ts";
 const VALUES_MAX = 10_000;
 
 export function countRoutes(context: AskContext): Route[] {
-  function handler(count: (counter: LineCounter, asking: Asking) => Promise<object>): Handler {
+  function handler(readKind: (asking: Asking) => CountKind): Handler {
     return async (call) => {
       const asking = await ask(context, call);
       const { form, now, tenants } = asking;
       const request = { query: form.get("query"), ...bounds(form, now) };
       const { found, warnings } = await asking.warned((warn, signal) =>
-        count(new LineCounter(request, { service: context.query, tenants, warn, signal }), asking),
+        runCount(
+          { ...request, ...readKind(asking) },
+          { service: context.query, tenants, warn, signal },
+        ),
       );
       const body = { status: "success", data: found, ...(warnings.length > 0 && { warnings }) };
       return jsonResponse(
@@ -39,15 +43,19 @@ export function countRoutes(context: AskContext): Route[] {
     };
   }
 
-  const lineCounts = handler((counter, { form, now }) => {
+  const lineCounts = handler(({ form, now }) => {
     const by = form.get("by");
-    return counter.overTime(by && checkName("by", by), linesRequest(form, now).stepMs);
+    return {
+      kind: "line_counts",
+      by: by && checkName("by", by),
+      stepMs: linesRequest(form, now).stepMs,
+    };
   });
-  const fieldCounts = handler((counter) => counter.fields());
-  const topValues = handler((counter, { form }) => {
+  const fieldCounts = handler(() => ({ kind: "field_counts" }));
+  const topValues = handler(({ form }) => {
     const limit = parseLimit(form.get("limit") || "10");
     if (limit > VALUES_MAX) throw new BadRequest(`limit must be at most ${VALUES_MAX}`);
-    return counter.topValues(checkName("field", form.get("field")), limit);
+    return { kind: "top_values", field: checkName("field", form.get("field")), limit };
   });
 
   const common = { newline: false, ...READING, ours: true } as const;

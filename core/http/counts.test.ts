@@ -2,10 +2,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
+import { testServices } from "../../fixtures/http/fakes.ts";
 import * as cluster from "../../fixtures/http/frontend.ts";
 import { Served, START, type TestLine } from "../../fixtures/http/served.ts";
+import { resultSeries } from "../frontend/merge.ts";
+import { readAnswer } from "../frontend/read-answer.ts";
 import { ALL_STREAMS } from "../model/matcher.ts";
-import { type CountSeries, LineCounter } from "./line-counter.ts";
+import { SINGLE_TENANT } from "../model/tenant.ts";
+import type { CountSeries } from "../ports/counts.ts";
+import { makeApp } from "./app.ts";
 
 const PARSED = `${ALL_STREAMS} | json | logfmt # both formats`;
 const ROWS = fc
@@ -94,30 +99,57 @@ for (const maxQuerySeries of [500, 2]) {
   });
 }
 
-test("a query frontend gives the querier's counts", async () => {
-  const { frontend, querier } = cluster.given(5 * 60_000);
-  const request = {
-    query: `${ALL_STREAMS} |= "token" | logfmt`,
-    start: cluster.START + 7_000_000_000n,
-    end: cluster.END,
-  };
-  const [split, whole] = await Promise.all(
-    [frontend, querier].map(async (service) => {
-      const counter = new LineCounter(request, {
-        service,
-        tenants: cluster.TENANTS,
-        signal: cluster.signal,
-        warn: assert.fail,
-      });
-      return {
-        top: await counter.topValues("level", 9),
-        steps: await counter.overTime("app", 120_000),
-        fields: await counter.fields(),
-      };
+/** The `data` of a response from a query frontend, and from its querier. */
+function throughBoth(path: string, params: Record<string, string>) {
+  const limits = { maxEntriesLimitPerQuery: 20 };
+  const { frontend, querier } = cluster.given(5 * 60_000, { limits });
+  const bounds = { start: `${cluster.START + 7_000_000_000n}`, end: `${cluster.END}` };
+  const url = `/loki/api/v1/${path}?${new URLSearchParams({ ...bounds, ...params })}`;
+  return Promise.all(
+    [frontend, querier].map(async (query) => {
+      const app = makeApp(testServices({ query }));
+      const response = await app.request(url, { headers: { "X-Scope-OrgID": SINGLE_TENANT } });
+      const text = await response.text();
+      assert.equal(response.status, 200, text);
+      return JSON.parse(text).data;
     }),
   );
-  assert.ok(whole!.top.lines > 0);
-  assert.deepEqual(split, whole);
+}
+
+for (const ending of ["", "| distinct level", "| sort by level", "| first 30", "| last 3"]) {
+  test(`a query frontend gives the querier's counts of | logfmt ${ending}`, async () => {
+    const query = `${ALL_STREAMS} |= "token" | logfmt ${ending}`;
+    for (const path of ["top_values", "line_counts", "field_counts"]) {
+      const params = { query, field: "level", by: "app", step: "120" };
+      const [split, whole] = await throughBoth(path, params);
+      assert.ok((whole.lines ?? whole.series.length) > 0);
+      assert.deepEqual(split, whole);
+    }
+  });
+}
+
+test("max_query_range does not limit counts, since it does not limit their query", async () => {
+  const served = await new Served({ limits: { maxQueryRangeMs: 60_000 } }).start();
+  await served.push({ app: "x" }, [[1, "a"]]);
+  const response = await served.get("top_values", { query: ALL_STREAMS, field: "app" });
+  assert.match(await response.text(), /"lines":1,/);
+});
+
+test("the volume of all streams includes those without a label of the selector", async () => {
+  const served = await new Served({ limits: { volumeEnabled: true } }).start();
+  await served.push({ app: "x", env: "a" }, [[1, "x".repeat(2048)]]);
+  await served.push({ app: "y" }, [[1, "y".repeat(4096)]]);
+  for (const path of ["index/volume", "index/volume_range"]) {
+    const total = async (query: string) => {
+      const response = await served.get(path, { query, step: "600" });
+      const series = resultSeries(readAnswer(JSON.parse(await response.text())).result);
+      return series.flatMap(({ values }) => [...values]).reduce((a, b) => a + b, 0);
+    };
+    const expected = await total('{app=~".+"}');
+    assert.ok(expected > 0);
+    assert.equal(await total(ALL_STREAMS), expected);
+    assert.equal(await total('{__all__=~".*", env!="b"}'), expected);
+  }
 });
 
 test("bad parameters are refused", async () => {

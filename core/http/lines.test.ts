@@ -300,3 +300,22 @@ test("an answer without a cursor asked for has none", async () => {
   const { data } = (await response.json()) as PageBody;
   assert.deepEqual(Object.keys(data), ["resultType", "result", "stats"]);
 });
+
+test("before and after add neighbors to a response that is not streamed", async () => {
+  const served = await new Served().start();
+  await served.push(
+    { app: "x" },
+    [..."abXcdefXg"].map((line, second) => [second, line]),
+  );
+  const get = (more: Record<string, string>) =>
+    served.get("query_range", { query: '{app="x"} |= "X"', before: "2", after: "1", ...more });
+  const text = async (more: Record<string, string>) => {
+    const { data } = JSON.parse(await (await get(more)).text());
+    return data.result[0].values.map(([, line]: string[]) => line).join("");
+  };
+  assert.equal(await text({ direction: "forward" }), "abXcefXg");
+  assert.equal(await text({ direction: "backward" }), "gXfecXba");
+  assert.equal(await text({ direction: "backward", limit: "1" }), "gXfe");
+  assert.equal((await get({ cursor: "true" })).status, 400);
+  assert.equal((await get({ before: "1001" })).status, 400);
+});

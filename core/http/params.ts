@@ -29,10 +29,7 @@ export interface Bounds {
 
 /** Checks in Loki's order: bounds, their order, limit, direction, step, points, interval. */
 export function rangeRequest(form: Form, now: bigint): RangeRequest {
-  const request = rangeWith(form, { now, limitOf: parseLimit });
-  const cursor = form.get("cursor");
-  // A cursor is ours alone: who does not ask for one sees nothing of it.
-  return cursor === "" ? request : { ...request, cursor: cursor === "true" ? "" : cursor };
+  return { ...rangeWith(form, { now, limitOf: parseLimit }), ...lineOptions(form) };
 }
 
 /** The same time from one step to another, so that who asks again a moment later asks for the same moments. */
@@ -44,11 +41,14 @@ export function onSteps({ start, end, stepMs }: RangeRequest): Pick<RangeRequest
 /** Lines as a stream: with a limit of 0 all of them, and with their neighbours when asked. */
 export function linesRequest(form: Form, now: bigint): LinesRequest {
   const limitOf = (text: string) => (text === "0" ? Number.POSITIVE_INFINITY : parseLimit(text));
-  const request = rangeWith(form, { now, limitOf });
+  return { ...rangeWith(form, { now, limitOf }), ...lineOptions(form) };
+}
+
+/** Parameters that Loki does not have. Without them, a response is like Loki's. */
+function lineOptions(form: Form): Pick<RangeRequest, "cursor" | "around"> {
   const cursor = form.get("cursor");
   const [before, after] = [form.get("before"), form.get("after")];
   return {
-    ...request,
     ...(cursor === "" ? {} : { cursor: cursor === "true" ? "" : cursor }),
     ...(before === "" && after === "" ? {} : { around: parseAround(form) }),
   };

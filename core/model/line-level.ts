@@ -7,8 +7,10 @@ import { DETECTED_LEVEL, LEVEL_NAMES, LEVEL_WORDS } from "./levels.ts";
 /** Labels that state a level, in order of precedence. */
 export const LEVEL_LABELS = [DETECTED_LEVEL, "level", "severity", "lvl", "log_level"];
 
+export const DETECT_LEVEL_TEMPLATE = `{{logLevel __line__ .${LEVEL_LABELS.join(" .")}}}`;
+
 /** A LogQL stage that sets `detected_level` on every line. */
-export const DETECT_LEVEL_STAGE = `| label_format ${DETECTED_LEVEL}="{{logLevel __line__ .${LEVEL_LABELS.join(" .")}}}"`;
+export const DETECT_LEVEL_STAGE = `| label_format ${DETECTED_LEVEL}="${DETECT_LEVEL_TEMPLATE}"`;
 
 const INSPECTED_LENGTH = 16_384;
 const FIELD = /(?:^|["\s,{])(?:level|severity|lvl)"?\s*[=:]\s*"?([a-z]{3,11})\b/i;

@@ -9,6 +9,7 @@ import type { Matcher } from "../model/matcher.ts";
 import type { QueryResult } from "../model/result.ts";
 import type { ScanStats } from "../model/stats.ts";
 import type { Tenant } from "../model/tenant.ts";
+import type { CountRequest, Counts } from "./counts.ts";
 import type { TailBatch, TailRequest } from "./tail.ts";
 
 export interface QueryService {
@@ -24,6 +25,12 @@ export interface QueryService {
    * the batches throw what `run` throws, and time counts only while a batch is waited for.
    */
   lines(tenants: readonly Tenant[], request: LinesRequest, signal: AbortSignal): LinesAnswer;
+  /** Only in a frontend: has one querier compute a count that cannot be split. */
+  forwardCount?(
+    tenants: readonly Tenant[],
+    request: CountRequest,
+    options: { warn: Warn; signal: AbortSignal },
+  ): Promise<Counts>;
   /** How a query would be done and what it would touch; analyzed, what it did touch. Throws as `run` does. */
   explain(
     tenants: readonly Tenant[],
@@ -108,13 +115,12 @@ export interface RangeRequest {
   readonly direction: Direction;
   /** Asks a log query for a cursor beside its lines, and goes on after this one; "" begins. */
   readonly cursor?: string;
-}
-
-/** `limit` may be infinite. */
-export interface LinesRequest extends RangeRequest, Pick<QueryManner, "tags"> {
   /** Lines of the same stream wanted before and after each line found. */
   readonly around?: Around;
 }
+
+/** `limit` may be infinite. */
+export type LinesRequest = RangeRequest & Pick<QueryManner, "tags">;
 
 /** Numbers of lines, earlier and later in time whatever the direction. */
 export interface Around {

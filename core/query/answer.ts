@@ -2,9 +2,10 @@
 import type { QueryResult } from "../model/result.ts";
 import { newScanStats, type ScanStats } from "../model/stats.ts";
 import type { Clock } from "../ports/clock.ts";
-import type { LinesAnswer, QueryAnswer } from "../ports/query-service.ts";
+import type { Direction, LinesAnswer, QueryAnswer } from "../ports/query-service.ts";
 import { groupLines } from "./operators/group-by-stream.ts";
 import { collectLines } from "./operators/ordered-rows.ts";
+import type { Budget } from "./runtime/budget.ts";
 
 export async function answerOf(
   clock: Clock,
@@ -25,4 +26,21 @@ export async function collectPage(clock: Clock, lines: LinesAnswer): Promise<Que
   const answer = await answerOf(clock, collect, lines.scan);
   const cursor = lines.cursor();
   return cursor === undefined ? answer : { ...answer, cursor };
+}
+
+/** Reads matches and their neighbors into one result. The limit counts only matches, so a budget bounds it. */
+export function collectNeighbors(
+  clock: Clock,
+  lines: LinesAnswer,
+  direction: Direction,
+  budget: Budget,
+): Promise<QueryAnswer> {
+  const sign = direction === "forward" ? 1 : -1;
+  const collect = async (): Promise<QueryResult> => {
+    const all = await collectLines(lines.batches, budget);
+    // Groups come in no order, and those of different streams may end up with the same labels.
+    all.sort((a, b) => sign * Number(a.time - b.time));
+    return { kind: "streams", streams: groupLines(all) };
+  };
+  return answerOf(clock, collect, lines.scan);
 }

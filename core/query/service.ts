@@ -27,7 +27,7 @@ import type {
 } from "../ports/query-service.ts";
 import type { TailBatch, TailRequest } from "../ports/tail.ts";
 import { resolveShards } from "../store/index/shard.ts";
-import { answerOf, collectPage } from "./answer.ts";
+import { answerOf, collectNeighbors, collectPage } from "./answer.ts";
 import { parseCursor, printCursor } from "./cursor.ts";
 import { runPlan } from "./execute.ts";
 import { explainQuery } from "./explain.ts";
@@ -50,6 +50,7 @@ import { linesMemory } from "./operators/ordered-rows.ts";
 import type { QueryParams } from "./plan/params.ts";
 import { logPlan } from "./plan/plan.ts";
 import { type Asked, askedOf, nothingOf } from "./prepare-query.ts";
+import { Budget } from "./runtime/budget.ts";
 import type { QueryContext } from "./runtime/context.ts";
 import { type Scope, type ScopeParts, scopeOf } from "./scope.ts";
 import { type Follow, tail } from "./tail.ts";
@@ -80,14 +81,20 @@ export class Querier implements QueryService {
     // The limits on time and bytes apply to the whole query, of which this may be a time split.
     const parent = request.kind === "range" && request.pieceOf;
     const whole = parent ? this.#asked(tenants, { ...request, ...parent }) : asked;
-    const isPage = request.kind === "range" && request.cursor !== undefined && expr.kind === "log";
-    const open = isPage ? this.#lineReader({ ...asked, expr }, request) : undefined;
+    const isLog = request.kind === "range" && expr.kind === "log";
+    const isPage = isLog && request.cursor !== undefined;
+    const hasNeighbors = isLog && request.around !== undefined;
+    if (isPage && hasNeighbors) throw new BadRequest("a cursor cannot go with before or after");
+    const open = isPage || hasNeighbors ? this.#lineReader({ ...asked, expr }, request) : undefined;
     const run = async (signal: AbortSignal) => {
       checkText(expr, request.query, asked.scope.limits, request.tags);
       if (open === undefined) return await this.#run(asked, signal, whole, request.partialSeries);
-      return await this.#withMemory(signal, (memory) =>
-        collectPage(this.#parts.clock, open(signal, memory)),
-      );
+      return await this.#withMemory(signal, (memory) => {
+        const lines = open(signal, memory);
+        if (isPage) return collectPage(this.#parts.clock, lines);
+        const budget = new Budget(asked.scope.limits.maxQueryMemoryBytes, memory);
+        return collectNeighbors(this.#parts.clock, lines, request.direction, budget);
+      });
     };
     return { kind, run };
   }

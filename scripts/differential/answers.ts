@@ -1,5 +1,6 @@
 /** Sends a request over HTTP or to the library, and compares two answers in all that the API defines. */
 import type { Logs } from "../../cmd/library/types.d.ts";
+import { askCounts, type CountRoute, countLines, httpGet } from "./counts.ts";
 import type { Pairs } from "./data.ts";
 
 /** Parameters of the query API. Times are Unix nanoseconds, the step is in seconds, and only log queries have a limit. */
@@ -13,6 +14,10 @@ export interface Request {
   readonly direction?: "forward" | "backward";
   /** Asks for stream labels, metadata and parsed labels apart. */
   readonly categorize?: boolean;
+  /** Counts the lines of the log query with this route. */
+  readonly route?: CountRoute;
+  /** The label that the route counts by. */
+  readonly label?: string;
 }
 
 /** A log line or a sample. */
@@ -45,7 +50,13 @@ interface JsonData {
   readonly stats: { readonly summary: NonNullable<Answer["stats"]> };
 }
 
+/** The expected answer. Counts come from the query's lines, so that the counting routes do not check themselves. */
+export function askReference(url: string, request: Request): Promise<Answer> {
+  return request.route ? countLines(httpGet(url), request) : askServer(url, request);
+}
+
 export async function askServer(url: string, { categorize, ...request }: Request): Promise<Answer> {
+  if (request.route) return await askCounts(httpGet(url), request);
   const params = new URLSearchParams(
     Object.entries(request).map(([name, value]): [string, string] => [name, `${value}`]),
   );

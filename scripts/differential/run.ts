@@ -1,5 +1,5 @@
 /** Runs generated queries on one dataset against the reference and the setups, and shrinks those whose answers differ. */
-import { type Answer, askServer, difference, type Request } from "./answers.ts";
+import { type Answer, askReference, difference, type Request } from "./answers.ts";
 import { generateData } from "./data.ts";
 import { type GeneratedQuery, generateQuery, probeRequests } from "./queries.ts";
 import { print, simplifications } from "./query-tree.ts";
@@ -92,7 +92,7 @@ async function compareAll(
     const generated = given
       ? { tree: given.query, request: given }
       : generateQuery(data, seed, index);
-    const expected = await askServer(reference, generated.request);
+    const expected = await askReference(reference, generated.request);
     report.outcomes[expected.error ? "errors" : expected.rows.length > 0 ? "results" : "empty"]++;
     // The kind of a query follows from its index, so the rotation shifts each round to give every setup all kinds.
     const first = index * fanout + Math.floor(index / (4 * rotating.length));
@@ -108,7 +108,7 @@ async function compareAll(
     if (differing.length === 0) return;
     const { setup, found } = differing[0]!;
     const shrunk = await shrink(generated, found, async (request) =>
-      check(setup, request, await askServer(reference, request)),
+      check(setup, request, await askReference(reference, request)),
     );
     const names = differing.map((each) => each.setup.name).join(", ");
     fail(
@@ -118,7 +118,7 @@ async function compareAll(
   const probes = await Promise.all(
     (options.lines === undefined ? probeRequests(data) : []).map(async (request) => ({
       request,
-      expected: await askServer(reference, request),
+      expected: await askReference(reference, request),
     })),
   );
   for (const problem of await Promise.all(setups.map((setup) => probe(setup, probes, options))))

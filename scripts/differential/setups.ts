@@ -198,7 +198,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
         cache_results: true,
         results_cache: { cache: { embedded_cache: { enabled: true } } },
       },
-      limits_config: { tsdb_max_bytes_per_shard: "200KB" },
+      limits_config: { tsdb_max_bytes_per_shard: "200KB", max_entries_limit_per_query: 1000 },
     });
     return {
       async ask(request) {
@@ -226,7 +226,8 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
   async library(testbed) {
     const logs = await openBucket(await testbed.share(indexedBucket));
     return {
-      ask: async (request) => (request.categorize ? [] : [await askLibrary(logs, request)]),
+      ask: async (request) =>
+        request.categorize || request.route ? [] : [await askLibrary(logs, request)],
     };
   },
 };

@@ -115,7 +115,7 @@ export function builderHints(hints: Hints, names: Names): BuilderHints {
   for (const id of ids) wanted[id] = 1;
   return {
     wanted,
-    wantedCount: ids.length,
+    wantedCount: hints.stopsEarly ? ids.length : 0,
     preserveErrors: hints.preserveErrors,
   };
 }

@@ -7,8 +7,8 @@ import type { Block, StreamId } from "../../model/block.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Grouping, RangeAggregation, RangeOp, VectorAggregation } from "../syntax/ast.ts";
 import { countsBytes } from "../syntax/ast.ts";
-import type { Hints } from "./hints.ts";
-import { metricHints } from "./hints.ts";
+import type { Hints, UsedFields } from "./hints.ts";
+import { logHints, metricHints } from "./hints.ts";
 import type { LabelSet } from "./label-set.ts";
 import type { Projection } from "./label-shape.ts";
 import { Machine, type MachineOptions, type RowRange, StreamState } from "./machine.ts";
@@ -37,6 +37,8 @@ export interface ExtractorOptions extends MachineOptions {
   readonly output?: Grouping | undefined;
   /** No other structured metadata affects a row, unless it ends with an error. */
   readonly metadataNames?: ReadonlySet<string> | undefined;
+  /** Narrows the parsers of an aggregation that would extract everything. */
+  readonly usedFields?: UsedFields | undefined;
 }
 
 const PUSHED: ReadonlySet<RangeOp> = new Set<RangeOp>([
@@ -83,7 +85,9 @@ export class Extractor {
     const isBytes = countsBytes(aggregation.op);
     const stages = sampleStages(aggregation);
     const names = new Names();
-    const hints = sampleHints(aggregation);
+    const hints = options.usedFields
+      ? logHints(stages, options.usedFields)
+      : sampleHints(aggregation);
     this.#value = unwrap !== undefined ? new UnwrapValue(unwrap, names) : isBytes ? "bytes" : "one";
     this.#projection = projectionOf(options.output ?? sampleGrouping(aggregation), names);
     this.#machine = new Machine(names, stages, hints, options);

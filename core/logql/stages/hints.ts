@@ -12,6 +12,10 @@ export interface Hints {
   readonly skip: boolean;
   /** The only names that parsers extract; undefined when all. */
   readonly wanted: ReadonlySet<string> | undefined;
+  /** Parsers stop once they have all wanted names, and so miss errors in the rest of the line. */
+  readonly stopsEarly: boolean;
+  /** `json` skips nested objects without a wanted name, and so misses the errors in them. */
+  readonly skipsObjects: boolean;
   /** Rows with parser errors are kept on purpose: the query asks for `__error__`. */
   readonly preserveErrors: boolean;
   /** Filters of one name alone that a parser applies to what it sets: rows that fail are read no further. */
@@ -20,11 +24,20 @@ export interface Hints {
   readonly earlyErrors: boolean;
 }
 
-/** Log queries extract everything. */
-export function logHints(stages: readonly Stage[]): Hints {
+/** The only fields that can affect a result, as found by the planner. */
+export interface UsedFields {
+  readonly names: ReadonlySet<string>;
+  /** Nothing depends on the rest of a line once all of them are found. */
+  readonly stopsEarly: boolean;
+}
+
+/** Log queries extract everything. Unlike `metricHints`, `used` saves work without changing a result. */
+export function logHints(stages: readonly Stage[], used?: UsedFields): Hints {
   return {
     skip: false,
-    wanted: undefined,
+    wanted: used?.names,
+    stopsEarly: used?.stopsEarly ?? false,
+    skipsObjects: false,
     preserveErrors: false,
     early: (parser) => earlyFilters(stages, parser),
     earlyErrors: true,
@@ -44,13 +57,13 @@ export function metricHints(needs: MetricNeeds): Hints {
   const { grouping, stages } = needs;
   const early = (parser: Stage) => earlyFilters(stages, parser);
   // Without a list of names that stay, every label may matter.
-  if (grouping === undefined || grouping.without) {
-    return { skip: false, wanted: undefined, preserveErrors: false, early, earlyErrors: true };
-  }
+  if (grouping === undefined || grouping.without) return logHints(stages);
   const wanted = withoutSuffixes(requiredNames(needs));
   return {
     skip: wanted.size === 0,
     wanted,
+    stopsEarly: true,
+    skipsObjects: true,
     preserveErrors: wanted.has(ERROR),
     // Loki applies none early here, and nobody sees that we do: of equal keys unpack takes the last, and
     // what ip() says depends on errors that are still to come.
@@ -148,7 +161,7 @@ function addFilterNames(filter: LabelFilter, names: Set<string>): void {
 
 /** Whether an object whose flattened name is `prefix` may hold something that is asked for. */
 export function wantsInside(hints: Hints, prefix: string): boolean {
-  if (hints.wanted === undefined) return true;
+  if (hints.wanted === undefined || !hints.skipsObjects) return true;
   for (const name of hints.wanted) if (name.startsWith(prefix)) return true;
   return false;
 }

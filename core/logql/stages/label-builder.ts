@@ -17,7 +17,7 @@ export interface LabelTest {
 export interface BuilderHints {
   /** By number of name, 1 for a label that is wanted when not all are. */
   readonly wanted: Uint8Array;
-  /** How many are wanted; 0 when all are. */
+  /** Parsers stop when they have found so many; 0 when they read the whole line. */
   readonly wantedCount: number;
   /** Marks the rows of failed parsers as kept on purpose. */
   readonly preserveErrors: boolean;

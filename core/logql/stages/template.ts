@@ -62,13 +62,13 @@ export function templateOf(
 
 /** The labels that the templates of a stage name: they must be there when it runs. */
 export function templateFields(stage: Stage): readonly string[] {
-  const texts =
-    stage.kind === "line-format"
-      ? [stage.template]
-      : stage.kind === "label-format"
-        ? stage.formats.flatMap((format) => (format.kind === "template" ? [format.template] : []))
-        : [];
-  return texts.flatMap((text) => fieldsOf(text));
+  return templateTexts(stage).flatMap((text) => fieldsOf(text));
+}
+
+export function templateTexts(stage: Stage): readonly string[] {
+  if (stage.kind === "line-format") return [stage.template];
+  if (stage.kind !== "label-format") return [];
+  return stage.formats.flatMap((format) => (format.kind === "template" ? [format.template] : []));
 }
 
 function fieldsOf(text: string): readonly string[] {

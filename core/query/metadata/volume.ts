@@ -6,6 +6,7 @@ import { LimitExceeded } from "../../model/errors.ts";
 import type { Label, Labels } from "../../model/labels.ts";
 import type { Limits } from "../../model/limits.ts";
 import { getOrInsert } from "../../model/maps.ts";
+import { ALL_LABEL } from "../../model/matcher.ts";
 import type { QueryResult } from "../../model/result.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import { msOf, nsOf } from "../../model/time.ts";
@@ -154,9 +155,17 @@ function bySet(volumes: readonly StreamVolume[], request: VolumeRequest, seriesM
   const numberSet = setNumbering(isWanted);
   const groups = new Array<Sum | undefined>(values?.sets.length ?? 0);
   const sums: Sum[] = [];
+  // No stream has `__all__`. It selects streams without any wanted label too, and they form one group.
+  const hasRest = targetLabels.length === 0 && wanted.has(ALL_LABEL);
+  let rest: Sum | undefined;
   volumes.forEach(({ stream, bytes }, at) => {
     const number = values?.numbers[at] ?? numberSet(stream.labels);
-    if (number < 0) return;
+    if (number < 0) {
+      if (!hasRest) return;
+      rest ??= { labels: [], bytes: 0 };
+      rest.bytes += bytes;
+      return;
+    }
     if (groups[number] === undefined) {
       groups[number] = { labels: values?.sets[number] ?? stream.labels.filter(isWanted), bytes: 0 };
       if (values || hasAll(stream.labels, targetLabels)) sums.push(groups[number]);
@@ -165,6 +174,7 @@ function bySet(volumes: readonly StreamVolume[], request: VolumeRequest, seriesM
     }
     groups[number].bytes += bytes;
   });
+  if (rest !== undefined) sums.push(rest);
   return sums;
 }
 

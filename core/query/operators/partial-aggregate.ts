@@ -26,11 +26,12 @@ export async function aggregateBlocks(
   const pacer = new Pacer(context.clock, context.signal);
   const all = openLeaves(plan, budget);
   const consumers = plan.consumers.map((consumer) => {
-    const { aggregation, output, metadataNames, from, through } = consumer;
+    const { aggregation, output, metadataNames, usedFields, from, through } = consumer;
     const leaves = consumer.leaves.map((leaf) => all[leaf]!);
     const pipeline = new SamplePipeline(aggregation, context, {
       output,
       metadataNames,
+      usedFields,
       counts: (block, row) => leaves.some((leaf) => leaf.counts(block, row)),
     });
     return { pipeline, leaves, from, through };

@@ -57,7 +57,10 @@ export class SamplePipeline {
   constructor(
     aggregation: RangeAggregation,
     { search, clock, signal }: PipelineContext,
-    options: Pick<ExtractorOptions, "counts" | "keepsFailures" | "output" | "metadataNames">,
+    options: Pick<
+      ExtractorOptions,
+      "counts" | "keepsFailures" | "output" | "metadataNames" | "usedFields"
+    >,
   ) {
     this.#extractor = compileExtractor(aggregation, { ...options, search, now: () => clock.now() });
     this.#slices = new TimeSlicer(clock, signal);

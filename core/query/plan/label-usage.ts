@@ -1,6 +1,9 @@
 /** Which labels a pipeline depends on, and in what way. */
+import { DETAILS, ERROR } from "../../logql/stages/error-labels.ts";
+import type { UsedFields } from "../../logql/stages/hints.ts";
 import { bareName } from "../../logql/stages/names.ts";
-import { templateFields } from "../../logql/stages/template.ts";
+import { templateFields, templateTexts } from "../../logql/stages/template.ts";
+import { TRAITS } from "../../logql/stages/traits.ts";
 import type { Grouping, Unwrap } from "../../logql/syntax/ast.ts";
 import type { LabelFilter, Stage } from "../../logql/syntax/ast-stages.ts";
 
@@ -55,16 +58,37 @@ export function comparedName(comparison: Comparison): string {
   return comparison.kind === "string" ? comparison.matcher.name : comparison.name;
 }
 
-/** The line, a timestamp, a variable, or `.` by itself, which is all labels. */
-const BEYOND_NAMED_LABELS = /__line__|__timestamp__|\bnow\b|\$|\.(?![A-Za-z_])/;
+/** A variable, or `.` by itself, which is all labels. */
+const UNNAMED_LABELS = /\$|\.(?![A-Za-z_])/;
+const LINE_OR_TIME = /__line__|__timestamp__|\bnow\b/;
 
 /** Whether a template of the stage may read more than the labels it names. Errs toward true. */
 export function hasOpenTemplate(stage: Stage): boolean {
-  if (stage.kind === "line-format") return BEYOND_NAMED_LABELS.test(stage.template);
-  if (stage.kind !== "label-format") return false;
-  return stage.formats.some(
-    (it) => it.kind === "template" && BEYOND_NAMED_LABELS.test(it.template),
-  );
+  return readsUnnamedLabels(stage) || templateTexts(stage).some((text) => LINE_OR_TIME.test(text));
+}
+
+function readsUnnamedLabels(stage: Stage): boolean {
+  return templateTexts(stage).some((text) => UNNAMED_LABELS.test(text));
+}
+
+/** Whether the stage may treat a row differently because an earlier stage failed on it. */
+export function readsError(stage: Stage): boolean {
+  const isErrorLabel = (name: string) => name === ERROR || name === DETAILS;
+  if (stage.kind !== "label-filter")
+    return readsUnnamedLabels(stage) || verbatimNames(stage).some(isErrorLabel);
+  // `ip()` passes every row that has an error.
+  return flatten(stage.filter).some((it) => it.kind === "ip" || isErrorLabel(comparedName(it)));
+}
+
+/** What parsers must extract in a pipeline that ends by dropping its errors; undefined for everything. */
+export function usedFields(stages: readonly Stage[], required: NameSet): UsedFields | undefined {
+  const lastParser = stages.findLastIndex(({ kind }) => TRAITS[kind].isParser);
+  if (lastParser < 0 || required === "all" || stages.some(readsUnnamedLabels)) return undefined;
+  // A field that was found and then removed can be found again.
+  const keepsFields = stages
+    .slice(0, lastParser)
+    .every(({ kind }) => TRAITS[kind].keepsStreamLabels);
+  return { names: required, stopsEarly: keepsFields && !stages.some(readsError) };
 }
 
 function flatten(filter: LabelFilter): Comparison[] {

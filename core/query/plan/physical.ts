@@ -3,6 +3,7 @@
  * rows for it and the labels it needs. Scans and operators use these and analyse no stage themselves.
  */
 import { sampleGrouping, sampleStages } from "../../logql/stages/extract.ts";
+import type { UsedFields } from "../../logql/stages/hints.ts";
 import { TRAITS } from "../../logql/stages/traits.ts";
 import {
   countsBytes,
@@ -11,7 +12,7 @@ import {
   type RangeAggregation,
 } from "../../logql/syntax/ast.ts";
 import type { Stage } from "../../logql/syntax/ast-stages.ts";
-import { hasOpenTemplate, type LabelUsage, labelUsage } from "./label-usage.ts";
+import { hasOpenTemplate, type LabelUsage, labelUsage, usedFields } from "./label-usage.ts";
 import {
   type LabelPredicate,
   type LiteralSet,
@@ -21,7 +22,7 @@ import {
   type Predicate,
   requiredLiterals,
 } from "./predicate.ts";
-import { rewriteStages } from "./rewrite.ts";
+import { rewriteStages, splitProjection } from "./rewrite.ts";
 import type { Leaf, Read, Scan } from "./scans.ts";
 import type { Steps } from "./steps.ts";
 
@@ -47,6 +48,8 @@ export interface MetricConsumer extends Pruning {
   readonly output: Grouping | undefined;
   /** The structured metadata that the text scan needs; undefined for all. */
   readonly metadataNames: ReadonlySet<string> | undefined;
+  /** The fields that the text scan needs; undefined if the aggregation's grouping decides that. */
+  readonly usedFields: UsedFields | undefined;
   readonly from: bigint;
   readonly through: bigint;
   /** Indexes into the plan's leaves. */
@@ -116,8 +119,12 @@ const ORDERED_OPS: ReadonlySet<Leaf["op"]> = new Set([
 
 function planConsumer(read: Read, leaves: readonly Leaf[]): MetricConsumer {
   const { op, range } = read.aggregation;
-  const output = read.output ?? sampleGrouping(read.aggregation);
-  const written = sampleStages(read.aggregation);
+  const grouping = read.output ?? sampleGrouping(read.aggregation);
+  const all = sampleStages(read.aggregation);
+  // `unwrap` runs after the stages, and may fail.
+  const projection = range.unwrap ? undefined : splitProjection(all, grouping);
+  const output = projection?.output ?? grouping;
+  const written = projection?.stages ?? all;
   const { required } = labelUsage(written, output, range.unwrap);
   const stages = rewriteStages(written, { labels: required, line: countsBytes(op) });
   const ordered = read.leaves.map((leaf) => leaves[leaf]!.op).find((it) => ORDERED_OPS.has(it));
@@ -127,6 +134,7 @@ function planConsumer(read: Read, leaves: readonly Leaf[]): MetricConsumer {
     aggregation: { ...read.aggregation, range: { ...range, log: { ...range.log, stages } } },
     output,
     metadataNames: required === "all" || stages.some(hasOpenTemplate) ? undefined : required,
+    usedFields: projection && usedFields(stages, required),
     from: read.from,
     through: read.through,
     leaves: read.leaves,

@@ -1,9 +1,10 @@
 /** Normalizes a pipeline, so that its cost does not depend on its spelling. No rule changes a result. */
 import { portableSearch } from "../../bytes/search.ts";
-import { ERROR } from "../../logql/stages/error-labels.ts";
+import { DETAILS, ERROR, PRESERVE } from "../../logql/stages/error-labels.ts";
 import { alternativesOf, compileLineFilter } from "../../logql/stages/line-filter.ts";
 import { patternParts } from "../../logql/stages/pattern-parts.ts";
 import { TRAITS } from "../../logql/stages/traits.ts";
+import type { Grouping } from "../../logql/syntax/ast.ts";
 import type { LabelFilter, LineFilterStage, Stage } from "../../logql/syntax/ast-stages.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { compileRegex } from "../../regex/regex.ts";
@@ -27,6 +28,27 @@ export function rewriteStages(stages: readonly Stage[], demand: Demand): readonl
     if (error instanceof BadRequest) return stages;
     throw error;
   }
+}
+
+/**
+ * Turns a final `keep` into the grouping of the samples, so that no other label has to be produced.
+ * The stage before it must drop the error labels, because a row with an error is not grouped.
+ */
+export function splitProjection(
+  stages: readonly Stage[],
+  grouping: Grouping | undefined,
+): { stages: readonly Stage[]; output: Grouping } | undefined {
+  const drop = stages.at(-2);
+  const keep = stages.at(-1);
+  if (grouping?.without === false || drop?.kind !== "drop" || keep?.kind !== "keep")
+    return undefined;
+  if ([...drop.names, ...keep.names].some(({ matcher }) => matcher !== undefined)) return undefined;
+  const dropped = drop.names.map(({ name }) => name);
+  if (![ERROR, DETAILS, PRESERVE].every((name) => dropped.includes(name))) return undefined;
+  const names = keep.names
+    .map(({ name }) => name)
+    .filter((name) => !grouping?.names.includes(name));
+  return { stages: stages.slice(0, -1), output: { without: false, names } };
 }
 
 /** The filters that see the stored line, wherever they were written, and all other stages. */
