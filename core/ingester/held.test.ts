@@ -8,6 +8,7 @@ import { portableCodecs } from "../compress/codecs.ts";
 import { labelsOf, printLabels } from "../labels/labels.ts";
 import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import { SINGLE_TENANT } from "../model/tenant.ts";
+import { msCeilOf, msOf } from "../model/time.ts";
 import { SILENT } from "../ports/journal.ts";
 import { UNMETERED } from "../ports/meter.ts";
 import { SimClock } from "../sim/clock.ts";
@@ -108,7 +109,7 @@ test("after each push, flush and letting go", async () => {
   await fc.assert(property, { seed: 20231207, numRuns: 150 });
 });
 
-test("a stream counts by the nanosecond, although milliseconds are remembered", async () => {
+test("volumes count by the nanosecond, and labels by the millisecond", async () => {
   const property = fc.asyncProperty(
     fc.array(line, { minLength: 1, maxLength: 4 }),
     ...[time, time],
@@ -120,8 +121,15 @@ test("a stream counts by the nanosecond, although milliseconds are remembered", 
         // A chunk counts with its first and last line, whether or not one between them is in the time.
         return times.some((own) => own >= from) && times.some((own) => own < through);
       });
+      const listed = ["a", "b"].filter((app) => {
+        const times = lines.filter((each) => each.app === app).map((each) => each.time);
+        return (
+          times.some((own) => msCeilOf(own) >= msOf(from)) &&
+          times.some((own) => msOf(own) <= msOf(through - 1n))
+        );
+      });
       const { values, volumes } = await answers(server, from, through);
-      assert.deepEqual(values, alive);
+      assert.deepEqual(values, listed);
       assert.equal(volumes.length, alive.length);
     },
   );

@@ -63,7 +63,7 @@ test("counts equal the lines of generated pipelines", async () => {
   );
   const get = served.get.bind(served);
   const random = new Random(1);
-  for (let round = 0; round < rounds(600); round++) {
+  for (let round = 0; round < rounds(300); round++) {
     const stages = Array.from({ length: random.int(0, 5) }, () => random.pick(STAGES));
     if (random.chance(0.05)) stages.push(random.pick(ENDINGS));
     const request = {

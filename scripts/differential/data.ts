@@ -291,6 +291,7 @@ const ODD_JSON = [
   '"le\\u0076el":"escaped"',
   '"msg":"\\ud83d"',
   '"req":{"a":{"b":2}}',
+  '"stats":{"loss":NaN}',
   '"msg":"\\q"',
 ];
 const ODD_LOGFMT = [
