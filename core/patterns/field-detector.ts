@@ -103,7 +103,7 @@ export class FieldDetector {
     }
     if (field.values.has(value)) return;
     field.values.add(value);
-    field.type = mergeFieldTypes(field.type, inferFieldType(value));
+    if (value !== "") field.type = mergeFieldTypes(field.type, inferFieldType(value));
   }
 
   /** Parses the line as JSON if it is a complete object, and otherwise as logfmt. */

@@ -160,13 +160,13 @@ for (const { name, file, log, groups_at_work, loki_api } of loadRecording<Invali
 }
 
 test("a group with a slash in its name can be read and deleted", async () => {
-  const { ask } = await new World().start({ inBucket: true });
+  const { request } = await new RulerHarness().start({ inBucket: true });
   const path = "/loki/api/v1/rules/ns";
   const body = "name: a/b\nrules: [{alert: A, expr: vector(1)}]";
   for (const name of ["a%2Fb", "a%252Fb"]) {
-    assert.equal((await ask("POST", path, { body })).status, 202);
-    assert.match((await ask("GET", `${path}/${name}`)).body, /^name: a\/b/);
-    assert.equal((await ask("DELETE", `${path}/${name}`)).status, 202);
-    assert.equal((await ask("GET", `${path}/${name}`)).status, 404);
+    assert.equal((await request("POST", path, { body })).status, 202);
+    assert.match((await request("GET", `${path}/${name}`)).body, /^name: a\/b/);
+    assert.equal((await request("DELETE", `${path}/${name}`)).status, 202);
+    assert.equal((await request("GET", `${path}/${name}`)).status, 404);
   }
 });
