@@ -3,13 +3,14 @@
 // that started it, ends the program: in order, and even where there was no time to say so.
 import { spawn } from "node:child_process";
 import { createRequire } from "node:module";
-import { BUN_FLAGS, bun, program, SERVER_ENGINE } from "./program.mjs";
+import { BUN_FLAGS, bun, isPinned, program, SERVER_ENGINE } from "./program.mjs";
 
 const args = process.argv.slice(2);
-const engine = process.argv.includes("serve") ? SERVER_ENGINE : {};
+const executable = bun();
+const engine = args.includes("serve") && isPinned(executable) ? SERVER_ENGINE : {};
 // The program looks whether we are still there (stop-signals.ts).
 const env = { ...engine, ...process.env, LOKITS_LAUNCHER: String(process.pid) };
-const child = spawn(bun(), [...BUN_FLAGS, program(args), ...args], {
+const child = spawn(executable, [...BUN_FLAGS, program(args), ...args], {
   stdio: "inherit",
   env,
 });

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
 import {
+  chmodSync,
   copyFileSync,
   mkdirSync,
   mkdtempSync,
@@ -14,7 +15,7 @@ import {
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
-import { bun, SERVER_ENGINE } from "./program.mjs";
+import { bun, isPinned, SERVER_ENGINE } from "./program.mjs";
 
 const here = import.meta.dirname;
 const SOURCES = "cmd/lokits.ts";
@@ -66,6 +67,7 @@ test("the service and the image start the engine as the launcher does, and Bun k
       Object.entries(SERVER_ENGINE),
     );
   }
+  assert.ok(isPinned(bun()));
   const env = { ...SERVER_ENGINE, BUN_JSC_dumpOptions: "1" };
   const { stderr, status } = spawnSync(bun(), ["-e", "1"], { env, encoding: "utf8" });
   assert.equal(status, 0);
@@ -87,6 +89,45 @@ test("the launcher hands on arguments, output and exit code", () => {
   );
 });
 
+test("npm link, which changes the mode of the launcher, leaves the bundle in use", () => {
+  using tree = given([BUNDLE]);
+  chmodSync(join(tree.root, "cmd/launch.mjs"), 0o755);
+  assert.equal(tree.program(), BUNDLE);
+});
+
+test("npx and npm link build only a stale bundle, npm pack always builds", () => {
+  using tree = given([BUNDLE]);
+  installBun(tree.root, "1.0.0", "echo building >&2; exit 1");
+  const builds = (command: string) =>
+    spawnSync("node", [join(tree.root, "scripts/bundle.mjs")], {
+      env: { ...process.env, npm_command: command },
+    }).stderr.includes("building");
+  assert.deepEqual(["exec", "link", "pack"].map(builds), [false, false, true]);
+  writeFileSync(join(tree.root, SOURCES), "");
+  assert.equal(builds("exec"), true);
+});
+
+test("only the pinned release of Bun gets the engine variables", () => {
+  using tree = given([]);
+  writeFileSync(join(tree.root, "package.json"), '{"dependencies":{"bun":"1.0.0"}}');
+  writeFileSync(join(tree.root, "bun"), "#!/bin/sh\nenv\n", { mode: 0o755 });
+  const env = { PATH: `${tree.root}:${process.env["PATH"]}` };
+  const launch = () =>
+    execFileSync("node", [join(tree.root, "cmd/launch.mjs"), "serve"], { env, encoding: "utf8" });
+  assert.doesNotMatch(launch(), /^BUN_/m);
+  installBun(tree.root, "2.0.0", "env");
+  assert.doesNotMatch(launch(), /^BUN_/m);
+  installBun(tree.root, "1.0.0", "env");
+  assert.match(launch(), /^BUN_JSC_/m);
+});
+
+function installBun(root: string, version: string, script: string): void {
+  const folder = join(root, "node_modules/bun");
+  mkdirSync(join(folder, "bin"), { recursive: true });
+  writeFileSync(join(folder, "package.json"), JSON.stringify({ version }));
+  writeFileSync(join(folder, "bin/bun.exe"), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+}
+
 /** A tree of sources, then these files written over them, each a moment later than what came before. */
 function given(later: readonly string[]) {
   const root = realpathSync(mkdtempSync(join(tmpdir(), "lokits-launch-")));
@@ -99,7 +140,9 @@ function given(later: readonly string[]) {
     write(name);
   write("package-lock.json");
   mkdirSync(join(root, dirname(BUNDLE)), { recursive: true });
-  copyFileSync(join(here, "program.mjs"), join(root, "cmd/program.mjs"));
+  mkdirSync(join(root, "scripts"));
+  for (const name of ["cmd/program.mjs", "cmd/launch.mjs", "scripts/bundle.mjs"])
+    copyFileSync(join(here, "..", name), join(root, name));
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
   for (const name of later) write(name);
   const ask = `import(${JSON.stringify(join(root, "cmd/program.mjs"))}).then((m) => console.log(m.program(process.argv.slice(1))))`;

@@ -4,3 +4,4 @@ export const BUN_FLAGS: readonly string[];
 export const SERVER_ENGINE: Readonly<Record<string, string>>;
 export function program(args?: readonly string[]): string;
 export function bun(): string;
+export function isPinned(executable: string): boolean;

@@ -1,6 +1,6 @@
 // What launch.mjs starts: the Bun that npm installed, and the program as one file where an install made one.
 import { createRequire } from "node:module";
-import { dirname, join } from "node:path";
+import { dirname, isAbsolute, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 // Not imported: that would also load the streams and promises of node:fs, at each start.
@@ -85,12 +85,28 @@ export function bun() {
   }
 }
 
+/** Whether this executable is the Bun release in package.json. Any other may exit on a name in SERVER_ENGINE. */
+export function isPinned(executable) {
+  if (!isAbsolute(executable)) return false;
+  try {
+    const { version } = require(join(executable, "../../package.json"));
+    return version === require(join(root, "package.json")).dependencies.bun;
+  } catch {
+    return false;
+  }
+}
+
 /** Whether this folder and all in it were last changed before `time`. The folders themselves tell of files that went. */
 function isOlder(folder, time) {
   if (changed(folder) >= time) return false;
   return readdirSync(folder, { withFileTypes: true }).every((entry) => {
     if (entry.isDirectory()) return isOlder(`${folder}/${entry.name}`, time);
-    return entry.name.endsWith(".test.ts") || changed(`${folder}/${entry.name}`) < time;
+    // npx and npm link change the mode of the launcher, which is in no bundle.
+    return (
+      entry.name.endsWith(".test.ts") ||
+      entry.name === "launch.mjs" ||
+      changed(`${folder}/${entry.name}`) < time
+    );
   });
 }
 

@@ -4,9 +4,13 @@ import { spawnSync } from "node:child_process";
 import { chmodSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
-import { BUNDLES, bun } from "../cmd/program.mjs";
+import { BUNDLES, bun, program } from "../cmd/program.mjs";
 
 const script = fileURLToPath(new URL("bundles.ts", import.meta.url));
+
+// In a clone, npx and npm link run this script too.
+if (["exec", "link"].includes(process.env.npm_command) && program().startsWith(BUNDLES))
+  process.exit(0);
 
 let made;
 try {
