@@ -1,5 +1,5 @@
 /** `lokits serve`: the daemon. Its flags are Loki's own, so they are read by the configuration, not by citty. */
-import { resolve } from "node:path";
+
 import { setTimeout as sleep } from "node:timers/promises";
 import { defineCommand } from "citty";
 import { ConfigError } from "../../core/config/config-error.ts";
@@ -8,9 +8,10 @@ import { print } from "../common/output.ts";
 import { onStop } from "../common/stop-signals.ts";
 import { type App, startApp } from "../wire/app.ts";
 import { startGateway } from "../wire/cluster/gateway.ts";
-import { type AppSettings, loadSettings, type VerifiedSettings } from "../wire/config.ts";
+import { loadSettings, type VerifiedSettings } from "../wire/config.ts";
 import { startProblems } from "../wire/start-files.ts";
 import { stderrJournal } from "../wire/telemetry/journal.ts";
+import { welcome } from "./banner.ts";
 
 export const command = defineCommand({
   meta: {
@@ -118,25 +119,6 @@ async function checked(settings: VerifiedSettings): Promise<number> {
   if (wrong.length > 0) return 1;
   journal.log("info", "config is valid");
   return 0;
-}
-
-/** What a newcomer needs to see something. */
-function welcome(url: string, { dataDir, storage, loaded }: AppSettings): void {
-  const { folder, remote, name } = storage.stores[0]!;
-  const store =
-    folder === resolve(dataDir, "chunks")
-      ? ""
-      : `\nChunks and index are in ${folder ?? remote ?? name}`;
-  const page = loaded.config.bool("page.enabled") ? `\n  Web UI:\n    ${url}/` : "";
-  const address = url === "http://127.0.0.1:3100" ? "" : ` --addr ${url}`;
-  console.error(`lokits listens on ${url} and keeps its data in ${dataDir}${store}
-${page}
-  Send a line:
-    curl -H 'Content-Type: application/json' ${url}/loki/api/v1/push -d \\
-      "{\\"streams\\":[{\\"stream\\":{\\"app\\":\\"hello\\"},\\"values\\":[[\\"$(date +%s%N)\\",\\"it works\\"]]}]}"
-  Find it:
-    npx lokits query '{app="hello"}'${address}
-`);
 }
 
 async function untilAskedToStop(app: App): Promise<void> {
