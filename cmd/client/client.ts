@@ -31,10 +31,12 @@ export class Client {
   readonly retries: number;
   readonly #flags: Flags;
   readonly #failure: Failure;
+  /** Cancels every request of this client. */
+  readonly #signal: AbortSignal | undefined;
   readonly #backoffMs: { readonly min: number; readonly max: number };
 
   /** Throws UsageError when the options do not go together or name files that cannot be read. */
-  constructor(flags: Flags, failure: Failure = "Error doing request") {
+  constructor(flags: Flags, failure: Failure = "Error doing request", signal?: AbortSignal) {
     this.base = baseOf(flags.text("addr") ?? DEFAULT_ADDR);
     this.transport = transportOf(flags);
     this.retries = flags.count("retries") ?? 0;
@@ -43,6 +45,7 @@ export class Client {
     this.#backoffMs = { min: 1000 * min, max: 1000 * Math.max(min, seconds("max-backoff")) };
     this.#flags = flags;
     this.#failure = failure;
+    this.#signal = signal;
     headersOf(flags);
   }
 
@@ -73,6 +76,7 @@ export class Client {
       const left = this.retries - tries;
       const failed = await this.#try(path, init, left);
       if (failed instanceof Response) return failed;
+      this.#signal?.throwIfAborted();
       if (left <= 0 || failed.final) throw failed.error;
       logToStderr(failed.error.message);
       const { min, max } = this.#backoffMs;
@@ -90,6 +94,7 @@ export class Client {
     try {
       const [target, form] = asForm(path, init);
       const request = {
+        signal: this.#signal ?? null,
         ...init,
         ...form,
         ...this.transport,

@@ -59,11 +59,13 @@ export function apiFlags(
   return { ...flags, positionals: flags.positionals.map(withBraces) };
 }
 
-export async function openApi(flags: Flags): Promise<LokiApi> {
+export async function openApi(flags: Flags, signal?: AbortSignal): Promise<LokiApi> {
   if (flags.on("stdin")) throw new UsageError("--stdin is not supported here, only by query");
   const [store, config] = [flags.text("store"), flags.text("config.file")];
   const isLocal = store !== undefined || config !== undefined;
-  const api = isLocal ? await bucketApi(flags, { store, config }) : serverApi(flags);
+  const api = isLocal
+    ? await bucketApi(flags, { store, config }, signal)
+    : serverApi(flags, signal);
   const get: LokiApi["get"] = async (path, params) => {
     try {
       return await api.get(path, params);
@@ -75,8 +77,8 @@ export async function openApi(flags: Flags): Promise<LokiApi> {
   return { ...api, get };
 }
 
-function serverApi(flags: Flags): LokiApi {
-  const client = new Client(flags);
+function serverApi(flags: Flags, signal?: AbortSignal): LokiApi {
+  const client = new Client(flags, "Error doing request", signal);
   return {
     get: async (path, params) => {
       if (!flags.on("quiet")) client.logRequest(path, params);
@@ -104,7 +106,7 @@ export async function bucketQuerier(flags: Flags, place: BucketPlace) {
   return { query, buckets, tenant, limits };
 }
 
-async function bucketApi(flags: Flags, place: BucketPlace): Promise<LokiApi> {
+async function bucketApi(flags: Flags, place: BucketPlace, signal?: AbortSignal): Promise<LokiApi> {
   const { query, buckets, tenant, limits } = await bucketQuerier(flags, place);
   const services = { limits, clock: runtime.clock, metrics: new Metrics() };
   const context = { query, services, settings: DEFAULT_HTTP_SETTINGS };
@@ -115,6 +117,7 @@ async function bucketApi(flags: Flags, place: BucketPlace): Promise<LokiApi> {
     get: async (path, query) => {
       const request = new Request(`http://bucket${path}?${query}`, {
         headers: { [TENANT_HEADER]: tenant },
+        signal: signal ?? null,
       });
       const response = await app.fetch(request);
       if (!response.ok) throw new Error((await response.text()).trim());

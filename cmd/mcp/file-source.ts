@@ -1,4 +1,6 @@
+import { systemClock } from "../../adapters/bun/clock.ts";
 import { logFilesAt } from "../../adapters/disk/log-file.ts";
+import { Pacer } from "../../core/concurrency/pacer.ts";
 import { LineBounds } from "../../core/logfile/line-pieces.ts";
 import type { ByteStream, LogFile } from "../../core/ports/log-file.ts";
 import { type Flags, UsageError } from "../common/flags.ts";
@@ -49,9 +51,10 @@ export async function fileSource(flags: Flags): Promise<Source> {
   };
   return {
     kind: "files",
-    async open(note) {
+    async open(note, signal) {
+      const pacer = new Pacer(systemClock, signal);
       const streams = new Set<ByteStream>();
-      const own = logs.map(({ file, path }) => ({ path, file: tracked(file, streams) }));
+      const own = logs.map(({ file, path }) => ({ path, file: tracked(file, streams, pacer) }));
       const files = await openLogs(own, { ...reading, onTrouble: note, onRemark: note });
       const { texts } = files;
       return {
@@ -65,7 +68,7 @@ export async function fileSource(flags: Flags): Promise<Source> {
             ...missingTimeRemarks(texts),
             ...guessedTimeRemarks(texts, zone, { isZoneGiven: flags.given("timezone") }),
           ].forEach(note);
-          return queryPlainFiles({ ...query, text }, files, {
+          return queryPlainFiles({ ...query, text, signal }, files, {
             zone,
             numbered: true,
             onRemark: () => {},
@@ -92,15 +95,20 @@ export async function fileSource(flags: Flags): Promise<Source> {
   };
 }
 
-/** A query that ends early leaves files open, which a long-lived process cannot afford. */
-function tracked(file: LogFile, streams: Set<ByteStream>): LogFile {
-  const open = async () => {
-    const inner = await file.open();
+/**
+ * A query that ends early leaves files open, which a long-lived process cannot afford. Files are read synchronously, so
+ * without the pacer a cancellation would arrive only after the last byte.
+ */
+function tracked(file: LogFile, streams: Set<ByteStream>, pacer: Pacer): LogFile {
+  const track = (inner: ByteStream) => {
     const stream: ByteStream = {
       get fault() {
         return inner.fault;
       },
-      read: (into) => inner.read(into),
+      async read(into) {
+        await pacer.step();
+        return await inner.read(into);
+      },
       close() {
         if (streams.delete(stream)) inner.close();
       },
@@ -108,7 +116,12 @@ function tracked(file: LogFile, streams: Set<ByteStream>): LogFile {
     streams.add(stream);
     return stream;
   };
-  return { ...file, open };
+  const { openAt } = file;
+  return {
+    ...file,
+    open: async () => track(await file.open()),
+    openAt: openAt && (async (offset) => track(await openAt(offset))),
+  };
 }
 
 async function lineLabels(

@@ -1,11 +1,21 @@
 /** The SDK's own client drives `lokits mcp`. */
+
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Client } from "@modelcontextprotocol/client";
 import { StdioClientTransport } from "@modelcontextprotocol/client/stdio";
+import type { ArgsDef } from "citty";
+import { parseFlags } from "../common/flags.ts";
+import { buildUnlimitedQuery } from "../summary/read-lines.ts";
 import { inFolder, lokits, program } from "../testing/process.ts";
+import { fileSource } from "./file-source.ts";
+import { command as mcpCommand } from "./mcp.ts";
 
 const LOG = [
   "compiling",
@@ -93,4 +103,51 @@ test("a bucket has the same tools", () =>
         /0 → 1 +ERROR disk is full.*1 → 0 +compiling/s,
       );
     });
+  }));
+
+test("cancellation and the end of input close the request to the server", async () => {
+  const server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const address = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const [command, ...first] = program();
+  const child = spawn(command!, [...first, "mcp", "--addr", address, "--retries", "9"]);
+  const send = (message: object) =>
+    child.stdin.write(`${JSON.stringify({ jsonrpc: "2.0", ...message })}\n`);
+  try {
+    const clientInfo = { name: "test", version: "1" };
+    send({
+      id: 0,
+      method: "initialize",
+      params: { protocolVersion: "2025-11-25", capabilities: {}, clientInfo },
+    });
+    await once(child.stdout, "data");
+    send({ method: "notifications/initialized" });
+    for (const name of ["query", "summary", "labels"]) {
+      const input = name === "labels" ? {} : { query: '{app="a"}' };
+      send({ id: name, method: "tools/call", params: { name, arguments: input } });
+      const [, response] = await once(server, "request");
+      send({ method: "notifications/cancelled", params: { requestId: name } });
+      await once(response, "close");
+    }
+    send({ id: 1, method: "tools/call", params: { name: "labels", arguments: {} } });
+    await once(server, "request");
+    child.stdin.end();
+    assert.deepEqual(await once(child, "exit"), [0, null]);
+  } finally {
+    child.kill();
+    server.close();
+  }
+});
+
+test("a cancelled call stops reading files", () =>
+  inFolder(async (folder) => {
+    const path = join(folder, "ci.log");
+    writeFileSync(path, LOG.repeat(30));
+    const source = await fileSource(parseFlags([path], { args: mcpCommand.args as ArgsDef }));
+    const cancel = new AbortController();
+    const session = await source.open(() => {}, cancel.signal);
+    cancel.abort();
+    await assert.rejects(Array.fromAsync(session.lines(undefined, {})), /abort/i);
+    await assert.rejects(session.ask(buildUnlimitedQuery("count_over_time({}[1h])", {})), /abort/i);
+    session.close();
   }));

@@ -6,6 +6,7 @@ import {
   buildUnlimitedQuery,
   hasBucketFlag,
   openRemote,
+  type QueryRunner,
   readQueryLines,
 } from "../summary/read-lines.ts";
 import type { Source } from "./source.ts";
@@ -16,12 +17,13 @@ export async function remoteSource(flags: Flags): Promise<Source> {
   await openApi(flags);
   return {
     kind: hasBucketFlag(flags) ? "bucket" : "server",
-    async open(note) {
-      const ask = await openRemote(flags);
+    async open(note, signal) {
+      const remote = await openRemote(flags);
+      const ask: QueryRunner = (query) => remote({ ...query, signal });
       return {
         ask,
         async labels(name, { start, end }) {
-          const api = await openApi(flags);
+          const api = await openApi(flags, signal);
           const params = api.window();
           if (start !== undefined) params.set("start", String(start));
           if (end !== undefined) params.set("end", String(end));

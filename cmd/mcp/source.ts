@@ -4,8 +4,8 @@ import type { Batches, QueryRunner } from "../summary/read-lines.ts";
 
 export interface Source {
   readonly kind: "files" | "bucket" | "server";
-  /** For one call of a tool. `note` is told what is missing or guessed. */
-  open(note: (text: string) => void): Promise<Session>;
+  /** For one call of a tool. `note` is told what is missing or guessed; `signal` cancels the call. */
+  open(note: (text: string) => void, signal: AbortSignal): Promise<Session>;
 }
 
 export interface Session {

@@ -21,6 +21,7 @@ const ANSWER_CHARS = 30_000;
 const TEXT_CHARS = 2000;
 const LABELS_MAX = 500;
 const NOTES_MAX = 10;
+const EXIT_GRACE_MS = 1000;
 /** How far from a line its neighbours are looked for. */
 const CONTEXT_NS = 6n * 3_600_000_000_000n;
 
@@ -38,6 +39,10 @@ type Call = Session & { readonly note: (text: string) => void };
 
 export function serveTools(source: Source, zone: Zone): void {
   serveStdio(() => createServer(source, zone));
+  // The SDK aborts the calls in flight, but opening a bucket cannot be cancelled.
+  process.stdin.once("end", () => {
+    setTimeout(() => process.stdout.write("", () => process.exit(0)), EXIT_GRACE_MS).unref();
+  });
 }
 
 function createServer(source: Source, zone: Zone): McpServer {
@@ -53,10 +58,10 @@ function createServer(source: Source, zone: Zone): McpServer {
   ): void {
     const inputSchema: z.ZodObject = z.strictObject(shape);
     const annotations = { readOnlyHint: true, openWorldHint: false };
-    server.registerTool(name, { description, inputSchema, annotations }, async (input) => {
+    server.registerTool(name, { description, inputSchema, annotations }, async (input, context) => {
       const notes = new Set<string>();
       const note = (remark: string) => void notes.add(remark);
-      const session = await source.open(note);
+      const session = await source.open(note, context.mcpReq.signal);
       try {
         const rows = await run(input as z.output<z.ZodObject<Shape>>, { ...session, note });
         return { content: [{ type: "text", text: bounded(rows, [...notes]) }] };

@@ -28,7 +28,9 @@ export async function numbersOf(
     times.untimed += untimed;
   });
   const request = await requestOf(expr, userQuery, files, options);
-  const { result, stats, warnings } = await querier.prepare([SINGLE_TENANT], request).run(NEVER);
+  const { result, stats, warnings } = await querier
+    .prepare([SINGLE_TENANT], request)
+    .run(userQuery.signal ?? NEVER);
   if (result.kind === "streams") throw new Error("a metric query gave lines");
   if (times.untimed > 0) options.onRemark(untimedText(times));
   const gaps =
@@ -59,7 +61,7 @@ export async function explain(
   const analyze = userQuery.explain === "analyze";
   const explanation = await querierOf(files).explain([SINGLE_TENANT], request, {
     analyze,
-    signal: NEVER,
+    signal: userQuery.signal ?? NEVER,
   });
   return { kind: "explanation", explanation, diagnostics: { warnings: [], stats: () => [] } };
 }

@@ -40,7 +40,7 @@ function queryLines(querier: Querier, userQuery: LocalQuery): QueryResponse {
     ...(around === undefined ? {} : { around }),
   };
   const began = runtime.clock.ticksMs();
-  const { batches, scan } = querier.lines([userQuery.tenant], request, NEVER);
+  const { batches, scan } = querier.lines([userQuery.tenant], request, userQuery.signal ?? NEVER);
   const stats = () => {
     const execMs = runtime.clock.ticksMs() - began;
     return { scan, execMs, queueMs: 0, subqueries: 0, splits: 0, shards: 0 };
@@ -54,7 +54,7 @@ function queryLines(querier: Querier, userQuery: LocalQuery): QueryResponse {
 
 async function queryMetric(querier: Querier, userQuery: LocalQuery): Promise<QueryResponse> {
   const prepared = querier.prepare([userQuery.tenant], await metricRequest(userQuery));
-  const { result, stats, warnings } = await prepared.run(NEVER);
+  const { result, stats, warnings } = await prepared.run(userQuery.signal ?? NEVER);
   if (result.kind === "streams") throw new Error("a metric query gave lines");
   return { kind: "metric", result, diagnostics: diagnosticsOf(warnings, () => stats) };
 }
@@ -67,7 +67,7 @@ async function explainQuery(
   const request = isLines
     ? linesBetween(await boundsOf(userQuery), userQuery)
     : await metricRequest(userQuery);
-  const options = { analyze: userQuery.explain === "analyze", signal: NEVER };
+  const options = { analyze: userQuery.explain === "analyze", signal: userQuery.signal ?? NEVER };
   const explanation = await querier.explain([userQuery.tenant], request, options);
   return { kind: "explanation", explanation, diagnostics: { warnings: [], stats: () => [] } };
 }

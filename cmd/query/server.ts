@@ -22,7 +22,7 @@ import type { QueryResponse, UserQuery } from "./user-query.ts";
 import { isMetric, parsed } from "./user-query.ts";
 
 export async function queryServer(userQuery: UserQuery, flags: Flags): Promise<QueryResponse> {
-  const client = new Client(flags, "Query failed");
+  const client = new Client(flags, "Query failed", userQuery.signal);
   const quiet = flags.on("quiet");
   const query = withBounds(userQuery);
   const isLines = !isMetric(userQuery.text);

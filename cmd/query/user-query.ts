@@ -9,6 +9,8 @@ import type { WireStats } from "./statistics.ts";
 
 export interface UserQuery {
   readonly text: string;
+  /** Cancels the query. */
+  readonly signal?: AbortSignal;
   /** Unix nanoseconds; undefined where the user set no bound. */
   readonly start: bigint | undefined;
   readonly end: bigint | undefined;
