@@ -1,7 +1,7 @@
 /** One request by `fetch` for a store over the network: its whole answer, or a RemoteFailure. Nothing is tried twice. */
 
 import { readBody } from "../../core/remote/body.ts";
-import { NO_ANSWER, RemoteFailure } from "../../core/remote/failure.ts";
+import { NO_ANSWER, RemoteFailure, throwIfSubrequestLimit } from "../../core/remote/failure.ts";
 import type { Fetch } from "../../core/remote/transport.ts";
 import type { Attempt } from "../../core/remote/wire.ts";
 
@@ -32,6 +32,7 @@ export async function request(
     return { ok, status, headers, bytes };
   } catch (error) {
     if (error instanceof RemoteFailure) throw error;
+    throwIfSubrequestLimit(error);
     // Only words: the error may hold the request.
     // Node says "fetch failed", and why in the cause.
     const told = error instanceof TypeError && error.cause instanceof Error ? error.cause : error;

@@ -1,8 +1,10 @@
 /** On workerd's own R2, as a worker sees it. Its simulator speaks with Node alone, which scripts/ok.ts runs this on. */
+
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { objectStoreContract } from "../../core/ports/object-store.contract.ts";
 import { startWorkerd, withoutWorkerd } from "../../scripts/services/miniflare.ts";
+import { request } from "../fetch/request.ts";
 import type { R2Bucket } from "./binding.ts";
 import { R2ObjectStore } from "./object-store.ts";
 
@@ -24,6 +26,22 @@ test("R2: an internal error is retried, a refusal is not", async () => {
   const store = new R2ObjectStore({ get } as unknown as R2Bucket, clock);
   assert.equal(await store.get("a"), undefined);
   await assert.rejects(store.get("a"), /denied/);
+});
+
+test("the subrequest limit is a client error that names its setting, for R2 and for fetch", async () => {
+  const expected = { status: 400, message: /limits\.subrequests/ };
+  for (const text of [
+    "Too many subrequests.",
+    "Too many API requests by single worker invocation.",
+  ]) {
+    const get = () => Promise.reject(new Error(text));
+    await assert.rejects(
+      new R2ObjectStore({ get } as unknown as R2Bucket, clock).get("a"),
+      expected,
+    );
+    const attempt = { signal: new AbortController().signal, progress: () => {} };
+    await assert.rejects(request(new URL("http://127.0.0.1"), attempt, {}, get), expected);
+  }
 });
 
 const isBun = process.versions["bun"] !== undefined;

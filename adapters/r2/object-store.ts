@@ -11,6 +11,7 @@ import type {
   ObjectStore,
   PutOptions,
 } from "../../core/ports/object-store.ts";
+import { throwIfSubrequestLimit } from "../../core/remote/failure.ts";
 import type { R2Bucket, R2Object, R2Page } from "./binding.ts";
 
 /** R2's codes for an internal error, an unavailable service and too many requests, and a lost connection. */
@@ -97,6 +98,7 @@ export class R2ObjectStore implements ObjectStore {
   async #call<T>(signal: AbortSignal | undefined, call: () => Promise<T>): Promise<T> {
     signal?.throwIfAborted();
     const answer = this.#retrying(call, signal).catch((error: unknown) => {
+      throwIfSubrequestLimit(error);
       const why = error instanceof Error ? error.message : String(error);
       throw new Unavailable(`R2 does not answer: ${why}`, { cause: error });
     });

@@ -45,7 +45,7 @@ export class EdgeLimits implements LimitsOf {
 export const FETCH = { spans: 6, bytes: 8 * MB };
 /** Of index files that stay open. */
 export const INDEX_BYTES = 16 * MB;
-/** What one round stores at most: a trigger has 30 s of processor time and 10,000 requests. */
-export const ROUND = { pushes: 2000, bytes: 12 * MB };
+/** What one round stores at most: a trigger has 30 s of processor time and by default 10,000 requests, two for a push and one for a chunk. */
+export const ROUND = { pushes: 2000, bytes: 12 * MB, streams: 4000 };
 /** How long a list of index files is believed: another isolate makes them, and nobody else has their lines. */
 export const LISTING_MS = 1000;

@@ -44,7 +44,7 @@ export class Rounds {
       const schema = bucket.schema!;
       const parts = { objects: site.objects, sink: bucket, schema, codecs, clock, journal, meter };
       const stored = await storePushes({ ...parts, encoding: ENCODING, budget: ROUND });
-      if (stored.pushes > 0) journal.log("info", "stored what was pushed", { ...stored });
+      if (stored.lines > 0) journal.log("info", "stored what was pushed", { ...stored });
       if (compacts) await runPass(guarded);
     }).finally(() => leaveLeases(options));
     if (held !== undefined) journal.log("info", "another is at work", { holder: held.holder });

@@ -45,7 +45,8 @@ class World {
     });
   }
 
-  store(budget = { pushes: Infinity, bytes: Infinity }) {
+  store(limits: { pushes?: number; bytes?: number; streams?: number } = {}) {
+    const budget = { pushes: Infinity, bytes: Infinity, streams: Infinity, ...limits };
     const { objects, clock, journal } = this;
     const parts = { codecs: portableCodecs, encoding: "gzip", schema: NEW_SCHEMA } as const;
     const sink = this.bucket();
@@ -150,4 +151,35 @@ test("a damaged push is told of and left alone, the others are stored", async ()
   assert.deepEqual(await world.lines(A), ["two"]);
   assert.deepEqual(await world.waiting(), [key]);
   assert.match(world.told.join(), /a push that waits cannot be read/);
+});
+
+test("a run writes no more chunks than its budget, even of a single push", async () => {
+  for (const sizes of [[25], [4, 4, 17], [10, 10, 5]]) {
+    const world = new World();
+    let next = 0;
+    for (const length of sizes)
+      await world.inbox.push(
+        A,
+        Array.from({ length }, () => streamOf(`app${next++}`, 9, "line")),
+      );
+    for (const total of [10, 20, 25]) {
+      assert.ok((await world.store({ streams: 10 })).lines <= 10);
+      assert.equal((await world.lines(A)).length, total);
+      await world.clock.advance(1000);
+    }
+    assert.deepEqual(await world.waiting(), []);
+  }
+});
+
+test("a crash while a push is stored in part loses and duplicates nothing", async () => {
+  for (const path of ["index/*", `${PUSHES}*`]) {
+    const world = new World();
+    await world.inbox.push(A, [streamOf("a", 9, "one"), streamOf("b", 9, "two")]);
+    world.objects.faults.add({ op: "put", path, nth: 1, stop: true });
+    await assert.rejects(world.store({ streams: 1 }));
+    world.objects.restart();
+    await world.clock.advance(1000);
+    await world.store();
+    assert.deepEqual(await world.lines(A), ["one", "two"]);
+  }
 });

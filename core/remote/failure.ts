@@ -1,4 +1,5 @@
 /** A request that failed: what the service called it, and whether another try may do better. */
+import { LimitExceeded } from "../model/errors.ts";
 
 /** No answer came, so no status: the connection failed, or the server was silent. */
 export const NO_ANSWER = 0;
@@ -91,4 +92,17 @@ export function isConflict(error: unknown): error is RemoteFailure {
 /** A range that begins past the end. */
 export function isPastEnd(error: unknown): boolean {
   return error instanceof RemoteFailure && error.status === 416;
+}
+
+export function hasExpiredKeys({ code }: RemoteFailure): boolean {
+  return ["ExpiredToken", "ExpiredTokenException", "TokenRefreshRequired"].includes(code);
+}
+
+/** Cloudflare refuses all further calls of an invocation once it has made too many, so a retry cannot help. */
+export function throwIfSubrequestLimit(error: unknown): void {
+  if (!/too many (subrequests|api requests by single worker)/i.test(String(error))) return;
+  throw new LimitExceeded(
+    "limits.subrequests",
+    "the worker needs more requests to the bucket than one invocation may make: raise limits.subrequests in wrangler.toml, or query fewer streams or a shorter range",
+  );
 }
