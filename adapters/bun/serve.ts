@@ -3,6 +3,7 @@ import http from "node:http";
 import type { Server, ServerWebSocket } from "bun";
 import { Pacer } from "../../core/concurrency/pacer.ts";
 import {
+  ABNORMAL_CLOSURE,
   authorityOf,
   type Connections,
   FRAME_BYTES_MAX,
@@ -155,7 +156,8 @@ async function run(socket: ServerWebSocket<Attached>): Promise<void> {
   await data.run({
     gone: data.gone.signal,
     ping: () => void socket.ping(),
-    close: (code, reason) => socket.close(code, reason.slice(0, 123)),
+    close: (code, reason) =>
+      code === ABNORMAL_CLOSURE ? socket.terminate() : socket.close(code, reason.slice(0, 123)),
     send: async (text) => {
       socket.sendText(text);
       if (socket.getBufferedAmount() < WAITING_BYTES_MAX || data.gone.signal.aborted) return;

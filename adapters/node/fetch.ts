@@ -1,5 +1,6 @@
 /**
- * `fetch` over `node:http`, for Node and Deno. Their own takes neither certificates nor a proxy in a way that both know,
+ * `fetch` over `node:http`, for Node and Deno, and past Bun's limit on requests in flight.
+ * The `fetch` of Node and Deno takes neither certificates nor a proxy in a way that both know,
  * always unpacks, and hides the code by which a caller knows a broken connection.
  */
 
@@ -14,8 +15,6 @@ import { connectionOptions } from "./transport.ts";
 export interface FetchOptions extends RequestInit, Transport {
   /** False leaves a body as it was sent. */
   readonly decompress?: boolean;
-  /** False waits for an answer however long it takes, which Node and Deno always do. */
-  readonly timeout?: false;
 }
 
 const REDIRECTS = new Set([301, 302, 303, 307, 308]);
@@ -64,6 +63,9 @@ async function send(url: URL, options: FetchOptions): Promise<IncomingMessage> {
     "accept-encoding": "gzip",
     ...Object.fromEntries(message.headers),
     ...(bytes && { "content-length": String(bytes.length) }),
+    // For DELETE and OPTIONS, node:http would otherwise send a stream without any framing.
+    ...(body instanceof ReadableStream &&
+      !message.headers.has("content-length") && { "transfer-encoding": "chunked" }),
   };
   const how = {
     ...(await connectionOptions(url, options)),

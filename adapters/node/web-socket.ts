@@ -3,6 +3,7 @@
 import type { IncomingMessage } from "node:http";
 import { WebSocketServer, WebSocket as Ws } from "ws";
 import {
+  ABNORMAL_CLOSURE,
   FRAME_BYTES_MAX,
   GOING_AWAY,
   type RunSocket,
@@ -53,6 +54,7 @@ function served(socket: Ws): ServedSocket {
     gone: gone.signal,
     ping: () => socket.ping(),
     close: (code, reason) => {
+      if (code === ABNORMAL_CLOSURE) return socket.terminate();
       const { read } = new TextEncoder().encodeInto(reason, new Uint8Array(REASON_BYTES_MAX));
       socket.close(code, reason.slice(0, read));
     },

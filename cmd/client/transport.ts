@@ -53,14 +53,10 @@ function checked(options: { ca?: string; cert?: string; key?: string }, problem:
   }
 }
 
-const VARIABLES = ["HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY"];
-
 function chosenProxy(flags: Flags): string | undefined {
   const { env } = process;
   const url = new URL(flags.text("addr") ?? "http://localhost");
   const named = proxyOf(url, env);
-  // Bun looks at these by itself, logcli only when it is told to.
-  for (const name of VARIABLES) for (const key of [name, name.toLowerCase()]) delete env[key];
   const own = flags.text("proxy-url");
   if (own !== undefined) {
     // An address with a password in it is not for messages.

@@ -13,15 +13,6 @@ import type { Transport } from "../../core/remote/transport.ts";
 import { fetchBy } from "./network.ts";
 import { proxyOf } from "./proxy.ts";
 
-/** As the process found it: `fetch` is to see no proxy that nobody chose. */
-const ENVIRONMENT = { ...process.env };
-
-/** Takes the variables away that `fetch` goes by itself. */
-export function chooseProxies(): void {
-  for (const name of ["HTTP_PROXY", "HTTPS_PROXY", "http_proxy", "https_proxy"])
-    delete process.env[name];
-}
-
 /** What stands at a key, or in the file that its `_file` names. */
 export function secretOf(settings: Item, key: string): string {
   const [own, file] = [asString(settings[key]), asString(settings[`${key}_file`])];
@@ -90,7 +81,7 @@ export class HttpClient {
     const [tls, own, direct] = [this.tls(), this.#text("proxy_url"), this.#text("no_proxy")];
     const isOfEnvironment = this.#http[`${this.#prefix}proxy_from_environment`] === true;
     const named = isOfEnvironment
-      ? ENVIRONMENT
+      ? process.env
       : { HTTP_PROXY: own, HTTPS_PROXY: own, NO_PROXY: direct };
     const proxy = own !== "" && direct === "" ? own : proxyOf(new URL(url), named);
     return {

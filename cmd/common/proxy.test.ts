@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { proxyOf, reachThisMachine } from "./proxy.ts";
+import { proxyOf } from "./proxy.ts";
 
 const PROXY = "http://proxy:3128";
 const isProxied = (noProxy: string, url: string) =>
@@ -47,13 +47,4 @@ test("proxyOf() reads NO_PROXY as Go does", () => {
     ["10.0.0.0/8", "http://host.10.example"],
   ];
   for (const [no, url] of proxied) assert.equal(isProxied(no, url), true, `${no} and ${url}`);
-});
-
-test("reachThisMachine() keeps what is set, and sets nothing without a proxy", () => {
-  const env = { no_proxy: "a" } as Record<string, string>;
-  reachThisMachine(env);
-  assert.deepEqual({ ...env }, { no_proxy: "a" });
-  env["https_proxy"] = PROXY;
-  reachThisMachine(env);
-  assert.equal(env["NO_PROXY"], "a,localhost,127.0.0.0/8,::1");
 });

@@ -58,11 +58,3 @@ function isWithin(address: string, ...networks: readonly string[]): boolean {
   }
   return list.check(address, isIP(address) === 4 ? "ipv4" : "ipv6");
 }
-
-const HERE = "localhost,127.0.0.0/8,::1";
-
-/** For `fetch`, which reads the variables by itself and would ask a proxy for this machine. */
-export function reachThisMachine(env: Record<string, string | undefined>): void {
-  const isSet = ["HTTP_PROXY", "HTTPS_PROXY"].some((name) => variable(env, name) !== "");
-  if (isSet) env["NO_PROXY"] = [variable(env, "NO_PROXY"), HERE].filter(Boolean).join(",");
-}

@@ -1,8 +1,10 @@
 /** `lokits demo --serve`: a temporary server with the demo's logs and one alert. */
+
 import { spawn } from "node:child_process";
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { fetchBy } from "../common/network.ts";
 import { serve } from "../serve/serve.ts";
 import { shopHour } from "./shop-logs.ts";
 
@@ -47,9 +49,7 @@ async function pushShop(url: string): Promise<void> {
     stream: Object.fromEntries(labels),
     values: entries.map(({ time, line }) => [String(time), line]),
   }));
-  // The server is this process: no proxy can reach it.
-  process.env["NO_PROXY"] = process.env["no_proxy"] = "*";
-  const response = await fetch(`${url}/loki/api/v1/push`, {
+  const response = await fetchBy(`${url}/loki/api/v1/push`, {
     method: "POST",
     headers: { "Content-Type": "application/json" },
     body: JSON.stringify({ streams }),

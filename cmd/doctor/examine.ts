@@ -1,7 +1,6 @@
 /** Loads a configuration as the server does, and runs all probes that apply to it. */
 import { ConfigError } from "../../core/config/config-error.ts";
 import { UsageError } from "../common/flags.ts";
-import { reachThisMachine } from "../common/proxy.ts";
 import { type CheckedSettings, loadSettings } from "../wire/config.ts";
 import { configProbe, portsProbe } from "./config.ts";
 import { lokiProbe, parseLokiVersion } from "./loki.ts";
@@ -26,7 +25,6 @@ export async function* examine(
   { timeoutMs, lokiVersion, onWait }: ExamineOptions,
 ): AsyncGenerator<Finding> {
   const release = lokiVersion === undefined ? undefined : parseLokiVersion(lokiVersion);
-  reachThisMachine(process.env);
   let settings: CheckedSettings;
   try {
     settings = await loadSettings(["-verify-config", ...serverArgs]);

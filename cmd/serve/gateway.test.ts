@@ -1,7 +1,10 @@
 /** `-target=gateway` and nginx with the file that is to do the same, before the same roles: both answer alike. */
+
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
 import { readFile, writeFile } from "node:fs/promises";
+import { get } from "node:http";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { freePort } from "../../scripts/services/free-port.ts";
@@ -147,3 +150,87 @@ test("a role that is away or not named is told", async () => {
     assert.equal(await stop(), 0);
   });
 });
+
+async function withServer(flags: readonly string[], run: (url: string) => Promise<void>) {
+  await inFolder(async (cwd) => {
+    const server = await startServer(["-server.http-listen-address=127.0.0.1", ...flags], { cwd });
+    await run(server.url).finally(() => server.stop("SIGKILL"));
+  });
+}
+
+test("300 unfinished queries do not delay a push, and end when their clients leave", async () => {
+  const allCancelled = Promise.withResolvers<void>();
+  let cancelled = 0;
+  const unfinished = () =>
+    new ReadableStream({
+      start: (body) => body.enqueue("{"),
+      cancel: () => {
+        if (++cancelled === 300) allCancelled.resolve();
+      },
+    });
+  using frontend = Bun.serve({
+    port: 0,
+    hostname: "127.0.0.1",
+    idleTimeout: 0,
+    fetch: () => new Response(unfinished()),
+  });
+  const flags = [
+    "-target=gateway",
+    `-gateway.query-frontend-url=${frontend.url}`,
+    `-gateway.distributor-url=${roles.get("distributor")!.url}`,
+  ];
+  await withServer(flags, async (url) => {
+    const queries = Array.from({ length: 300 }, () => get(`${url}/loki/api/v1/labels`));
+    await Promise.all(queries.map((query) => once(query, "response")));
+    for (const method of ["POST", "DELETE"]) {
+      const response = await fetch(`${url}/loki/api/v1/push`, { method, body: "lines" });
+      assert.deepEqual(await response.json(), [
+        "distributor",
+        method,
+        "/loki/api/v1/push",
+        "",
+        "",
+        "lines",
+      ]);
+    }
+    for (const query of queries) query.destroy();
+    await allCancelled.promise;
+  });
+});
+
+for (const [target, flag] of [
+  ["gateway", "gateway.querier-url"],
+  ["query-frontend", "frontend.tail-proxy-url"],
+])
+  test(`the ${target} drops a tail whose querier is lost, so that Grafana reconnects`, async () => {
+    let drop = () => {};
+    using querier = Bun.serve({
+      port: 0,
+      hostname: "127.0.0.1",
+      fetch: (request, server) => void server.upgrade(request),
+      websocket: {
+        open: (socket) => {
+          socket.send('{"streams":[{"stream":{"a":"b"},"values":[["1","line"]]}]}');
+          drop = () => socket.terminate();
+        },
+        message: () => {},
+      },
+    });
+    const grpc = ["-server.grpc-listen-address=127.0.0.1", "-server.grpc-listen-port=0"];
+    const port = await freePort();
+    const gossip = [
+      "-memberlist.bind-addr=127.0.0.1",
+      `-memberlist.bind-port=${port}`,
+      `-memberlist.join=127.0.0.1:${port}`,
+    ];
+    await withServer(
+      [`-target=${target}`, `-${flag}=${querier.url}`, ...grpc, ...gossip],
+      async (url) => {
+        const socket = new WebSocket(`${url.replace("http", "ws")}/loki/api/v1/tail?query={a="b"}`);
+        await once(socket, "message");
+        drop();
+        const [{ code }] = await once(socket, "close");
+        assert.equal(code, 1006);
+      },
+    );
+  });

@@ -1,7 +1,6 @@
 /** `lokits serve -health`: the check of a container that has no shell. It asks /ready of the server beside it. */
 import { connectionFailure } from "../client/response.ts";
 import { fetchBy } from "../common/network.ts";
-import { reachThisMachine } from "../common/proxy.ts";
 import { readTls, speaksTls } from "../wire/auth/listener-tls.ts";
 import type { CheckedSettings } from "../wire/config.ts";
 import { readTextFile } from "../wire/text-file.ts";
@@ -11,7 +10,6 @@ const ANSWER_MS_MAX = 4000;
 
 /** The exit code. */
 export async function health(settings: CheckedSettings, url: string): Promise<number> {
-  reachThisMachine(process.env);
   try {
     const { status } = await fetchBy(url === "" ? ownUrl(settings) : url, {
       signal: AbortSignal.timeout(ANSWER_MS_MAX),

@@ -16,7 +16,6 @@ import type { Buckets } from "../../core/store/objects/buckets.ts";
 import { StoreCalls } from "../../core/store/objects/calls.ts";
 import type { LineJournal } from "../../core/telemetry/journal.ts";
 import type { Metrics } from "../../core/telemetry/metrics.ts";
-import { reachThisMachine } from "../common/proxy.ts";
 import { makeAdmin } from "./auth/admin.ts";
 import { type Cluster, openCluster, placesOf } from "./cluster/cluster.ts";
 import { openIndex } from "./cluster/index-gateways.ts";
@@ -79,7 +78,6 @@ export async function startApp(settings: AppSettings): Promise<App> {
   const journal = openJournal(settings, metrics);
   if (settings.isNewFolder) await beginFolder(settings.dataDir);
   if (isA("ingester")) await makeChunkFolder(config, schema);
-  reachThisMachine(process.env);
 
   const told = { journal, meter: metrics };
   const calls = new StoreCalls({ clock, journal });

@@ -4,10 +4,15 @@
  */
 
 import { Drops } from "../model/drops.ts";
+import { Unavailable } from "../model/errors.ts";
 import type { Clock } from "../ports/clock.ts";
+import { ABNORMAL_CLOSURE } from "../ports/http-server.ts";
 import type { DroppedEntry, TailBatch, TailEntry } from "../ports/tail.ts";
 import { answerOf } from "./errors.ts";
 import type { TailSocket } from "./tail-socket.ts";
+
+/** The connection to the querier broke. That of the client is dropped too, so that it reconnects. */
+export class TailInterrupted extends Unavailable {}
 
 /** Entries of one frame. */
 const ENTRIES_MAX = 100;
@@ -54,7 +59,9 @@ export async function tailSession(options: TailSessionOptions): Promise<void> {
       ping(socket, clock, over.signal),
       clock.sleep(options.durationMaxMs, over.signal).then(() => "reached tail max duration limit"),
     ]);
-    if (!socket.gone.aborted) socket.close(SERVER_ERROR, cutReason(reason));
+    if (socket.gone.aborted) return;
+    if (reason instanceof TailInterrupted) socket.close(ABNORMAL_CLOSURE, "");
+    else socket.close(SERVER_ERROR, cutReason(reason));
   } finally {
     socket.gone.removeEventListener("abort", end);
     end();
@@ -66,7 +73,7 @@ async function pump(
   { batches }: TailSessionOptions,
   queue: FrameQueue,
   signal: AbortSignal,
-): Promise<string> {
+): Promise<string | TailInterrupted> {
   try {
     for await (const batch of batches(signal)) {
       if (signal.aborted) break;
@@ -74,7 +81,7 @@ async function pump(
     }
     return "all ingesters closed the connection";
   } catch (error) {
-    return answerOf(error).text;
+    return error instanceof TailInterrupted ? error : answerOf(error).text;
   } finally {
     await queue.drained(signal);
   }

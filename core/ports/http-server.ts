@@ -31,6 +31,7 @@ export interface Listening {
 export interface ServedSocket {
   send(text: string): Promise<void>;
   ping(): void;
+  /** With ABNORMAL_CLOSURE, drops the connection without a close frame. */
   close(code: number, reason: string): void;
   readonly gone: AbortSignal;
 }
@@ -52,6 +53,9 @@ export function upgrade(request: Request, env: unknown, run: RunSocket): Respons
 
 /** WebSocket's close code of a server that stops. */
 export const GOING_AWAY = 1001;
+
+/** The close code of a connection that ended without a close frame. Grafana resumes a tail only after this one. */
+export const ABNORMAL_CLOSURE = 1006;
 
 /** Bytes that may wait for a client before `send` waits too. */
 export const WAITING_BYTES_MAX = 1 << 20;

@@ -17,7 +17,6 @@ import { expandEnvironment } from "../../../core/config/expand.ts";
 import { isOn } from "../../../core/config/flags.ts";
 import type { Journal, Level } from "../../../core/ports/journal.ts";
 import { Metrics } from "../../../core/telemetry/metrics.ts";
-import { chooseProxies } from "../../common/http-client.ts";
 import { Progress } from "../../common/progress.ts";
 import { INTERRUPTED, onStop } from "../../common/stop-signals.ts";
 import { VERSION } from "../../common/version.ts";
@@ -98,7 +97,6 @@ async function start(config: AgentConfig, parsed: ParsedFlags): Promise<number> 
       journal.log("info", line);
   const controller = new AbortController();
   const removeSignalHandlers = onStop(["SIGINT", "SIGTERM"], () => controller.abort(INTERRUPTED));
-  chooseProxies();
   watchGarbage(controller.signal, GC_OPTIONS);
   const options = {
     config,

@@ -5,7 +5,7 @@ import { HOP_HEADERS } from "../../../core/frontend/http-messages.ts";
 import { gatewayGate } from "../../../core/http/gateway-gate.ts";
 import { upgrade } from "../../../core/ports/http-server.ts";
 import { makeGateway, type Pass, URL_KEYS } from "../../../core/roles/gateway.ts";
-import { fetchBy, openWebSocket } from "../../common/network.ts";
+import { openWebSocket, unlimitedFetch } from "../../common/network.ts";
 import type { App } from "../app.ts";
 import { openEntrance } from "../auth/auth.ts";
 import type { AppSettings } from "../config.ts";
@@ -65,8 +65,12 @@ const pass: Pass = async (base, request) => {
   // Without it fetch asks for compressions of its own.
   headers.set("Accept-Encoding", request.headers.get("accept-encoding") ?? "identity");
   const hasBody = method !== "GET" && method !== "HEAD";
-  const answer = await fetchBy(base + pathOf(request), {
-    ...{ method, headers, signal, redirect: "manual", decompress: false, timeout: false },
+  const answer = await unlimitedFetch(base + pathOf(request), {
+    method,
+    headers,
+    signal,
+    redirect: "manual",
+    decompress: false,
     ...(hasBody && { body: request.body }),
   });
   const { status, statusText } = answer;
@@ -95,8 +99,8 @@ const passSocket: Pass = async (base, request, env) => {
   const upgraded = upgrade(request, env, async (client) => {
     client.gone.addEventListener("abort", () => socket.close(), { once: true });
     for await (const text of frames) await client.send(text);
-    // 1006 says that nothing was said, and may not be sent.
-    client.close(end.code === 1006 ? 1011 : end.code, end.reason);
+    // 1005 stands for a close frame without a code, and may not be sent.
+    client.close(end.code === 1005 ? 1000 : end.code, end.reason);
   });
   if (upgraded !== undefined) return upgraded;
   socket.close();

@@ -2,7 +2,9 @@
 
 import { Outbox } from "../../../core/concurrency/outbox.ts";
 import { readLabels } from "../../../core/frontend/read-answer.ts";
+import { TailInterrupted } from "../../../core/http/tail-session.ts";
 import { Unavailable } from "../../../core/model/errors.ts";
+import { ABNORMAL_CLOSURE } from "../../../core/ports/http-server.ts";
 import type { QueryService } from "../../../core/ports/query-service.ts";
 import type { TailBatch, TailEntry } from "../../../core/ports/tail.ts";
 import { openWebSocket } from "../../common/network.ts";
@@ -41,10 +43,15 @@ export function tailThrough(
     const socket = await openWebSocket(url, { headers });
     const frames = new Outbox<TailBatch>();
     let failure: Error | undefined;
+    let wasOpen = false;
+    socket.onopen = () => {
+      wasOpen = true;
+    };
     socket.onmessage = ({ data }) => frames.put(batchOf(JSON.parse(String(data)) as Frame));
     socket.onclose = ({ code, reason }) => {
       const why = reason === "" ? `the querier has closed it with ${code}` : reason;
-      if (!signal.aborted) failure = new Unavailable(`tail: ${why}`);
+      const Failure = wasOpen && code === ABNORMAL_CLOSURE ? TailInterrupted : Unavailable;
+      if (!signal.aborted) failure = new Failure(`tail: ${why}`);
       frames.end();
     };
     const stop = () => socket.close();

@@ -1,4 +1,5 @@
 /** Chooses and connects the S3 client: the fast one on `fetch` where it is known to do the same, otherwise the AWS SDK. */
+
 import { readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
@@ -10,6 +11,7 @@ import type { HttpClientSettings, S3Settings } from "../../../core/remote/s3-set
 import type { Transport } from "../../../core/remote/transport.ts";
 import { trustSystemAuthorities } from "../../common/authorities.ts";
 import { awsCredentials } from "../../common/cloud-identity.ts";
+import { pooledFetch } from "../../common/network.ts";
 import { proxyOf } from "../../common/proxy.ts";
 import type { Told } from "./remote-opener.ts";
 import { remoteWorld } from "./remote-world.ts";
@@ -34,15 +36,11 @@ export async function connectS3(given: S3Settings, env: Env, told: Told): Promis
     const transport = { tls, ...(proxy && { proxy }) };
     return (await loadSdk()).makeS3Store(settings, { ...world, transport });
   }
-  const session = new Bun.FetchSession({
+  const transport = {
     ...(url.protocol === "https:" && { tls: { ...tls, ...(ca && { ca }) } }),
-    proxy: proxy === undefined ? false : { url: proxy, respectNoProxy: false },
-    keepAlive: { idleTimeout: Math.ceil(http.idleMs / 1000) },
-  });
-  return makeFetchS3Store(settings, {
-    ...world,
-    fetch: (address, init) => session.fetch(address, { ...init, decompress: false }),
-  });
+    ...(proxy && { proxy }),
+  };
+  return makeFetchS3Store(settings, { ...world, fetch: pooledFetch(transport, http.idleMs) });
 }
 
 const HOST_NAME = /^[a-z0-9][a-z0-9.-]+[a-z0-9]$/;
