@@ -31,6 +31,33 @@ export function renewedToken(clock: Clock, ask: () => Promise<NewToken>): TokenS
   return { token: () => renewed.get(), expired: (token) => renewed.expired(token) };
 }
 
+export interface MetadataAccess {
+  readonly clock: Clock;
+  /** Never through a proxy, which would return the identity of its own machine. */
+  readonly metadataFetch?: Fetch;
+}
+
+/** Whether a metadata service responds at all. Outside its cloud, packets to it are often dropped silently. */
+export async function isReachable(
+  { clock, metadataFetch }: MetadataAccess,
+  url: string,
+  timeoutMs: number,
+): Promise<boolean> {
+  const done = new AbortController();
+  const { signal } = done;
+  try {
+    return await Promise.race([
+      request(new URL(url), { signal, progress: () => {} }, {}, metadataFetch).then(
+        () => true,
+        () => false,
+      ),
+      clock.sleep(timeoutMs, signal).then(() => false),
+    ]);
+  } finally {
+    done.abort();
+  }
+}
+
 export const TOKEN_TIMEOUT_MS = 30_000;
 
 /**
@@ -38,7 +65,7 @@ export const TOKEN_TIMEOUT_MS = 30_000;
  * that are worth a retry with this service, besides 408, 429 and 5xx.
  */
 export async function askText(
-  { fetch }: { readonly fetch?: Fetch },
+  { fetch }: { readonly fetch?: Fetch | undefined },
   address: string,
   init: RequestInit,
   transient: readonly number[] = [],
@@ -64,7 +91,7 @@ export async function askText(
 }
 
 export async function askJson(
-  world: { readonly fetch?: Fetch },
+  world: { readonly fetch?: Fetch | undefined },
   url: string,
   init: RequestInit,
   transient?: readonly number[],

@@ -1,5 +1,9 @@
-/** The AWS SDK's credential chain: environment, profiles, SSO, web identity (IRSA), containers, instances. */
-import { fromNodeProviderChain, fromTemporaryCredentials } from "@aws-sdk/credential-providers";
+/** AWS credentials in the order of the Go SDK, which Loki uses: web identity (IRSA), profiles, SSO, containers, instances. */
+import {
+  fromNodeProviderChain,
+  fromTemporaryCredentials,
+  fromTokenFile,
+} from "@aws-sdk/credential-providers";
 import type { Clock } from "../../core/ports/clock.ts";
 import { credentialFailure, cureOf, NO_ANSWER } from "../../core/remote/failure.ts";
 import { Renewed } from "../../core/remote/renewed.ts";
@@ -66,8 +70,14 @@ function provider(identity: AwsIdentity, transport: Transport) {
     ...(stsFips && { useFipsEndpoint: true }),
   };
   // As the parent's, the region is only a default: SSO has a region of its own.
-  const init = { clientConfig, parentClientConfig: { region }, ...(profile && { profile }) };
-  const chain = fromNodeProviderChain(init);
+  const init = { clientConfig, parentClientConfig: { region }, ignoreCache: true };
+  const { env } = process;
+  const name = profile || env["AWS_PROFILE"] || env["AWS_DEFAULT_PROFILE"];
+  // Only a profile that the configuration names comes before web identity.
+  const chain =
+    !profile && env["AWS_WEB_IDENTITY_TOKEN_FILE"] && env["AWS_ROLE_ARN"]
+      ? fromTokenFile(init)
+      : fromNodeProviderChain({ ...init, ...(name && { profile: name }) });
   if (!roleArn) return chain;
   return fromTemporaryCredentials({
     masterCredentials: keys === undefined ? chain : { ...keys },

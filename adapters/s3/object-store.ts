@@ -5,11 +5,13 @@
 
 import { S3Client, type S3ClientConfig } from "@aws-sdk/client-s3";
 import type { ObjectStore } from "../../core/ports/object-store.ts";
+import { hasExpiredKeys } from "../../core/remote/failure.ts";
 import { openRemote, REQUESTS_MAX, type RemoteWorld } from "../../core/remote/open.ts";
 import type { AwsCredentials } from "../../core/remote/s3-credentials.ts";
-import type { S3Settings } from "../../core/remote/s3-settings.ts";
+import { amazonEndpoint, originOf, type S3Settings } from "../../core/remote/s3-settings.ts";
 import type { Transport } from "../../core/remote/transport.ts";
 import { ClientWire } from "./client-wire.ts";
+import { failureOf } from "./failure.ts";
 import { handlerOptions } from "./handler.ts";
 
 /** Where neither the settings nor the environment name a region. */
@@ -22,6 +24,18 @@ export interface SdkS3World extends RemoteWorld {
 
 export function makeS3Store(settings: S3Settings, world: SdkS3World): ObjectStore {
   const client = new S3Client(configOf(settings, world));
+  client.middlewareStack.add(
+    (next) => async (args) => {
+      const keys = await world.credentials.keys();
+      try {
+        return await next(args);
+      } catch (error) {
+        if (hasExpiredKeys(failureOf(error))) world.credentials.expired(keys);
+        throw error;
+      }
+    },
+    { step: "initialize", name: "reportExpiredKeys" },
+  );
   return openRemote(new ClientWire(client, settings), settings, world);
 }
 
@@ -31,11 +45,11 @@ export async function ownRegion(profile?: string): Promise<string | undefined> {
 }
 
 function configOf(settings: S3Settings, world: SdkS3World): S3ClientConfig {
-  const { endpoint, region, http, pathStyle, insecure } = settings;
+  const { region, http, pathStyle, insecure } = settings;
   const { credentials, transport = {}, requestsMax = REQUESTS_MAX } = world;
   const pool = { keepAlive: true, keepAliveMsecs: http.idleMs, maxSockets: requestsMax };
   return {
-    ...(endpoint !== undefined && { endpoint }),
+    ...endpointConfig(settings),
     // Keys that are about to expire are not cached by the SDK, which leaves renewal to their source.
     credentials: async () => ({ ...(await credentials.keys()), expiration: new Date() }),
     region: region ?? DEFAULT_REGION,
@@ -48,4 +62,14 @@ function configOf(settings: S3Settings, world: SdkS3World): S3ClientConfig {
     responseChecksumValidation: "WHEN_REQUIRED",
     requestHandler: handlerOptions(transport, pool),
   };
+}
+
+function endpointConfig(settings: S3Settings): S3ClientConfig {
+  const { endpoint, region } = settings;
+  if (endpoint === undefined) return {};
+  const amazon = amazonEndpoint(endpoint);
+  if (amazon === undefined) return { endpoint };
+  // Without an endpoint the SDK derives the host from the region, also after a redirect, but only for HTTPS.
+  if (amazon.insecure) return { endpoint: originOf(settings, region ?? DEFAULT_REGION) };
+  return { useDualstackEndpoint: amazon.dualStack, ignoreConfiguredEndpointUrls: true };
 }

@@ -3,13 +3,13 @@
 import { readFile } from "node:fs/promises";
 import { systemClock as clock } from "../../adapters/bun/clock.ts";
 import { azureTokens, type TokenIdentity } from "../../adapters/fetch/azure/credentials.ts";
-import type { TokenSource } from "../../adapters/fetch/token.ts";
+import { TOKEN_TIMEOUT_MS, type TokenSource } from "../../adapters/fetch/token.ts";
 import type { AwsIdentity } from "../../adapters/s3/credentials.ts";
 import { type AwsCredentials, staticCredentials } from "../../core/remote/s3-credentials.ts";
 import type { StaticKeys } from "../../core/remote/s3-url.ts";
 import type { Transport } from "../../core/remote/transport.ts";
 import { trustSystemAuthorities } from "./authorities.ts";
-import { systemFetch } from "./network.ts";
+import { fetchBy, systemFetch } from "./network.ts";
 import { proxyOf } from "./proxy.ts";
 
 type Env = Readonly<Record<string, string | undefined>>;
@@ -33,10 +33,12 @@ export async function awsCredentials(
   return chainCredentials({ ...identity, keys }, { tls, ...(proxy && { proxy }) }, clock);
 }
 
-/** The first link of the SDK's chain. */
+/** As in the Go SDK, these come first, even with AWS_PROFILE. */
 function environmentKeys(env: Env): StaticKeys | undefined {
-  const { AWS_ACCESS_KEY_ID: id, AWS_SECRET_ACCESS_KEY: secret, AWS_SESSION_TOKEN: token } = env;
-  if (env["AWS_PROFILE"] || !id || !secret) return undefined;
+  const id = env["AWS_ACCESS_KEY_ID"] || env["AWS_ACCESS_KEY"];
+  const secret = env["AWS_SECRET_ACCESS_KEY"] || env["AWS_SECRET_KEY"];
+  const token = env["AWS_SESSION_TOKEN"];
+  if (!id || !secret) return undefined;
   return { accessKeyId: id, secretAccessKey: secret, ...(token && { sessionToken: token }) };
 }
 
@@ -51,8 +53,28 @@ export function azureCredentials(
     clock,
     env,
     fetch: systemFetch,
+    metadataFetch: fetchBy,
+    runCli: (args: readonly string[]) => runAzureCli(args, env),
     readFile: (path: string) => readFile(path, "utf8"),
     metadataUrl: host.replace(/\/$/, ""),
   };
   return azureTokens(identity, world, resource);
+}
+
+async function runAzureCli(args: readonly string[], env: Env): Promise<string> {
+  const { execFile } = await import("node:child_process");
+  // On Windows az is a batch file, and the shell would look for it in the current directory first.
+  const windows = process.platform === "win32" && { shell: true, cwd: env["SystemRoot"] };
+  return await new Promise((resolve, reject) => {
+    execFile(
+      "az",
+      args,
+      { env, timeout: TOKEN_TIMEOUT_MS, ...windows },
+      (error, stdout, stderr) => {
+        if (error === null) resolve(stdout);
+        else if (error.code === "ENOENT") reject(new Error("not installed"));
+        else reject(new Error(stderr.trim().split("\n")[0] || error.message));
+      },
+    );
+  });
 }

@@ -96,7 +96,7 @@ export function readS3Settings(options: S3Options, defaultRegion?: string): S3Se
   return {
     buckets,
     endpoint,
-    region: options.region || url?.region || defaultRegion,
+    region: options.region || url?.region || amazonEndpoint(endpoint)?.region || defaultRegion,
     pathStyle: (options.s3forcepathstyle ?? false) || needsPath(endpoint, buckets, insecure),
     insecure,
     keys: keysOf(options, url),
@@ -112,6 +112,29 @@ export function readS3Settings(options: S3Options, defaultRegion?: string): S3Se
       triesMax: options.backoff_config?.max_retries || TRIES_MAX,
     },
   };
+}
+
+const AMAZON_ENDPOINT =
+  /^(https?):\/\/s3(\.dualstack)?(?:-external-1|[.-]((?:us-gov|[a-z]{2})-[a-z]+-\d+))?\.amazonaws\.com(?:\.cn)?(?::443|:80)?$/;
+
+/**
+ * Parses Amazon's global and regional endpoints. Only the host of a bucket's region serves it reliably, so that host
+ * replaces them. Undefined for other services, and for FIPS, PrivateLink and acceleration, which are used as written.
+ */
+export function amazonEndpoint(endpoint = "") {
+  const match = AMAZON_ENDPOINT.exec(endpoint.toLowerCase());
+  if (match === null) return undefined;
+  return { insecure: match[1] === "http", dualStack: match[2] !== undefined, region: match[3] };
+}
+
+/** The scheme and host that serve a bucket in this region. */
+export function originOf({ endpoint, insecure }: S3Settings, region: string): string {
+  const amazon = amazonEndpoint(endpoint);
+  // A placeholder such as "auto" names no host; Amazon's response corrects it.
+  if (endpoint !== undefined && (amazon === undefined || !/-\d+$/.test(region))) return endpoint;
+  const scheme = (amazon?.insecure ?? insecure) ? "http" : "https";
+  const service = amazon?.dualStack ? "s3.dualstack" : "s3";
+  return `${scheme}://${service}.${region}.amazonaws.com${region.startsWith("cn-") ? ".cn" : ""}`;
 }
 
 /** Loki ignores one of more than one character. */

@@ -5,19 +5,22 @@
 
 import { toBase64, utf8 } from "../../../core/bytes/text.ts";
 import { BadRequest } from "../../../core/model/errors.ts";
-import type { Clock } from "../../../core/ports/clock.ts";
+import { credentialFailure } from "../../../core/remote/failure.ts";
 import type { Fetch } from "../../../core/remote/transport.ts";
 import {
   askJson,
   askText,
+  isReachable,
+  type MetadataAccess,
   type NewToken,
   renewedToken,
   type TokenSource,
   tokenOf,
 } from "../token.ts";
 
-export interface CredentialWorld {
-  readonly clock: Clock;
+export interface CredentialWorld extends MetadataAccess {
+  /** The machine may not be Google's: fail without retries if the metadata server has never responded. */
+  readonly probesMetadata?: boolean;
   readonly fetch?: Fetch;
   /** For tokens that a platform writes into files. */
   readonly readFile: (path: string) => Promise<string>;
@@ -32,6 +35,8 @@ const SCOPE = "https://www.googleapis.com/auth/devstorage.read_write";
 const PLATFORM_SCOPE = "https://www.googleapis.com/auth/cloud-platform";
 const TOKEN_URL = "https://oauth2.googleapis.com/token";
 const LIFE_SECONDS = 3600;
+/** Includes a DNS lookup. */
+const PROBE_MS = 3000;
 
 /** Takes the JSON of a file of credentials; without one the machine itself asks. Throws BadRequest. */
 export function tokensOf(credentials: Fields | undefined, world: CredentialWorld): TokenSource {
@@ -43,7 +48,7 @@ function exchangeOf(
   world: CredentialWorld,
   scope = SCOPE,
 ): () => Promise<NewToken> {
-  if (fields === undefined) return () => fromMachine(world);
+  if (fields === undefined) return fromMachine(world);
   const { type } = fields;
   if (type === "service_account") return () => fromKey(fields, world, scope);
   if (type === "authorized_user") return () => fromRefreshToken(world, fields);
@@ -66,10 +71,19 @@ function exchangeOf(
   );
 }
 
-async function fromMachine(world: CredentialWorld): Promise<NewToken> {
-  const { metadataUrl } = world;
+function fromMachine(world: CredentialWorld): () => Promise<NewToken> {
+  const { metadataUrl, metadataFetch: fetch } = world;
   const url = `${metadataUrl}/computeMetadata/v1/instance/service-accounts/default/token`;
-  return tokenOf(await askJson(world, url, { headers: { "metadata-flavor": "Google" } }));
+  let exists = !world.probesMetadata;
+  return async () => {
+    exists ||= await isReachable(world, metadataUrl, PROBE_MS);
+    if (!exists)
+      throw credentialFailure(
+        `found no Google credentials (${metadataUrl} does not respond). Run gcloud auth application-default login, or set GOOGLE_APPLICATION_CREDENTIALS`,
+        false,
+      );
+    return tokenOf(await askJson({ fetch }, url, { headers: { "metadata-flavor": "Google" } }));
+  };
 }
 
 async function fromKey(fields: Fields, world: CredentialWorld, scope: string): Promise<NewToken> {

@@ -31,3 +31,22 @@ test("urlOf() escapes keys and queries as signatures want them", () => {
     "http://localhost:1/logs/?prefix=a%2Fb%20c&uploads=",
   );
 });
+
+test("an Amazon endpoint follows the bucket's region, unless it is a special one", () => {
+  const host = (endpoint: string) => new URL(given({ endpoint }, "a")).host;
+  for (const name of ["s3", "s3.us-east-2", "s3-us-west-2", "s3-external-1"])
+    assert.equal(host(`${name}.amazonaws.com`), "logs.s3.eu-west-1.amazonaws.com");
+  assert.equal(
+    host("s3.dualstack.us-east-2.amazonaws.com"),
+    "logs.s3.dualstack.eu-west-1.amazonaws.com",
+  );
+  for (const name of [
+    "s3-fips.us-east-2",
+    "s3-fips-us-gov-west-1",
+    "s3-accelerate",
+    "bucket.vpce-1.s3.us-east-2.vpce",
+  ])
+    assert.equal(host(`${name}.amazonaws.com`), `logs.${name}.amazonaws.com`);
+  const options = { bucketnames: "logs", endpoint: "s3.eu-central-2.amazonaws.com" };
+  assert.equal(readS3Settings(options, "us-east-1").region, "eu-central-2");
+});

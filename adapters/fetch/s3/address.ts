@@ -1,28 +1,25 @@
 /** The URL of a bucket or an object. */
 import { RemoteFailure } from "../../../core/remote/failure.ts";
-import type { S3Settings } from "../../../core/remote/s3-settings.ts";
+import { originOf, type S3Settings } from "../../../core/remote/s3-settings.ts";
 import { escapePath, escapeText } from "./sign.ts";
 
 export type Query = Readonly<Record<string, string>>;
 
 /** `key` is "" for the bucket itself. */
 export function urlOf(
-  { endpoint, pathStyle, insecure }: S3Settings,
+  settings: S3Settings,
   region: string,
   { bucket, key }: { bucket: string; key: string },
   query: Query,
 ): URL {
-  const scheme = insecure ? "http" : "https";
-  const base = endpoint ?? `${scheme}://${awsHost(region)}`;
+  const base = originOf(settings, region);
   // A URL would resolve these and address another object.
   if (/(^|\/)\.\.?(\/|$)/.test(key))
     throw new RemoteFailure("InvalidKey", 400, 'a key must have no "." or ".." part');
-  const root = pathStyle ? `${base}/${escapeText(bucket)}` : base.replace("://", `://${bucket}.`);
+  const root = settings.pathStyle
+    ? `${base}/${escapeText(bucket)}`
+    : base.replace("://", `://${bucket}.`);
   const parts = Object.entries(query).map(([name, value]) => `${name}=${escapeText(value)}`);
   const text = parts.length === 0 ? "" : `?${parts.join("&")}`;
   return new URL(`${root}/${escapePath(key)}${text}`);
-}
-
-function awsHost(region: string): string {
-  return `s3.${region}.amazonaws.com${region.startsWith("cn-") ? ".cn" : ""}`;
 }

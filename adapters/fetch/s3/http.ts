@@ -2,7 +2,7 @@
 
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { Digests } from "../../../core/ports/digests.ts";
-import { codeForStatus, RemoteFailure } from "../../../core/remote/failure.ts";
+import { codeForStatus, hasExpiredKeys, RemoteFailure } from "../../../core/remote/failure.ts";
 import type { AwsCredentials } from "../../../core/remote/s3-credentials.ts";
 import type { S3Settings } from "../../../core/remote/s3-settings.ts";
 import type { Fetch } from "../../../core/remote/transport.ts";
@@ -30,7 +30,6 @@ export interface Reply {
   readonly bytes: Uint8Array;
 }
 
-const EXPIRED = new Set(["ExpiredToken", "ExpiredTokenException", "TokenRefreshRequired"]);
 const EMPTY_SHA256 = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
 const DEFAULT_REGION = "us-east-1";
 /** A refusal by a service whose clock differs by more may be about the time; one to HEAD does not say so. */
@@ -79,7 +78,7 @@ export class SignedHttp {
       const answer = await request(url, attempt, init, fetch);
       if (answer.ok) return answer;
       const failure = failureOf(method, answer);
-      if (EXPIRED.has(failure.code)) credentials.expired(keys);
+      if (hasExpiredKeys(failure)) credentials.expired(keys);
       const isCorrected =
         this.#correctRegion(answer, place.bucket, region) || this.#correctClock(answer, timeMs);
       if (isRepeat || !isCorrected) throw failure;

@@ -167,6 +167,8 @@ test("azuread gets a token for Azure Monitor in each of its ways", async () => {
       ],
     ] as const) {
       assert.equal(await write({ url, azuread }), undefined);
+      // The default credentials first probe the metadata service.
+      if ("sdk" in azuread) assert.equal(requests.shift()!.headers["metadata"], undefined);
       const [token, written] = requests.splice(0);
       assert.match(token!.path + token!.body, asked);
       assert.equal(written!.headers["authorization"], "Bearer t");

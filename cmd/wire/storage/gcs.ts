@@ -2,6 +2,7 @@
  * Buckets of Google Cloud Storage: by an address on the command line, `gs://bucket/prefix`, or by the block of a
  * configuration. Who asks is found as Google's own clients do.
  */
+
 import { readFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import { join } from "node:path";
@@ -12,6 +13,7 @@ import {
   readGcsSettings,
 } from "../../../core/remote/gcs-settings.ts";
 import { prefixedStore } from "../../../core/store/objects/prefixed.ts";
+import { fetchBy } from "../../common/network.ts";
 import { bucketAddress } from "./bucket-address.ts";
 import type { RemoteOpener, Told } from "./remote-opener.ts";
 import { remoteWorld } from "./remote-world.ts";
@@ -53,6 +55,8 @@ async function openGcs(options: GcsOptions, env: Env, told: Told = {}): Promise<
   const world = {
     clock: around.clock,
     fetch: around.fetch,
+    metadataFetch: fetchBy,
+    probesMetadata: Boolean(env["GCE_METADATA_HOST"]) || !(await isGoogleMachine()),
     readFile: (path: string) => readFile(path, "utf8"),
     metadataUrl: `http://${host}`,
   };
@@ -60,6 +64,12 @@ async function openGcs(options: GcsOptions, env: Env, told: Told = {}): Promise<
     ? NO_TOKEN
     : tokensOf(settings.credentials ?? (await foundCredentials(env)), world);
   return makeGcsStore(settings, { ...around, tokens });
+}
+
+/** There the metadata server is worth retries: on GKE it needs a few seconds after a pod starts. */
+async function isGoogleMachine(): Promise<boolean> {
+  const product = await readFile("/sys/class/dmi/id/product_name", "utf8").catch(() => "");
+  return product.startsWith("Google");
 }
 
 function withScheme(host: string): string {
