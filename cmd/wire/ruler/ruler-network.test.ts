@@ -74,7 +74,7 @@ test("a redirect is not followed, nor tried again", () =>
     assert.deepEqual(await post({ webhook_url: `${url}/moved` }), {
       status: 307,
       text: "bad response status 307: redirects are not followed",
-      mayPass: false,
+      isRetryable: false,
     });
     assert.equal(requests.length, 1);
   }));
