@@ -16,6 +16,7 @@ import { DEFAULT_INGESTER, type IngesterSettings } from "../../core/ingester/set
 import { IngesterSource } from "../../core/ingester/source.ts";
 import { DEFAULT_LIMITS } from "../../core/model/default-limits.ts";
 import type { Limits } from "../../core/model/limits.ts";
+import { ENCODINGS } from "../../core/ports/codecs.ts";
 import type { Journal } from "../../core/ports/journal.ts";
 import type { LogSource } from "../../core/ports/log-source.ts";
 import { UNMETERED } from "../../core/ports/meter.ts";
@@ -35,9 +36,11 @@ import { SCHEMA_V13 } from "../../core/roles/testing/ingesters.ts";
 import { PeerPool } from "../../core/rpc/peer-pool.ts";
 import { SimDisk } from "../../core/sim/disk.ts";
 import { SimRpc } from "../../core/sim/rpc.ts";
+import { MemoryObjectStore } from "../../core/sim/store.ts";
 import { Bucket } from "../../core/store/bucket.ts";
 import { withNamedChunks } from "../../core/store/chunks/named-chunks.ts";
 import { LISTING_MS } from "../../core/store/index/listings.ts";
+import { keepCopy, recallCopies } from "../../core/store/index/local-copies.ts";
 import { UploadedChunks } from "../../core/store/index/uploaded-chunks.ts";
 import { Buckets } from "../../core/store/objects/buckets.ts";
 import { startInlineBuild } from "../../core/store/segments/build.ts";
@@ -78,6 +81,8 @@ export interface Server {
   readonly name: string;
   readonly roles: readonly Role[];
   readonly disk: SimDisk;
+  /** `active_index_directory`. */
+  readonly indexCopies: MemoryObjectStore;
   walWrittenMs: number;
   /** Undefined until it is ready. */
   running?: Running | undefined;
@@ -94,7 +99,7 @@ interface Running {
 type Context = ReturnType<typeof openContext>;
 
 /** What every process has. */
-function openContext(process: SimProcess, setup: Setup, isServer: boolean) {
+function openContext(process: SimProcess, setup: Setup, server?: Server) {
   const { clock, journal, name } = process;
   const id = `${name}-${clock.now()}`;
   const common = {
@@ -107,15 +112,21 @@ function openContext(process: SimProcess, setup: Setup, isServer: boolean) {
     limits: { of: () => LIMITS },
     meter: UNMETERED,
   };
+  const onUpload = async (table: string, file: string, stored: Uint8Array) => {
+    if (server === undefined || setup.topology !== "cluster") return;
+    const bytes = await CODECS.decompress(ENCODINGS.gzip, stored, { sizeMax: stored.length });
+    await keepCopy(server.indexCopies, `multitenant/${table}/${file}`, bytes, clock);
+  };
   const bucket = new Bucket({
     ...common,
     form: "plain",
     indexPrefix: INDEX_PREFIX,
     uploader: id,
+    keeping: { onUpload },
     segments: {
       enabled: setup.segments,
       startBuild: () => startInlineBuild(CODECS),
-      inBackground: isServer,
+      inBackground: server !== undefined,
     },
   });
   return {
@@ -147,7 +158,13 @@ export class Deployment {
     this.#isClustered = setup.topology === "cluster";
     this.#network = new SimRpc({ clock });
     this.servers = Object.entries<Role[]>(TOPOLOGIES[setup.topology]).map(([name, roles]) => {
-      return { name, roles, disk: new SimDisk({ seed: random.int(0, 2 ** 31) }), walWrittenMs: 0 };
+      return {
+        name,
+        roles,
+        disk: new SimDisk({ seed: random.int(0, 2 ** 31) }),
+        indexCopies: new MemoryObjectStore(),
+        walWrittenMs: 0,
+      };
     });
     this.#ring = this.#staticRing();
     this.#settings = {
@@ -169,7 +186,7 @@ export class Deployment {
   /** One `lokits compact`. Never resolves if it is killed. */
   async compact(): Promise<void> {
     const process = new SimProcess(this.#world, "compact");
-    const context = openContext(process, this.#setup, false);
+    const context = openContext(process, this.#setup);
     const byWal: FlushBarrier = async (requests) => {
       const waiting = await selectingWal(requests, this.servers[0]!.disk, CODECS);
       return requests.filter((request) => !waiting.has(request));
@@ -191,14 +208,14 @@ export class Deployment {
 
   /** A new process that reads the bucket alone and does not hide the lines of delete requests. */
   auditor(): Querier {
-    const context = openContext(new SimProcess(this.#world, "auditor"), this.#setup, false);
+    const context = openContext(new SimProcess(this.#world, "auditor"), this.#setup);
     return new Querier({ ...context, sources: [context.buckets.source] });
   }
 
   async #start(server: Server): Promise<void> {
     const { name, roles } = server;
     const process = new SimProcess(this.#world, name, () => this.#restart(server));
-    const context = openContext(process, this.#setup, true);
+    const context = openContext(process, this.#setup, server);
     const { clock, buckets, requests } = context;
     const local = roles.includes("ingester")
       ? await this.#startIngester(server, process, context)
@@ -247,6 +264,7 @@ export class Deployment {
     const life = new IngesterLife(ingester, uploaded, disk);
     const source = new ReplayedSource(new IngesterSource(ingester), life.replayed);
     const flush = localFlush({ life, journal, patterns: undefined });
+    await recallCopies(server.indexCopies, uploaded, CODECS);
     const recalled =
       this.#isClustered && uploaded.recall(buckets, server.name).catch(logTo(journal));
     await startAndRepeatDeletes({

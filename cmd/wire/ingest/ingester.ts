@@ -23,6 +23,7 @@ import { startWithMissedDeletes } from "../compactor/missed-deletes.ts";
 import { packingBeside } from "../compactor/packing.ts";
 import type { AppSettings } from "../config.ts";
 import { runtime } from "../runtime.ts";
+import { ActiveIndex } from "../storage/active-index.ts";
 import { isPrepared, openShutdownMarker, stopIngester } from "./shutdown-marker.ts";
 
 /** Clients and proxies wait so long for an answer. */
@@ -122,6 +123,7 @@ export function ingesterPart(
     name: "ingester",
     needs: ["wal", "store", ...needs],
     start: async (signal) => {
+      if (sharesRings(config)) await new ActiveIndex(config, parts.journal).recall(parts.uploaded);
       const recalled = sharesRings(config) ? recall(settings, parts) : undefined;
       await startWithMissedDeletes(settings, parts, signal);
       await Promise.race([recalled, runtime.clock.sleep(RECALL_MS)]);

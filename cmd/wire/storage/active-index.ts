@@ -9,7 +9,8 @@ import { Unavailable } from "../../../core/model/errors.ts";
 import type { Journal } from "../../../core/ports/journal.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import { takeBoltLeftovers, takeLeftovers } from "../../../core/store/index/leftovers.ts";
-import { expireCopies, keepCopy } from "../../../core/store/index/local-copies.ts";
+import { expireCopies, keepCopy, recallCopies } from "../../../core/store/index/local-copies.ts";
+import type { UploadedChunks } from "../../../core/store/index/uploaded-chunks.ts";
 import type { Buckets } from "../../../core/store/objects/buckets.ts";
 import { runtime } from "../runtime.ts";
 
@@ -56,6 +57,15 @@ export class ActiveIndex {
       await keepCopy(folder, key, await promisify(gunzip)(gzipped), runtime.clock);
     } catch (err) {
       this.#journal.log("warn", "failed to keep a local copy of an index file", { file: key, err });
+    }
+  }
+
+  async recall(uploaded: UploadedChunks): Promise<void> {
+    try {
+      if (this.#tsdb) await recallCopies(this.#tsdb, uploaded, runtime.codecs);
+      if (this.#bolt) await recallCopies(this.#bolt, uploaded, runtime.codecs);
+    } catch (err) {
+      this.#journal.log("warn", "failed to read local copies of index files", { err });
     }
   }
 

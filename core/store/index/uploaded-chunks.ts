@@ -15,6 +15,7 @@ import { msOf } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Select, StreamVolume } from "../../ports/log-source.ts";
 import type { Buckets } from "../objects/buckets.ts";
+import { chunkId } from "../segments/keys.ts";
 import type { ChunkSink, IndexEntry, StoredChunk } from "../sink.ts";
 import { weigh } from "./weigh.ts";
 
@@ -40,6 +41,7 @@ export class UploadedChunks implements ChunkSink {
   readonly #parts: UploadedParts;
   #waiting: IndexEntry[] = [];
   #uploads: Upload[] = [];
+  readonly #restored = new Set<string>();
 
   constructor(sink: ChunkSink, parts: UploadedParts) {
     this.#sink = sink;
@@ -57,6 +59,7 @@ export class UploadedChunks implements ChunkSink {
     this.#waiting = [];
     const { clock } = this.#parts;
     const seen = clock.nowMs() - SEEN_MS;
+    if (this.#uploads.some(({ doneMs }) => doneMs < seen)) this.#restored.clear();
     this.#uploads = this.#uploads.filter(({ doneMs }) => doneMs >= seen);
     if (upload.chunks.length > 0) this.#uploads.push(upload);
     try {
@@ -87,10 +90,21 @@ export class UploadedChunks implements ChunkSink {
       for (const table of tables.slice(0, RECALLED_TABLES)) {
         const { keys } = await files.folder(table, { fresh: true });
         for await (const [, { reader }] of files.readable(keys.filter(isOwn))) {
-          this.#uploads.push({ chunks: [...indexEntries(reader.wholeSeries())], doneMs });
+          this.restore(reader.wholeSeries(), doneMs);
         }
       }
     }
+  }
+
+  /** Adds an index file of the previous process. A chunk that several files name is added once. */
+  restore(series: Iterable<SeriesRefs>, doneMs: number): void {
+    const chunks: IndexEntry[] = [];
+    for (const chunk of indexEntries(series)) {
+      const id = `${chunk.tenant} ${chunkId(chunk)}`;
+      if (!this.#restored.has(id)) chunks.push(chunk);
+      this.#restored.add(id);
+    }
+    this.#uploads.push({ chunks, doneMs });
   }
 
   /** Keys of those that match and have a part in the time asked for. */
