@@ -6,8 +6,8 @@ import { eventually, without } from "../../cmd/testing/program.ts";
 import { SILENT } from "../../core/ports/journal.ts";
 import type { KeyValue } from "../../core/ports/key-value.ts";
 import { etcdKeyValue } from "../../core/ring/etcd.ts";
+import { KvRingStore } from "../../core/ring/kv-store.ts";
 import { DEFAULT_LIFECYCLER, Lifecycler } from "../../core/ring/lifecycler.ts";
-import { ServerRingStore } from "../../core/ring/server-store.ts";
 import type { Daemon } from "../../scripts/services/daemon.ts";
 import { CONSUL, startConsul, startEtcd } from "../../scripts/services/key-value.ts";
 import { systemClock as clock } from "../bun/clock.ts";
@@ -27,7 +27,7 @@ const LOKI_RING = Buffer.from(
 async function checkRingStore(server: KeyValue, daemon: Daemon): Promise<void> {
   const controller = new AbortController();
   const deps = { clock, random, journal: SILENT };
-  const open = () => new ServerRingStore({ server, signal: controller.signal, ...deps });
+  const open = () => new KvRingStore({ server, signal: controller.signal, ...deps });
   try {
     assert.equal((await server.get(key)).version, 0n);
     assert.equal(await server.swap(key, { bytes: LOKI_RING, version: 0n }), true);

@@ -6,8 +6,8 @@ import { fetchMemberState } from "../../core/gossip/fetch-state.ts";
 import { KeyValueStore } from "../../core/gossip/key-value-store.ts";
 import { SILENT } from "../../core/ports/journal.ts";
 import { RING_KEYS, type RingMembers, type RingName } from "../../core/ports/ring.ts";
+import { decodeRing, toMembers } from "../../core/ring/codec.ts";
 import { GossipRingStore, ringCodec } from "../../core/ring/gossip-store.ts";
-import { membersOf, unpackRing } from "../../core/ring/value.ts";
 import { ringConfig, ringHome, ringKey } from "../../core/settings/ring-settings.ts";
 import { clusterAuth } from "../wire/auth/cluster-auth.ts";
 import { readMemberTls } from "../wire/cluster/member-tls.ts";
@@ -38,7 +38,7 @@ export function ringProbes(config: Config): Probe[] {
     const subject = `${store} ${config.value(`${block}.${store}.${store === "etcd" ? "endpoints" : "host"}`)}`;
     const run = async (signal: AbortSignal) => {
       const server = await openKeyValue(config, block, signal, store);
-      const members = membersOf(unpackRing((await server.get(ringKey(config, name))).bytes));
+      const members = toMembers(decodeRing((await server.get(ringKey(config, name))).bytes));
       return name === "ingester" ? checkIngesters(config, members) : [ok("answers")];
     };
     const fix = `check the address and the credentials in ${block}.${store}`;

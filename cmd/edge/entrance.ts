@@ -3,9 +3,9 @@
 import { systemRandom } from "../../adapters/bun/random.ts";
 import { workerClock as clock } from "../../adapters/web/clock.ts";
 import { webPasswords } from "../../adapters/web/passwords.ts";
+import { Authenticator } from "../../core/auth/authenticate.ts";
 import { sha256 } from "../../core/auth/digest.ts";
-import { grantsOf } from "../../core/auth/grants.ts";
-import { SignIn } from "../../core/auth/sign-in.ts";
+import { createGrants } from "../../core/auth/grants.ts";
 import { toHex } from "../../core/bytes/text.ts";
 import type { Config } from "../../core/config/config.ts";
 import { signsIn } from "../../core/config/validate-auth.ts";
@@ -53,7 +53,7 @@ export async function openGate(bindings: Bindings, parts: EntranceParts): Promis
   return makeGate({
     ...(isOpen
       ? {}
-      : { signIn: new SignIn(known, { ...parts, clock, passwords: webPasswords, salt }) }),
+      : { signIn: new Authenticator(known, { ...parts, clock, passwords: webPasswords, salt }) }),
     tenants,
     openPaths: config.list("auth.open_paths"),
     // No peer is on a worker's own machine.
@@ -72,6 +72,6 @@ function peerOf({ headers }: Request): string | undefined {
 /** May do everything, and means the single tenant where a request names none. */
 async function everything(token: string) {
   const all = ["*"];
-  const grants = grantsOf({ read: all, write: all, admin: all, defaultTenant: SINGLE_TENANT });
+  const grants = createGrants({ read: all, write: all, admin: all, defaultTenant: SINGLE_TENANT });
   return { name: "LOKITS_TOKEN", digest: await sha256(token), grants };
 }

@@ -16,7 +16,7 @@ import { SILENT } from "../../core/ports/journal.ts";
 import type { RingInstance } from "../../core/ports/ring.ts";
 import { findMembers } from "../../core/remote/members.ts";
 import { GossipRingStore, ringCodec } from "../../core/ring/gossip-store.ts";
-import { shareOf } from "../../core/ring/ownership.ts";
+import { computeOwnership } from "../../core/ring/ownership.ts";
 import { parseFlags, UsageError } from "../common/flags.ts";
 import { print } from "../common/output.ts";
 import { textTable } from "../common/text-table.ts";
@@ -108,7 +108,7 @@ type RingList = readonly (readonly [key: string, instances: readonly RingInstanc
 function formatText({ nodes }: PushPull, ringList: RingList): string[] {
   const lines: string[] = [];
   for (const [key, instances] of ringList) {
-    const shares = shareOf(instances);
+    const shares = computeOwnership(instances);
     const rows = instances
       .map((instance, at) => [
         ...[instance.id, instance.state, instance.address, instance.zone],

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { TestCertificates, WITHOUT_OPENSSL } from "../../adapters/bun/testing/certificates.ts";
 import { GrpcDialer } from "../../adapters/grpc/dialer.ts";
-import { ask as call } from "../../core/rpc/call.ts";
+import { callUnary as call } from "../../core/rpc/call.ts";
 import { HEALTH } from "../../core/rpc/methods.ts";
 import { recordedCorpus } from "../../fixtures/grpc/calls.ts";
 import { CONSUL, startConsul, startEtcd } from "../../scripts/services/key-value.ts";

@@ -11,7 +11,7 @@ import { openTcpTransport } from "../../adapters/memberlist/tcp.ts";
 import { ClusterSecret, MEMBER_HEADER } from "../../core/auth/cluster-secret.ts";
 import { Envelope } from "../../core/gossip/envelope.ts";
 import { fetchMemberState } from "../../core/gossip/fetch-state.ts";
-import { ask as call } from "../../core/rpc/call.ts";
+import { callUnary as call } from "../../core/rpc/call.ts";
 import { HTTP } from "../../core/rpc/methods.ts";
 import { freePorts } from "../../scripts/services/free-port.ts";
 import { memberSettings, merged, type Settings } from "../testing/member-settings.ts";

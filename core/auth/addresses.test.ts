@@ -1,9 +1,9 @@
-/** Addresses, networks, and who is behind a proxy. */
+/** Tests the parsing of IP addresses and networks, and X-Forwarded-For. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { clientAddress, inNetwork, isLoopback, parseAddress, parseNetwork } from "./addresses.ts";
 
-test("isLoopback() knows this machine's addresses in every writing", () => {
+test("isLoopback() recognises every notation of a loopback address", () => {
   for (const text of [
     "127.0.0.1",
     "127.9.9.9",
@@ -28,7 +28,7 @@ test("isLoopback() knows this machine's addresses in every writing", () => {
   }
 });
 
-test("parseAddress() refuses what is no address", () => {
+test("parseAddress() rejects invalid addresses", () => {
   for (const text of [
     "1.2.3",
     "1.2.3.256",
@@ -60,14 +60,14 @@ test("inNetwork() compares as many bits as the network has", () => {
   }
 });
 
-test("clientAddress() believes X-Forwarded-For only as far as the proxies that it trusts", () => {
+test("clientAddress() follows X-Forwarded-For only through trusted proxies", () => {
   const trusted = [parseNetwork("10.0.0.0/8")!];
-  const given = (peer: string, header: string | null, networks = trusted) =>
+  const resolve = (peer: string, header: string | null, networks = trusted) =>
     clientAddress(peer, header, networks);
-  assert.equal(given("9.9.9.9", "127.0.0.1"), "9.9.9.9");
-  assert.equal(given("10.0.0.1", "127.0.0.1, 8.8.8.8"), "8.8.8.8");
-  assert.equal(given("10.0.0.1", "8.8.8.8, 10.0.0.2"), "8.8.8.8");
-  assert.equal(given("10.0.0.1", null), "10.0.0.1");
-  assert.equal(given("10.0.0.1", "nonsense"), "10.0.0.1");
-  assert.equal(given("127.0.0.1", "8.8.8.8", []), "127.0.0.1");
+  assert.equal(resolve("9.9.9.9", "127.0.0.1"), "9.9.9.9");
+  assert.equal(resolve("10.0.0.1", "127.0.0.1, 8.8.8.8"), "8.8.8.8");
+  assert.equal(resolve("10.0.0.1", "8.8.8.8, 10.0.0.2"), "8.8.8.8");
+  assert.equal(resolve("10.0.0.1", null), "10.0.0.1");
+  assert.equal(resolve("10.0.0.1", "nonsense"), "10.0.0.1");
+  assert.equal(resolve("127.0.0.1", "8.8.8.8", []), "127.0.0.1");
 });

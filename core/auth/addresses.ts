@@ -1,6 +1,8 @@
-/** Internet addresses as texts: which are this machine, which lie in a network, and who is behind a proxy. */
+/** Parses IP addresses and networks, and finds the client address behind trusted proxies. */
 
-/** Four or sixteen bytes; undefined when the text is no address. IPv4 within IPv6 is IPv4. */
+/**
+ * Returns 4 or 16 bytes, or undefined for an invalid address. An IPv4-mapped address becomes IPv4.
+ */
 export function parseAddress(text: string): readonly number[] | undefined {
   const plain = text.replace(/^\[(.*)\]$/, "$1").replace(/%.*$/, "");
   if (!plain.includes(":")) return parseV4(plain);
@@ -23,11 +25,11 @@ export interface Network {
   readonly bits: number;
 }
 
-/** Undefined when the text is no network. */
+/** Returns undefined for an invalid network. */
 export function parseNetwork(text: string): Network | undefined {
-  const [address = "", size, more] = text.split("/");
+  const [address = "", size, extra] = text.split("/");
   const bytes = parseAddress(address);
-  if (bytes === undefined || more !== undefined) return undefined;
+  if (bytes === undefined || extra !== undefined) return undefined;
   const bits = size === undefined ? bytes.length * 8 : /^\d+$/.test(size) ? Number(size) : -1;
   return bits < 0 || bits > bytes.length * 8 ? undefined : { bytes, bits };
 }
@@ -35,15 +37,15 @@ export function parseNetwork(text: string): Network | undefined {
 export function inNetwork(address: readonly number[], { bytes, bits }: Network): boolean {
   if (address.length !== bytes.length) return false;
   return bytes.every((byte, index) => {
-    const kept = Math.min(8, Math.max(0, bits - 8 * index));
-    const mask = (0xff << (8 - kept)) & 0xff;
+    const prefixBits = Math.min(8, Math.max(0, bits - 8 * index));
+    const mask = (0xff << (8 - prefixBits)) & 0xff;
     return (byte & mask) === (address[index]! & mask);
   });
 }
 
 /**
- * Who sent a request that came through proxies: the last address of `X-Forwarded-For` that is no proxy we
- * trust. The peer itself, when it is no such proxy: anybody can write that header.
+ * Returns the last address in `X-Forwarded-For` that is not a trusted proxy. If the peer itself is
+ * not trusted, returns the peer, because anyone can set that header.
  */
 export function clientAddress(
   peer: string,

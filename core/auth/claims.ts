@@ -1,7 +1,10 @@
-/** Claims of a verified token as grants. */
-import { type Grants, grantsOf } from "./grants.ts";
+/** Converts the claims of a verified JWT to grants. */
+import { createGrants, type Grants } from "./grants.ts";
 
-/** Names of claims, with dots for claims within claims; "" for none. Tenants come as a list, or as words of one text. */
+/**
+ * Claim names, with dots for nested claims and "" for none. Tenants are an array, or a string
+ * separated by spaces or commas.
+ */
 export interface ClaimNames {
   readonly name: string;
   /** Tenants that may be read and written. */
@@ -11,30 +14,30 @@ export interface ClaimNames {
   readonly admin: string;
 }
 
-/** What every verified token has, beside what its claims say. */
+/** The grants of every verified token, in addition to those from its claims. */
 export type BaseGrants = Omit<Grants, "defaultTenant"> & {
   readonly defaultTenant?: string | undefined;
 };
 
 type Claims = Readonly<Record<string, unknown>>;
 
-export function grantsOfClaims(claims: Claims, names: ClaimNames, base: BaseGrants): Grants {
-  const both = texts(claimAt(claims, names.tenants));
-  return grantsOf({
-    read: [...base.read, ...both, ...texts(claimAt(claims, names.read))],
-    write: [...base.write, ...both, ...texts(claimAt(claims, names.write))],
-    admin: [...base.admin, ...texts(claimAt(claims, names.admin))],
+export function grantsFromClaims(claims: Claims, names: ClaimNames, base: BaseGrants): Grants {
+  const both = toStringList(getClaim(claims, names.tenants));
+  return createGrants({
+    read: [...base.read, ...both, ...toStringList(getClaim(claims, names.read))],
+    write: [...base.write, ...both, ...toStringList(getClaim(claims, names.write))],
+    admin: [...base.admin, ...toStringList(getClaim(claims, names.admin))],
     defaultTenant: base.defaultTenant,
   });
 }
 
-export function nameOfClaims(claims: Claims, names: ClaimNames): string {
-  const name = claimAt(claims, names.name);
+export function nameFromClaims(claims: Claims, names: ClaimNames): string {
+  const name = getClaim(claims, names.name);
   return typeof name === "string" ? name : "";
 }
 
-/** A claim by its whole name, which may be a URL with dots, or else by the way through the claims. */
-function claimAt(claims: Claims, name: string): unknown {
+/** Looks up the full name first, since it may be a URL with dots, and then the dotted path. */
+function getClaim(claims: Claims, name: string): unknown {
   if (name === "") return undefined;
   if (Object.hasOwn(claims, name)) return claims[name];
   let value: unknown = claims;
@@ -46,7 +49,7 @@ function claimAt(claims: Claims, name: string): unknown {
   return value;
 }
 
-function texts(value: unknown): readonly string[] {
+function toStringList(value: unknown): readonly string[] {
   if (typeof value === "string") return value.split(/[\s,]+/).filter((text) => text !== "");
   if (!Array.isArray(value)) return [];
   return value.filter((text): text is string => typeof text === "string" && text !== "");

@@ -4,34 +4,34 @@ import { ClusterSecret } from "./cluster-secret.ts";
 
 const OLD = "o".repeat(32);
 const NEW = "n".repeat(32);
-const at = (text: string, minute = 1000) =>
+const createSecret = (text: string, minute = 1000) =>
   new ClusterSecret(text, { nowMs: () => minute * 60_000 });
 
 test("a token is valid for its secret, within ten minutes", () => {
-  const token = at(OLD).token();
+  const token = createSecret(OLD).token();
   assert.deepEqual(
-    [989, 990, 1010, 1011].map((minute) => at(`${OLD}\r\n`, minute).verify(token)),
+    [989, 990, 1010, 1011].map((minute) => createSecret(`${OLD}\r\n`, minute).verify(token)),
     [false, true, true, false],
   );
-  for (const wrong of [
+  for (const invalid of [
     undefined,
     "",
     "1000.",
     OLD,
     `${token}0`,
     token.replace("1000", "1001"),
-    at(NEW).token(),
+    createSecret(NEW).token(),
   ])
-    assert.equal(at(OLD).verify(wrong), false, String(wrong));
+    assert.equal(createSecret(OLD).verify(invalid), false, String(invalid));
 });
 
-test("each step of a rotation works beside the one before", () => {
-  const steps = [OLD, `${OLD}\n${NEW}`, `${NEW}\n${OLD}`, NEW].map((text) => at(text));
+test("each step of a secret rotation interoperates with the previous one", () => {
+  const steps = [OLD, `${OLD}\n${NEW}`, `${NEW}\n${OLD}`, NEW].map((text) => createSecret(text));
   for (const [index, next] of steps.slice(1).entries())
     assert.ok(next.verify(steps[index]!.token()) && steps[index]!.verify(next.token()));
 });
 
-test("an empty or short secret is refused", () => {
+test("an empty or short secret is rejected", () => {
   for (const text of ["", "\n", "short", `${OLD}\nshort`])
-    assert.throws(() => at(text), /at least 20 characters/);
+    assert.throws(() => createSecret(text), /at least 20 characters/);
 });

@@ -1,4 +1,4 @@
-/** SHA-256 of texts, and comparison that takes equally long wherever the difference is. */
+/** SHA-256 of strings, and constant-time comparison of digests. */
 import { utf8 } from "../bytes/text.ts";
 
 export async function sha256(text: string): Promise<Uint8Array> {

@@ -1,11 +1,14 @@
-/** What a credential may do: for each kind of access the tenants it holds for. */
+/** Authorisation: the tenants that a credential may read, write and administer. */
 
-/** `admin` is deleting a tenant's lines and its rules; for all tenants it also opens the process's own routes. */
+/**
+ * `admin` covers deleting a tenant's lines and its rules. Granted for all tenants, it also covers
+ * process-wide routes.
+ */
 export type Access = "read" | "write" | "admin";
 
 /** Tenant ids, or `*` for every tenant. */
 export interface Grants extends Readonly<Record<Access, readonly string[]>> {
-  /** Who is meant when a request names no tenant; undefined leaves such a request without one. */
+  /** The tenant of requests that name none. If undefined, such requests have no tenant. */
   readonly defaultTenant: string | undefined;
 }
 
@@ -19,13 +22,13 @@ export function permits(
   return list.includes(EVERY_TENANT) || tenants.every((tenant) => list.includes(tenant));
 }
 
-/** Whether the routes that concern the whole process are open: they touch every tenant. */
+/** Whether process-wide routes are allowed, which affect every tenant. */
 export function administersAll(grants: Grants): boolean {
   return grants.admin.includes(EVERY_TENANT);
 }
 
-/** Grants with the default tenant that follows when only one tenant is named at all. */
-export function grantsOf(lists: {
+/** If the lists name exactly one tenant, it becomes the default tenant. */
+export function createGrants(lists: {
   readonly read: readonly string[];
   readonly write: readonly string[];
   readonly admin: readonly string[];

@@ -1,13 +1,13 @@
-/** Files that change under a running server: what is used, what is kept, and what is told. */
+/** Tests reloading credential files in a running server. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimClock } from "../sim/clock.ts";
-import { ReloadedFiles, reloadEvery } from "./reload.ts";
+import { FileReloader, reloadEvery } from "./reload.ts";
 
 const PERIOD_MS = 10_000;
 
-/** A certificate and a key that fit when both say the same. */
-async function given() {
+/** Sets up a certificate and a key file, which are valid if their contents are equal. */
+async function setup() {
   const files = new Map([
     ["cert", "1"],
     ["key", "1"],
@@ -17,7 +17,7 @@ async function given() {
   const gauges = new Map<string, number>();
   let used = "";
   let loads = 0;
-  const group = new ReloadedFiles(
+  const group = new FileReloader(
     "tls",
     async (read) => {
       loads++;
@@ -52,92 +52,92 @@ async function given() {
     group,
     used: () => used,
     loads: () => loads,
-    pass: async () => {
+    poll: async () => {
       await clock.advance(PERIOD_MS);
       await group.poll();
     },
   };
 }
 
-const GOOD = "lokits_files_last_reload_successful tls";
-const WHEN = "lokits_files_last_reload_success_timestamp_seconds tls";
+const SUCCESS_GAUGE = "lokits_files_last_reload_successful tls";
+const TIMESTAMP_GAUGE = "lokits_files_last_reload_success_timestamp_seconds tls";
 
-test("files that stay as they are are not loaded again", async () => {
-  const { loads, pass, lines, gauges } = await given();
-  await pass();
-  await pass();
+test("unchanged files are not reloaded", async () => {
+  const { loads, poll, lines, gauges } = await setup();
+  await poll();
+  await poll();
   assert.equal(loads(), 1);
   assert.deepEqual(lines, []);
-  assert.deepEqual([gauges.get(GOOD), gauges.get(WHEN)], [1, 1000]);
+  assert.deepEqual([gauges.get(SUCCESS_GAUGE), gauges.get(TIMESTAMP_GAUGE)], [1, 1000]);
 });
 
-test("a change is used, told and dated", async () => {
-  const { files, used, pass, lines, gauges } = await given();
+test("a change is applied, logged and timestamped", async () => {
+  const { files, used, poll, lines, gauges } = await setup();
   files.set("cert", "2").set("key", "2");
-  await pass();
+  await poll();
   assert.equal(used(), "2");
   assert.deepEqual(lines, ["info files reloaded tls"]);
-  assert.equal(gauges.get(WHEN), 1010);
+  assert.equal(gauges.get(TIMESTAMP_GAUGE), 1010);
 });
 
-test("half of a change keeps what was there, is told once, and is used when it is whole", async () => {
-  const { files, used, pass, lines, gauges } = await given();
+test("a partial change keeps the old state, is logged once, and is applied when complete", async () => {
+  const { files, used, poll, lines, gauges } = await setup();
   files.set("cert", "2");
-  await pass();
-  await pass();
+  await poll();
+  await poll();
   assert.equal(used(), "1");
   assert.deepEqual(lines, [
     "warn files not reloaded, what was there stays tls Error: they do not fit",
   ]);
-  assert.deepEqual([gauges.get(GOOD), gauges.get(WHEN)], [0, 1000]);
+  assert.deepEqual([gauges.get(SUCCESS_GAUGE), gauges.get(TIMESTAMP_GAUGE)], [0, 1000]);
   files.set("key", "2");
-  await pass();
+  await poll();
   assert.equal(used(), "2");
-  assert.deepEqual([gauges.get(GOOD), gauges.get(WHEN)], [1, 1030]);
+  assert.deepEqual([gauges.get(SUCCESS_GAUGE), gauges.get(TIMESTAMP_GAUGE)], [1, 1030]);
 });
 
-test("a file that goes away and comes back is no end", async () => {
-  const { files, used, pass, lines } = await given();
+test("a file that is deleted and recreated is reloaded", async () => {
+  const { files, used, poll, lines } = await setup();
   files.delete("cert");
-  await pass();
-  await pass();
+  await poll();
+  await poll();
   assert.equal(lines.length, 1);
   files.set("cert", "2").set("key", "2");
-  await pass();
+  await poll();
   assert.equal(used(), "2");
 });
 
-test("a change of a file that a failed attempt does not come to is one more attempt, not one of each poll", async () => {
-  const { files, pass, lines, loads } = await given();
+test("changing a file that a failed load never reached causes one retry, not one per poll", async () => {
+  const { files, poll, lines, loads } = await setup();
   files.delete("cert");
-  await pass();
+  await poll();
   files.set("key", "2");
-  await pass();
+  await poll();
   assert.equal(lines.length, 2);
-  await pass();
-  await pass();
+  await poll();
+  await poll();
   assert.equal(lines.length, 2);
   assert.equal(loads(), 3);
 });
 
-test("a bad change that is taken back is told as good again", async () => {
-  const { files, used, pass, gauges } = await given();
+test("reverting a bad change reports success again", async () => {
+  const { files, used, poll, gauges } = await setup();
   files.set("key", "x");
-  await pass();
+  await poll();
   files.set("key", "1");
-  await pass();
-  assert.deepEqual([used(), gauges.get(GOOD)], ["1", 1]);
+  await poll();
+  assert.deepEqual([used(), gauges.get(SUCCESS_GAUGE)], ["1", 1]);
 });
 
-test("reloadEvery() looks once a period until its end, and a period of 0 never begins", async () => {
-  const { clock, group, used, files } = await given();
+test("reloadEvery() polls once per period until aborted, and never with a period of 0", async () => {
+  const { clock, group, used, files } = await setup();
   const end = new AbortController();
   const polling = reloadEvery([group], { periodMs: PERIOD_MS, clock, signal: end.signal });
   files.set("cert", "2").set("key", "2");
   await clock.advance(PERIOD_MS - 1);
   assert.equal(used(), "1");
   await clock.advance(1);
-  // Digests are made outside of the simulated world.
+  // Digests are computed outside the simulated clock.
   while (clock.sleepers === 0) await new Promise((resolve) => setImmediate(resolve));
   assert.equal(used(), "2");
   end.abort();

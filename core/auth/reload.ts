@@ -1,8 +1,8 @@
 /**
- * Files with certificates, keys, hashes and tokens, read again and again so that they can be changed under
- * a running server. What is in them is compared, not their times: a mounted secret changes by a link that
- * is turned to another folder. A change that cannot be used keeps what was there, and is tried again when
- * the files change next, as a certificate and its key rarely change in the same moment.
+ * Polls the files with certificates, keys, hashes and tokens, so that they can change without a
+ * restart. Contents are compared, not modification times, because a mounted secret changes by a
+ * symlink swap. An invalid change keeps the previous state and is retried at the next change, since
+ * a certificate and its key rarely change at once.
  */
 import { toHex } from "../bytes/text.ts";
 import type { Clock } from "../ports/clock.ts";
@@ -12,21 +12,21 @@ import { sha256 } from "./digest.ts";
 
 export type ReadText = (path: string) => Promise<string>;
 
-/** Reads its files with the function it is given and puts what they say to use; throws when it cannot. */
+/** Reads its files through `read` and applies them. Throws if they are invalid. */
 export type Load = (read: ReadText) => Promise<void>;
 
-export interface ReloadParts {
+export interface ReloadDeps {
   readonly clock: Clock;
   readonly journal: Journal;
   readonly meter: Meter;
   readonly read: ReadText;
 }
 
-/** By path; undefined for a file that was not to be had. */
-type Texts = Map<string, string | undefined>;
+/** Keyed by path; undefined for an unreadable file. */
+type FileContents = Map<string, string | undefined>;
 type Digests = Map<string, string | undefined>;
 
-async function digestsOf(texts: Texts): Promise<Digests> {
+async function hashContents(texts: FileContents): Promise<Digests> {
   const digests: Digests = new Map();
   for (const [path, text] of texts) {
     digests.set(path, text === undefined ? undefined : toHex(await sha256(text)));
@@ -35,83 +35,86 @@ async function digestsOf(texts: Texts): Promise<Digests> {
 }
 
 /** Files that only make sense together, such as a certificate and its key. */
-export class ReloadedFiles {
+export class FileReloader {
   readonly #name: string;
   readonly #load: Load;
-  readonly #parts: ReloadParts;
+  readonly #deps: ReloadDeps;
   /**
-   * Every file that was asked for, with the digest of what it said at the last attempt; undefined when it was
-   * not to be had. The texts themselves are secrets that nobody needs again.
+   * The digest of every requested file at the last attempt, or undefined if it was unreadable. The
+   * contents are secrets and are not retained.
    */
   #seen: Digests = new Map();
 
-  /** The name is for the log and the metrics. */
-  constructor(name: string, load: Load, parts: ReloadParts) {
+  /** `name` appears in logs and metrics. */
+  constructor(name: string, load: Load, deps: ReloadDeps) {
     this.#name = name;
     this.#load = load;
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
-  /** The first time: throws as `load` does. */
+  /** Does the initial load, and throws if it fails. */
   async open(): Promise<void> {
     await this.#attempt(new Map());
-    if (this.#seen.size > 0) this.#tell(true);
+    if (this.#seen.size > 0) this.#recordResult(true);
   }
 
-  /** Loads again when a file says something else than at the last attempt; never throws. */
+  /** Reloads if any file has changed since the last attempt. Never throws. */
   async poll(): Promise<void> {
-    const now = await this.#look();
-    const digests = await digestsOf(now);
+    const contents = await this.#readAll();
+    const digests = await hashContents(contents);
     if ([...digests].every(([path, digest]) => this.#seen.get(path) === digest)) return;
-    const { journal } = this.#parts;
+    const { journal } = this.#deps;
     const fields = { files: this.#name };
     try {
-      await this.#attempt(now);
-      this.#tell(true);
+      await this.#attempt(contents);
+      this.#recordResult(true);
       journal.log("info", "files reloaded", fields);
     } catch (error) {
-      this.#tell(false);
+      this.#recordResult(false);
       journal.log("warn", "files not reloaded, what was there stays", { ...fields, err: error });
     }
   }
 
-  /** What every file says that was asked for so far. */
-  async #look(): Promise<Texts> {
-    const { read } = this.#parts;
+  /** Reads every file that has been requested so far. */
+  async #readAll(): Promise<FileContents> {
+    const { read } = this.#deps;
     const paths = [...this.#seen.keys()];
     const texts = await Promise.all(paths.map((path) => read(path).catch(() => undefined)));
     return new Map(paths.map((path, index) => [path, texts[index]]));
   }
 
-  /** Once all that is known to have been seen, so that a failure at the first file is not one of each poll. */
-  async #attempt(known: Texts): Promise<void> {
+  /**
+   * Records the digests of all known files even on failure, so that an early error is not retried
+   * at every poll.
+   */
+  async #attempt(contents: FileContents): Promise<void> {
     try {
       await this.#load(async (path) => {
-        const before = known.get(path);
+        const before = contents.get(path);
         if (before !== undefined) return before;
-        known.set(path, undefined);
-        const text = await this.#parts.read(path);
-        known.set(path, text);
+        contents.set(path, undefined);
+        const text = await this.#deps.read(path);
+        contents.set(path, text);
         return text;
       });
     } finally {
-      this.#seen = await digestsOf(known);
+      this.#seen = await hashContents(contents);
     }
   }
 
-  #tell(isGood: boolean): void {
-    const { clock, meter } = this.#parts;
+  #recordResult(succeeded: boolean): void {
+    const { clock, meter } = this.#deps;
     const labels = { files: this.#name };
-    meter.gauge("lokits_files_last_reload_successful", isGood ? 1 : 0, labels);
-    if (!isGood) return;
+    meter.gauge("lokits_files_last_reload_successful", succeeded ? 1 : 0, labels);
+    if (!succeeded) return;
     const seconds = clock.nowMs() / 1000;
     meter.gauge("lokits_files_last_reload_success_timestamp_seconds", seconds, labels);
   }
 }
 
-/** Polls until the signal is aborted; a period of 0 never does. */
+/** Polls until the signal aborts. A period of 0 disables polling. */
 export async function reloadEvery(
-  groups: readonly ReloadedFiles[],
+  groups: readonly FileReloader[],
   { periodMs, clock, signal }: { periodMs: number; clock: Clock; signal: AbortSignal },
 ): Promise<void> {
   if (periodMs <= 0) return;

@@ -1,11 +1,12 @@
 /**
- * Counts failed sign-ins by who failed. After so many in a window the next attempts are refused unseen, which
- * keeps guessing slow and the processor free. Bounded: the one that failed longest ago makes room.
+ * Counts authentication failures per peer. After too many in a window, further attempts are
+ * rejected unchecked, which slows guessing and saves CPU. The table is bounded and evicts its
+ * oldest entry.
  */
 import type { Clock } from "../ports/clock.ts";
 
 export interface ThrottleSettings {
-  /** Failures within the window after which nothing is looked at; 0 turns it off. */
+  /** The failures per window that start throttling; 0 disables it. */
   readonly failuresMax: number;
   readonly windowMs: number;
 }
@@ -35,8 +36,8 @@ export class Throttle {
     return failures.sinceMs + windowMs - this.#clock.ticksMs();
   }
 
-  /** Gives how often this peer has failed in its window, this time included. */
-  failed(peer: string): number {
+  /** Returns the peer's failures in its current window, including this one. */
+  recordFailure(peer: string): number {
     let failures = this.#current(peer);
     if (failures === undefined) {
       const [oldest] = this.#failures.keys();

@@ -1,7 +1,7 @@
 /** What must hold in `auth`, and in the keys of `server` that say who comes in. A mistake here must not open a door. */
 
 import { parseNetwork } from "../auth/addresses.ts";
-import { CERTIFICATE_MARKS, normalDigest } from "../auth/certificates.ts";
+import { CERTIFICATE_FIELDS, normalizeDigest } from "../auth/certificates.ts";
 import { quote } from "../golang/quote.ts";
 import { storedTenant } from "../model/tenant.ts";
 import type { Config } from "./config.ts";
@@ -133,14 +133,14 @@ function tokenProblems(tokens: readonly Item[]): string[] {
 function certificateProblems(certificates: readonly Item[]): string[] {
   return certificates.flatMap((certificate, index) => {
     const at = `certificates[${index}]`;
-    const problems = itemProblems(certificate, at, CERTIFICATE_MARKS);
+    const problems = itemProblems(certificate, at, CERTIFICATE_FIELDS);
     const [altName, digest] = [String(certificate["alt_name"]), String(certificate["sha256"])];
     if (altName !== "" && !ALT_NAME.test(altName)) {
       problems.push(
         `${at}.alt_name is ${quote(altName)}, want DNS:…, URI:…, email:… or IP:… without quotes and commas`,
       );
     }
-    if (digest !== "" && !SHA256.test(normalDigest(digest))) {
+    if (digest !== "" && !SHA256.test(normalizeDigest(digest))) {
       problems.push(`${at}.sha256 has not 64 hex digits`);
     }
     return problems;

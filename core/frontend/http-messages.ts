@@ -1,9 +1,9 @@
 /** HTTP requests and answers as messages of calls, and back: queries reach queriers as if over HTTP. */
 import type { HTTP_REQUEST, HTTP_RESPONSE } from "../rpc/httpgrpc.ts";
-import type { DraftOf, MessageOf } from "../rpc/message.ts";
+import type { MessageInit, MessageOf } from "../rpc/message.ts";
 
 export type HttpRequestMessage = MessageOf<typeof HTTP_REQUEST>;
-export type HttpRequestDraft = DraftOf<typeof HTTP_REQUEST>;
+export type HttpRequestDraft = MessageInit<typeof HTTP_REQUEST>;
 export type HttpResponseMessage = MessageOf<typeof HTTP_RESPONSE>;
 
 /** Answers requests in this process: the HTTP API of a querier. */

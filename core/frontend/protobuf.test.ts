@@ -5,7 +5,7 @@ import { testServices } from "../../fixtures/http/fakes.ts";
 import { END, given, START, signal } from "../../fixtures/http/frontend.ts";
 import { makeApp } from "../http/app.ts";
 import { msOf } from "../model/time.ts";
-import type { DraftOf } from "../rpc/message.ts";
+import type { MessageInit } from "../rpc/message.ts";
 import { TYPED_REQUEST, TYPED_RESPONSE } from "../rpc/query-range.ts";
 import { messageOfResponse, requestOf } from "./http-messages.ts";
 import { forFrontends } from "./loki-responses.ts";
@@ -13,7 +13,7 @@ import { toHttpRequest, toTypedResponse } from "./protobuf.ts";
 
 const ASKED = { query: '{app="auth"}', start: START, end: END };
 
-async function ask(draft: DraftOf<typeof TYPED_REQUEST>) {
+async function ask(draft: MessageInit<typeof TYPED_REQUEST>) {
   const app = makeApp(testServices({ query: given(0).querier }));
   const metadata = { ...draft.metadata, "X-Scope-OrgID": "fake" };
   const typed = TYPED_REQUEST.decode(TYPED_REQUEST.encode({ ...draft, metadata }));

@@ -10,7 +10,7 @@ import type { ResultEntry } from "../model/result.ts";
 import { streamLabels } from "../model/result.ts";
 import { nsOf } from "../model/time.ts";
 import { DIRECTIONS } from "../rpc/logproto.ts";
-import type { DraftOf, MessageOf } from "../rpc/message.ts";
+import type { MessageInit, MessageOf } from "../rpc/message.ts";
 import type { TYPED_REQUEST, TYPED_RESPONSE } from "../rpc/query-range.ts";
 import { GENERATION_HEADER } from "./generation.ts";
 import {
@@ -23,7 +23,7 @@ import { API, ENCODING_FLAGS, type Params, queryString } from "./querier-api.ts"
 import { type JsonAnswer, readAnswer } from "./read-answer.ts";
 
 type TypedRequest = MessageOf<typeof TYPED_REQUEST>;
-type TypedResponse = DraftOf<typeof TYPED_RESPONSE>;
+type TypedResponse = MessageInit<typeof TYPED_RESPONSE>;
 type Headers = readonly { readonly name: string; readonly values: readonly string[] }[];
 
 const SUCCESS = { status: "success", version: 1 };

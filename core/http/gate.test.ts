@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { everyRoute } from "../../fixtures/http/routes.ts";
 import { parseNetwork } from "../auth/addresses.ts";
+import { Authenticator } from "../auth/authenticate.ts";
 import { sha256 } from "../auth/digest.ts";
-import { grantsOf } from "../auth/grants.ts";
-import { SignIn } from "../auth/sign-in.ts";
+import { createGrants } from "../auth/grants.ts";
 import { SILENT } from "../ports/journal.ts";
 import { UNMETERED } from "../ports/meter.ts";
 import { SimClock } from "../sim/clock.ts";
@@ -16,13 +16,13 @@ const ROUTES = new Map(everyRoute().map((route) => [route.path, route]));
 
 const PAGES = ["/ready", "/metrics"];
 
-async function signIn(): Promise<SignIn> {
-  const token = async (name: string, lists: Partial<Parameters<typeof grantsOf>[0]>) => ({
+async function signIn(): Promise<Authenticator> {
+  const token = async (name: string, lists: Partial<Parameters<typeof createGrants>[0]>) => ({
     name,
     digest: await sha256(name),
-    grants: grantsOf({ read: [], write: [], admin: [], ...lists }),
+    grants: createGrants({ read: [], write: [], admin: [], ...lists }),
   });
-  return new SignIn(
+  return new Authenticator(
     {
       realm: "r",
       users: [],

@@ -10,8 +10,8 @@ import {
   type Network,
   parseAddress,
 } from "../auth/addresses.ts";
+import type { Authenticator, Credential } from "../auth/authenticate.ts";
 import { type Access, administersAll, type Grants, permits } from "../auth/grants.ts";
-import type { Credential, SignIn } from "../auth/sign-in.ts";
 import type { ClientCertificate } from "../ports/sign-in.ts";
 import { urlOf } from "./address.ts";
 import { textResponse } from "./errors.ts";
@@ -26,7 +26,7 @@ export type Gate = (
 
 export interface GateOptions {
   /** Undefined when everybody is believed, as in Loki. */
-  readonly signIn?: SignIn;
+  readonly signIn?: Authenticator;
   readonly tenants: TenantSettings;
   /** Pages that need no sign-in. */
   readonly openPaths: readonly string[];
@@ -82,7 +82,11 @@ export function makeGate(options: GateOptions): Gate {
 
     const client = clientAddress(peer, request.headers.get("x-forwarded-for"), trustedProxies);
     const certificate = options.certificateOf?.(request, env);
-    const verdict = await signIn.who(request.headers.get("authorization"), client, certificate);
+    const verdict = await signIn.authenticate(
+      request.headers.get("authorization"),
+      client,
+      certificate,
+    );
     if (verdict.kind === "stranger") return textResponse(403, `${verdict.why}\n`);
     if (verdict.kind === "unknown") return challengeResponse(verdict.challenge, request);
     if (verdict.kind === "throttled") return throttledResponse(verdict.waitMs);

@@ -1,5 +1,5 @@
 /** Rings as pages for people and as JSON for programs. */
-import { shareOf } from "../ring/ownership.ts";
+import { computeOwnership } from "../ring/ownership.ts";
 import { urlOf } from "./address.ts";
 import { type BodyDoor, readForm } from "./form.ts";
 import { escapeHtml, STATUS_PAGE_HEADERS } from "./html.ts";
@@ -106,7 +106,7 @@ function content(
   withTokens: boolean,
   nowMs: number,
 ): string {
-  const shares = shareOf(members);
+  const shares = computeOwnership(members);
   const rows = members.map((member, index) => {
     const cells = [
       member.id,

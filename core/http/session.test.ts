@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { everyApp } from "../../fixtures/http/routes.ts";
-import { grantsOf } from "../auth/grants.ts";
-import type { SignIn } from "../auth/sign-in.ts";
+import type { Authenticator } from "../auth/authenticate.ts";
+import { createGrants } from "../auth/grants.ts";
 import { DEFAULT_LIMITS } from "../model/default-limits.ts";
 import { makeGate } from "./gate.ts";
 
@@ -18,10 +18,10 @@ const SIGN_IN = {
           kind: "known",
           credential: {
             ...{ kind: "user", name: "ann" },
-            grants: grantsOf({ read: ["shop", "web"], write: ["shop"], admin: [] }),
+            grants: createGrants({ read: ["shop", "web"], write: ["shop"], admin: [] }),
           },
         },
-} as unknown as SignIn;
+} as unknown as Authenticator;
 
 const gate = makeGate({
   signIn: SIGN_IN,

@@ -6,7 +6,7 @@ import { SimClock } from "../sim/clock.ts";
 import { DeferredRingStore } from "./deferred-store.ts";
 import { MemoryRingStore } from "./memory-store.ts";
 
-const adding =
+const addMember =
   (id: string) =>
   (members: RingMembers): RingMembers =>
     new Map(members).set(id, {
@@ -19,10 +19,10 @@ const adding =
       registeredSeconds: 0,
     });
 
-test("a member is alone while the server is down, and joins the others when it answers", async () => {
+test("a member runs alone while the KV server is down, and joins the others when it recovers", async () => {
   const clock = new SimClock();
   const server = new MemoryRingStore();
-  await server.update("ring", adding("b"));
+  await server.update("ring", addMember("b"));
   const { update } = server;
   server.update = () => Promise.reject(new Unavailable("down"));
   const store = new DeferredRingStore(server, clock, new AbortController().signal);
@@ -30,13 +30,13 @@ test("a member is alone while the server is down, and joins the others when it a
   store.watch("ring", () => {
     seen = [...store.read("ring").keys()].sort().join();
   });
-  await store.update("ring", adding("a"));
+  await store.update("ring", addMember("a"));
   await clock.advance(5000);
   assert.equal(seen, "a");
   server.update = update;
   await clock.advance(5000);
   assert.equal(seen, "a,b");
-  await store.update("ring", adding("c"));
+  await store.update("ring", addMember("c"));
   assert.equal(seen, "a,b,c");
   assert.equal(server.read("ring").size, 3);
 });

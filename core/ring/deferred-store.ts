@@ -1,6 +1,7 @@
 /**
- * For a single process whose Consul or etcd does not answer at the start. Each ring is kept in memory until the
- * server answers; then this process's entries are written there, and the server's ring is used from then on.
+ * A ring store for a single process whose Consul or etcd is down at startup. Each ring stays in
+ * memory until the server responds. The local entries are then written there, and the server's ring
+ * is used.
  */
 import type { Clock } from "../ports/clock.ts";
 import type { RingMembers, RingStore } from "../ports/ring.ts";
@@ -53,13 +54,13 @@ export class DeferredRingStore implements RingStore {
     notify();
   }
 
-  /** Whether the server has the local entries as they are now. */
+  /** Returns whether the server now has the current local entries. */
   async #publish(key: string): Promise<boolean> {
-    const own = this.#local.read(key);
+    const local = this.#local.read(key);
     return await this.#server
-      .update(key, (members) => (own.size === 0 ? undefined : new Map([...members, ...own])))
+      .update(key, (members) => (local.size === 0 ? undefined : new Map([...members, ...local])))
       .then(
-        () => own === this.#local.read(key),
+        () => local === this.#local.read(key),
         () => false,
       );
   }

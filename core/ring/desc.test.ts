@@ -1,4 +1,4 @@
-/** Rings as Loki's members write them, byte for byte, and how what they say becomes one ring. */
+/** Tests the ring encoding against Loki's bytes, and the merging of rings. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
@@ -10,11 +10,11 @@ import { decodePushPull } from "../gossip/push-pull.ts";
 import { SILENT } from "../ports/journal.ts";
 import { SimClock } from "../sim/clock.ts";
 import { Random } from "../sim/random.ts";
-import { decodeDesc, encodeDesc, type RingDesc, type ToldInstance } from "./desc.ts";
+import { decodeDesc, encodeDesc, type InstanceDesc, type RingDesc } from "./desc.ts";
 import { GossipRingStore, ringCodec } from "./gossip-store.ts";
 import { mergeRings } from "./merge.ts";
 
-const instance: ToldInstance = {
+const instance: InstanceDesc = {
   ...{ id: "ingester-0", address: "10.0.0.1:9095", zone: "z1", state: "ACTIVE" },
   ...{ tokens: [1, 300, 4_294_967_295] },
   ...{ heartbeatSeconds: 1_700_000_000, registeredSeconds: 1_699_999_999 },
@@ -34,28 +34,30 @@ test("encodeDesc() and decodeDesc() agree with Loki", () => {
   assert.deepEqual(codec.decode(codec.encode(desc)), desc);
 });
 
-test("fields of newer members are told on", () => {
-  const newer = fromHex("4a0a696e6765737465722d30500558016204080110026a0178");
-  const desc: RingDesc = new Map([["a", { ...instance, id: "a", newer, isReadOnly: true }]]);
+test("unknown fields from newer members are preserved", () => {
+  const unknownFields = fromHex("4a0a696e6765737465722d30500558016204080110026a0178");
+  const desc: RingDesc = new Map([
+    ["a", { ...instance, id: "a", unknownFields, isReadOnly: true }],
+  ]);
   assert.deepEqual(decodeDesc(encodeDesc(desc)), desc);
 });
 
-test("a recorded cluster's rings come out of its gossip", () => {
+test("replaying recorded gossip reproduces the cluster's ring", () => {
   const clock = new SimClock(BigInt(Date.parse("2026-11-23T07:19:46Z")) * 1_000_000n);
   const codec = ringCodec(clock, 300_000);
   const store = new KeyValueStore([codec], SILENT);
   const rings = new GossipRingStore(store, codec, clock);
-  const shown = (name: string) => {
+  const loadExpected = (name: string) => {
     const path = new URL(`../../fixtures/gossip/${name}.json`, import.meta.url);
     const { shards } = JSON.parse(readFileSync(path, "utf8"));
     return new Map(
-      shards.map(({ id, state, address, tokens }: ToldInstance) => [
+      shards.map(({ id, state, address, tokens }: InstanceDesc) => [
         id,
         { state, address, tokens },
       ]),
     );
   };
-  const seen = () =>
+  const currentRing = () =>
     new Map(
       [...rings.read("collectors/ring")].map(([id, { state, address, tokens }]) => [
         id,
@@ -78,16 +80,16 @@ test("a recorded cluster's rings come out of its gossip", () => {
       const { userState } = decodePushPull(decompressMessage(connection.server, 1 << 20));
       store.merge(userState);
     }
-    if (seen().size === 2 && seen().get("node-b")?.state === "ACTIVE") {
+    if (currentRing().size === 2 && currentRing().get("node-b")?.state === "ACTIVE") {
       sawBoth = true;
-      assert.deepEqual(seen(), shown("ring-both"));
+      assert.deepEqual(currentRing(), loadExpected("ring-both"));
     }
   }
   assert.ok(sawBoth);
   assert.deepEqual(store.keys().includes("collectors/ring"), true);
 });
 
-test("mergeRings() gives the same ring in whatever order changes come", () => {
+test("mergeRings() gives the same ring for any order of changes", () => {
   for (let seed = 1; seed <= 200; seed++) {
     const random = new Random(seed);
     const changes = Array.from({ length: 8 }, (): RingDesc => {
@@ -97,25 +99,25 @@ test("mergeRings() gives the same ring in whatever order changes come", () => {
       const tokens = state === "LEFT" ? [] : [random.int(0, 4), random.int(4, 8)];
       return new Map([[id, { ...instance, id, state, heartbeatSeconds, tokens }]]);
     });
-    const ringOf = (order: readonly RingDesc[]) =>
+    const mergeAll = (order: readonly RingDesc[]) =>
       order.reduce((ring, change) => mergeRings(ring, change, 0).value, new Map() as RingDesc);
     const states = (ring: RingDesc) =>
       [...ring.values()]
         .map(({ id, state, heartbeatSeconds }) => `${id} ${state} ${heartbeatSeconds}`)
         .sort();
-    const [one, other] = [ringOf(changes), ringOf(changes.toReversed())];
+    const [one, other] = [mergeAll(changes), mergeAll(changes.toReversed())];
     assert.deepEqual(states(one), states(other), `seed ${seed}`);
-    const tokens = [...one.values()].flatMap((each) => each.tokens);
+    const tokens = [...one.values()].flatMap((member) => member.tokens);
     assert.equal(new Set(tokens).size, tokens.length, `seed ${seed}: a token of two`);
   }
 });
 
-test("who has left is remembered for a while, and then forgotten", () => {
+test("a tombstone is kept for a while and then removed", () => {
   const left: RingDesc = new Map([["a", { ...instance, id: "a", state: "LEFT", tokens: [] }]]);
   const seconds = instance.heartbeatSeconds;
-  const known = mergeRings(new Map([["a", { ...instance, id: "a" }]]), left, seconds - 300);
-  assert.equal(known.value.get("a")!.state, "LEFT");
+  const merged = mergeRings(new Map([["a", { ...instance, id: "a" }]]), left, seconds - 300);
+  assert.equal(merged.value.get("a")!.state, "LEFT");
   const older: RingDesc = new Map([["a", { ...instance, id: "a", heartbeatSeconds: seconds - 5 }]]);
-  assert.equal(mergeRings(known.value, older, seconds - 300).change.size, 0);
-  assert.equal(mergeRings(known.value, older, seconds + 1).value.size, 0);
+  assert.equal(mergeRings(merged.value, older, seconds - 300).change.size, 0);
+  assert.equal(mergeRings(merged.value, older, seconds + 1).value.size, 0);
 });

@@ -1,21 +1,24 @@
-/** A ring as members tell it each other: with those who have left, so that nobody brings them back. */
+/**
+ * The protobuf encoding of a ring. It includes tombstones of instances that have left, so that old
+ * gossip cannot resurrect them.
+ */
 import { ByteCursor } from "../bytes/cursor.ts";
 import { ProtoReader, ProtoWriter } from "../bytes/proto.ts";
 import { ByteWriter } from "../bytes/writer.ts";
 import { Corrupt } from "../model/errors.ts";
 import type { InstanceState, RingInstance } from "../ports/ring.ts";
 
-/** In the order of their numbers. */
+/** The index is the wire value. */
 const STATES = ["ACTIVE", "LEAVING", "PENDING", "JOINING", "LEFT"] as const;
 
-export interface ToldInstance extends Omit<RingInstance, "state"> {
+export interface InstanceDesc extends Omit<RingInstance, "state"> {
   readonly state: InstanceState | "LEFT";
-  /** Fields that newer members have, as they came: they are told on. */
-  readonly newer?: Uint8Array;
+  /** The raw fields of newer Loki versions, which are forwarded unchanged. */
+  readonly unknownFields?: Uint8Array;
 }
 
 /** By id. */
-export type RingDesc = ReadonlyMap<string, ToldInstance>;
+export type RingDesc = ReadonlyMap<string, InstanceDesc>;
 
 export function encodeDesc(desc: RingDesc): Uint8Array {
   const out = new ProtoWriter();
@@ -24,9 +27,10 @@ export function encodeDesc(desc: RingDesc): Uint8Array {
   return out.take();
 }
 
-/** Zeros are left out, as proto3 has it. */
-function encodeInstance(instance: ToldInstance): Uint8Array {
-  const { address, heartbeatSeconds, state, tokens, zone, registeredSeconds, newer } = instance;
+/** Omits zero values, as proto3 does. */
+function encodeInstance(instance: InstanceDesc): Uint8Array {
+  const { address, heartbeatSeconds, state, tokens, zone, registeredSeconds, unknownFields } =
+    instance;
   const out = new ProtoWriter();
   if (address !== "") out.string(1, address);
   if (heartbeatSeconds !== 0) out.int64(2, BigInt(heartbeatSeconds));
@@ -35,10 +39,10 @@ function encodeInstance(instance: ToldInstance): Uint8Array {
   if (zone !== "") out.string(7, zone);
   if (registeredSeconds !== 0) out.int64(8, BigInt(registeredSeconds));
   const bytes = out.take();
-  if (newer === undefined) return bytes;
-  const all = new ByteWriter(bytes.length + newer.length);
+  if (unknownFields === undefined) return bytes;
+  const all = new ByteWriter(bytes.length + unknownFields.length);
   all.raw(bytes);
-  all.raw(newer);
+  all.raw(unknownFields);
   return all.take();
 }
 
@@ -53,7 +57,7 @@ const TOKENS_MAX = 1 << 21;
 
 export function decodeDesc(bytes: Uint8Array): RingDesc {
   let tokensLeft = TOKENS_MAX;
-  const desc = new Map<string, ToldInstance>();
+  const desc = new Map<string, InstanceDesc>();
   const field = new ProtoReader(bytes);
   while (field.next()) {
     if (field.number !== 1) {
@@ -78,14 +82,14 @@ export function decodeDesc(bytes: Uint8Array): RingDesc {
 
 const READ_ONLY = 11;
 
-function decodeInstance(id: string, bytes: Uint8Array, tokensLeft: number): ToldInstance {
+function decodeInstance(id: string, bytes: Uint8Array, tokensLeft: number): InstanceDesc {
   let [address, zone, state, heartbeatSeconds, registeredSeconds] = ["", "", 0, 0, 0];
   let isReadOnly = false;
-  let newerAt: number | undefined;
+  let unknownFieldsAt: number | undefined;
   const tokens: number[] = [];
   const field = new ProtoReader(bytes);
   for (let start = field.at; field.next(); start = field.at) {
-    if (field.number > 8) newerAt ??= start;
+    if (field.number > 8) unknownFieldsAt ??= start;
     if (field.number === 1) address = field.string();
     else if (field.number === 2) heartbeatSeconds = Number(field.int64());
     else if (field.number === 3) state = field.uint();
@@ -95,16 +99,16 @@ function decodeInstance(id: string, bytes: Uint8Array, tokensLeft: number): Told
     else if (field.number === READ_ONLY) isReadOnly = field.bool();
     else field.skip();
   }
-  const known = STATES[state];
-  if (known === undefined) throw new Corrupt(`unknown state ${state} of instance ${id}`);
+  const stateName = STATES[state];
+  if (stateName === undefined) throw new Corrupt(`unknown state ${state} of instance ${id}`);
   return {
-    ...{ id, address, zone, state: known, tokens, heartbeatSeconds, registeredSeconds },
+    ...{ id, address, zone, state: stateName, tokens, heartbeatSeconds, registeredSeconds },
     ...(isReadOnly && { isReadOnly }),
-    ...(newerAt !== undefined && { newer: bytes.slice(newerAt) }),
+    ...(unknownFieldsAt !== undefined && { unknownFields: bytes.slice(unknownFieldsAt) }),
   };
 }
 
-/** Packed, or one by one as old members may write them. */
+/** Accepts both the packed encoding and the unpacked one that old members may write. */
 function readTokens(field: ProtoReader, tokens: number[], tokensLeft: number): void {
   const add = (token: number) => {
     if (tokens.push(token) > tokensLeft)

@@ -1,6 +1,6 @@
 /**
- * Go's `math/rand` with a seed, where others choose by it: an additive generator of lags 607 and 273. Numbers of 64 bits are
- * kept in a column of them, whose sums wrap by themselves.
+ * Reproduces Go's seeded `math/rand`, so that shuffle sharding matches Loki's. It is an additive
+ * generator with lags 607 and 273. The state is a BigUint64Array, so sums wrap at 64 bits.
  */
 import { fromBase64 } from "../bytes/text.ts";
 import { RANDOM_STATE } from "./random-state.gen.ts";

@@ -1,22 +1,22 @@
-/** Rings that members tell each other by gossip (`store: memberlist`), as Loki's members do. */
+/** The ring store for `store: memberlist`, compatible with Loki's members. */
 
 import type { GossipCodec, KeyValueStore } from "../gossip/key-value-store.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { RingMembers, RingStore } from "../ports/ring.ts";
-import type { RingDesc, ToldInstance } from "./desc.ts";
+import { decodeRing, encodeRing, toInstanceDesc, toMembers } from "./codec.ts";
+import type { InstanceDesc, RingDesc } from "./desc.ts";
 import { Listeners } from "./listeners.ts";
 import { mergeRings } from "./merge.ts";
-import { membersOf, packRing, toldOf, unpackRing } from "./value.ts";
 
-/** `leftTimeoutMs`: how long it is remembered that somebody has left. */
+/** `leftTimeoutMs` is how long tombstones are kept. */
 export function ringCodec(clock: Clock, leftTimeoutMs: number): GossipCodec<RingDesc> {
   return {
     id: "ringDesc",
-    decode: unpackRing,
-    encode: packRing,
-    merge: (known = new Map(), incoming) => {
+    decode: decodeRing,
+    encode: encodeRing,
+    merge: (current = new Map(), incoming) => {
       const forgetSeconds = Math.floor((clock.nowMs() - leftTimeoutMs) / 1000);
-      const { value, change } = mergeRings(known, incoming, forgetSeconds);
+      const { value, change } = mergeRings(current, incoming, forgetSeconds);
       return { value, change: change.size === 0 ? undefined : change };
     },
     listParts: (desc) => new Set(desc.keys()),
@@ -28,21 +28,21 @@ export class GossipRingStore implements RingStore {
   readonly #codec: GossipCodec<RingDesc>;
   readonly #clock: Clock;
   readonly #listeners = new Listeners();
-  readonly #seen = new Map<string, { readonly desc: RingDesc; readonly members: RingMembers }>();
+  readonly #cache = new Map<string, { readonly desc: RingDesc; readonly members: RingMembers }>();
 
   constructor(store: KeyValueStore, codec: GossipCodec<RingDesc>, clock: Clock) {
     this.#store = store;
     this.#codec = codec;
     this.#clock = clock;
-    store.watch((key) => this.#listeners.tell(key));
+    store.watch((key) => this.#listeners.notify(key));
   }
 
   read(key: string): RingMembers {
-    const desc = this.#store.read(key, this.#codec) ?? NOBODY;
-    const seen = this.#seen.get(key);
-    if (seen?.desc === desc) return seen.members;
-    const members = membersOf(desc);
-    this.#seen.set(key, { desc, members });
+    const desc = this.#store.read(key, this.#codec) ?? EMPTY_RING;
+    const cached = this.#cache.get(key);
+    if (cached?.desc === desc) return cached.members;
+    const members = toMembers(desc);
+    this.#cache.set(key, { desc, members });
     return members;
   }
 
@@ -50,22 +50,22 @@ export class GossipRingStore implements RingStore {
     const before = this.read(key);
     const after = change(before);
     if (after === undefined) return;
-    const told = new Map<string, ToldInstance>();
+    const delta = new Map<string, InstanceDesc>();
     for (const [id, instance] of after) {
       if (instance === before.get(id)) continue;
-      // Who comes back is newer than the news that it left, whatever clock gave that its time.
+      // A returning instance must be newer than its tombstone, whichever clock wrote that.
       const last = this.#store.read(key, this.#codec)?.get(id);
       const leftSeconds = last?.state === "LEFT" ? last.heartbeatSeconds : -1;
       const heartbeatSeconds = Math.max(instance.heartbeatSeconds, leftSeconds + 1);
-      told.set(id, toldOf({ ...instance, heartbeatSeconds }));
+      delta.set(id, toInstanceDesc({ ...instance, heartbeatSeconds }));
     }
     const nowSeconds = Math.floor(this.#clock.nowMs() / 1000);
     for (const [id, instance] of before) {
       if (after.has(id)) continue;
       const heartbeatSeconds = Math.max(nowSeconds, instance.heartbeatSeconds);
-      told.set(id, { ...instance, state: "LEFT", tokens: [], heartbeatSeconds });
+      delta.set(id, { ...instance, state: "LEFT", tokens: [], heartbeatSeconds });
     }
-    this.#store.put(key, this.#codec, told);
+    this.#store.put(key, this.#codec, delta);
   }
 
   watch(key: string, changed: () => void): () => void {
@@ -73,4 +73,4 @@ export class GossipRingStore implements RingStore {
   }
 }
 
-const NOBODY: RingDesc = new Map();
+const EMPTY_RING: RingDesc = new Map();

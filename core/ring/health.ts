@@ -1,4 +1,4 @@
-/** In which states an instance counts as healthy, and for which a lookup takes one more. */
+/** Defines the instance states that are healthy for each ring operation. */
 import type { InstanceState, RingInstance, RingOperation } from "../ports/ring.ts";
 
 const HEALTHY: Readonly<Record<RingOperation, ReadonlySet<InstanceState>>> = {
@@ -7,7 +7,7 @@ const HEALTHY: Readonly<Record<RingOperation, ReadonlySet<InstanceState>>> = {
   reporting: new Set(["ACTIVE", "PENDING", "LEAVING", "JOINING"]),
 };
 
-/** An instance that has only come has none of what was written before: the one after it is asked too. */
+/** A joining instance has none of the earlier data, so a read also includes the next instance. */
 export function extendsLookup(state: InstanceState, operation: RingOperation): boolean {
   return operation === "read" && state !== "ACTIVE" && state !== "LEAVING";
 }
@@ -15,7 +15,7 @@ export function extendsLookup(state: InstanceState, operation: RingOperation): b
 export interface HealthCheck {
   readonly operation: RingOperation;
   readonly nowMs: number;
-  /** 0 is for ever. */
+  /** 0 disables the timeout. */
   readonly heartbeatTimeoutMs: number;
 }
 

@@ -1,27 +1,27 @@
-/** How a member joins a ring, stays in it, and leaves. */
+/** Tests joining, heartbeating in and leaving a ring. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SILENT } from "../ports/journal.ts";
 import { SimClock } from "../sim/clock.ts";
 import { Random } from "../sim/random.ts";
-import { DEFAULT_LIFECYCLER, Lifecycler, type LifecyclerParts } from "./lifecycler.ts";
+import { DEFAULT_LIFECYCLER, Lifecycler, type LifecyclerDeps } from "./lifecycler.ts";
 import { MemoryRingStore } from "./memory-store.ts";
 
 const KEY = "collectors/ring";
 
-function given(parts: Partial<LifecyclerParts> = {}, settings = {}) {
+function setup(deps: Partial<LifecyclerDeps> = {}, settings = {}) {
   const [clock, store] = [new SimClock(), new MemoryRingStore()];
   const member = new Lifecycler({
     ...{ store, key: KEY, clock, random: new Random(1), journal: SILENT },
     self: { id: "a", address: "a:9095", zone: "" },
     settings: { ...DEFAULT_LIFECYCLER, tokenCount: 4, ...settings },
-    ...parts,
+    ...deps,
   });
   return { member, clock, store };
 }
 
 test("join() gives an instance tokens, and heartbeats keep it alive", async () => {
-  const { member, clock } = given();
+  const { member, clock } = setup();
   const joined = member.join();
   await clock.advance(0);
   await joined;
@@ -39,7 +39,7 @@ test("join() gives an instance tokens, and heartbeats keep it alive", async () =
 });
 
 test("a member that was forgotten by mistake comes back with its tokens", async () => {
-  const { member, clock, store } = given();
+  const { member, clock, store } = setup();
   void member.join();
   await clock.advance(1);
   const { tokens } = member.instance!;
@@ -49,59 +49,59 @@ test("a member that was forgotten by mistake comes back with its tokens", async 
   await member.leave();
 });
 
-test("after a crash the entry's tokens are taken over", async () => {
-  const { member, clock, store } = given();
+test("after a crash, the tokens of the existing entry are reused", async () => {
+  const { member, clock, store } = setup();
   void member.join();
   await clock.advance(1);
   const { tokens } = member.instance!;
-  const again = given({ store, random: new Random(2) });
-  void again.member.join();
-  await again.clock.advance(1);
+  const restarted = setup({ store, random: new Random(2) });
+  void restarted.member.join();
+  await restarted.clock.advance(1);
   assert.deepEqual(
-    [again.member.instance?.state, again.member.instance?.tokens],
+    [restarted.member.instance?.state, restarted.member.instance?.tokens],
     ["ACTIVE", tokens],
   );
-  await again.member.leave();
+  await restarted.member.leave();
   await member.leave();
 });
 
-test("join() watches for others with its tokens when it is told to", async () => {
-  const { member, clock, store } = given({}, { observePeriodMs: 10_000 });
+test("join() replaces conflicting tokens during the observe period", async () => {
+  const { member, clock, store } = setup({}, { observePeriodMs: 10_000 });
   void member.join();
   await clock.advance(1);
   const mine = member.instance!;
   assert.equal(mine.state, "JOINING");
-  const thief = { ...mine, id: "0", tokens: mine.tokens.slice(0, 1) };
-  await store.update(KEY, (members) => new Map(members).set("0", thief));
+  const conflicting = { ...mine, id: "0", tokens: mine.tokens.slice(0, 1) };
+  await store.update(KEY, (members) => new Map(members).set("0", conflicting));
   await clock.advance(10_001);
   assert.equal(member.instance?.state, "JOINING");
-  assert.ok(!member.instance.tokens.includes(thief.tokens[0]!));
+  assert.ok(!member.instance.tokens.includes(conflicting.tokens[0]!));
   await clock.advance(10_001);
   assert.equal(member.instance?.state, "ACTIVE");
   await member.leave();
 });
 
-test("tokens come back from their file", async () => {
+test("tokens are restored from the tokens file", async () => {
   let file: readonly number[] = [1, 2, 3, 4];
   const tokensFile = {
     read: async () => file,
     write: async (tokens: readonly number[]) => void (file = tokens),
   };
-  const { member, clock } = given({ tokensFile });
+  const { member, clock } = setup({ tokensFile });
   void member.join();
   await clock.advance(1);
   assert.deepEqual(member.instance?.tokens, [1, 2, 3, 4]);
   await member.leave();
 });
 
-test("silent members are forgotten where that is said", async () => {
-  const { member, clock, store } = given({}, { forgetAfterMs: 60_000 });
-  const other = given({ store, clock, self: { id: "b", address: "b:9095", zone: "" } });
+test("members without heartbeats are removed after forgetAfterMs", async () => {
+  const { member, clock, store } = setup({}, { forgetAfterMs: 60_000 });
+  const other = setup({ store, clock, self: { id: "b", address: "b:9095", zone: "" } });
   void other.member.join();
   void member.join();
   await clock.advance(1000);
   assert.equal(store.read(KEY).size, 2);
-  // What leaves without unregistering is dead to the others.
+  // Put the entry back, as if the member had died without unregistering.
   const silent = other.member.instance!;
   await other.member.leave();
   await store.update(KEY, (members) => new Map(members).set("b", silent));
@@ -112,14 +112,14 @@ test("silent members are forgotten where that is said", async () => {
   await member.leave();
 });
 
-test("two processes of one id are told of each other; one that comes back elsewhere is not", async () => {
+test("a duplicate instance ID is logged, but a restart at another address is not", async () => {
   const warnings: unknown[] = [];
   const journal = {
     ...SILENT,
     log: (level: string, _: string, fields?: object) =>
       void (level === "warn" && warnings.push(fields)),
   };
-  const { member, clock, store } = given({ journal });
+  const { member, clock, store } = setup({ journal });
   const self = { id: "a", address: "b:9095", zone: "" };
   await store.update(KEY, () => {
     const left = {
@@ -133,7 +133,7 @@ test("two processes of one id are told of each other; one that comes back elsewh
   void member.join();
   await clock.advance(30_000);
   assert.deepEqual(warnings, []);
-  void given({ store, clock, self }).member.join();
+  void setup({ store, clock, self }).member.join();
   await clock.advance(30_000);
   assert.deepEqual(warnings, [{ ring: KEY, id: "a", other: "b:9095" }]);
 });

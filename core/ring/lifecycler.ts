@@ -1,10 +1,10 @@
 /**
- * This process as a member of a ring: it joins with tokens, gives signs of life, and leaves.
+ * Manages this process's ring membership: joins with tokens, sends heartbeats and leaves.
  *
- *   absent ─→ PENDING ─→ ACTIVE ─→ LEAVING ─→ absent
- *                 └─→ JOINING ─↗     (only to look whether somebody took the same tokens)
+ * absent → PENDING → (JOINING →) ACTIVE → LEAVING → absent
  *
- * After a crash its entry is still there, and it goes on with the tokens that stand in it.
+ * JOINING is used only to observe token conflicts. After a crash, the process reuses the tokens of
+ * its existing entry.
  */
 import type { Clock, Random } from "../ports/clock.ts";
 import type { Journal } from "../ports/journal.ts";
@@ -16,18 +16,18 @@ import type {
   RingSelf,
   RingStore,
 } from "../ports/ring.ts";
-import { tokensFor } from "./new-tokens.ts";
+import { generateTokens } from "./token-generator.ts";
 
 export interface LifecyclerSettings {
   readonly tokenCount: number;
   readonly heartbeatPeriodMs: number;
-  /** How long it waits before it takes tokens. */
+  /** The delay before claiming tokens. */
   readonly joinAfterMs: number;
-  /** How long it watches for others with the same tokens; 0 for not at all. */
+  /** How long to watch for token conflicts; 0 disables it. */
   readonly observePeriodMs: number;
-  /** Whether its entry goes when it leaves. If not it stays there as LEAVING, with its tokens. */
+  /** Whether to remove the entry on leaving. Otherwise it stays as LEAVING, with its tokens. */
   readonly unregisters: boolean;
-  /** Others that have been silent for so long are taken out of the ring; undefined for never. */
+  /** Other instances are removed after this long without a heartbeat; undefined for never. */
   readonly forgetAfterMs: number | undefined;
 }
 
@@ -40,15 +40,15 @@ export const DEFAULT_LIFECYCLER: LifecyclerSettings = {
   forgetAfterMs: undefined,
 };
 
-/** Where tokens outlive a process whose entry in the ring does not. */
+/** Persists tokens across restarts that remove the ring entry. */
 export interface TokensFile {
   read(): Promise<readonly number[]>;
   write(tokens: readonly number[]): Promise<void>;
 }
 
-export interface LifecyclerParts {
+export interface LifecyclerDeps {
   readonly store: RingStore;
-  /** In the store, prefix and all. */
+  /** The ring's key in the store, including the prefix. */
   readonly key: string;
   readonly self: RingSelf;
   readonly settings: LifecyclerSettings;
@@ -59,34 +59,34 @@ export interface LifecyclerParts {
 }
 
 export class Lifecycler implements RingPlace {
-  readonly #parts: LifecyclerParts;
-  readonly #end = new AbortController();
-  #beats: Promise<void> = Promise.resolve();
+  readonly #deps: LifecyclerDeps;
+  readonly #controller = new AbortController();
+  #heartbeatLoop: Promise<void> = Promise.resolve();
   #state: InstanceState = "PENDING";
   #tokens: readonly number[] = [];
   /** Heartbeats that found another address in our entry. */
   #overwritten = 0;
 
-  constructor(parts: LifecyclerParts) {
-    this.#parts = parts;
+  constructor(deps: LifecyclerDeps) {
+    this.#deps = deps;
   }
 
   get id(): string {
-    return this.#parts.self.id;
+    return this.#deps.self.id;
   }
 
   get instance(): RingInstance | undefined {
-    const { store, key, self } = this.#parts;
+    const { store, key, self } = this.#deps;
     return store.read(key).get(self.id);
   }
 
-  /** Resolves when it is ACTIVE, or when it is told to leave before that. */
+  /** Resolves when the instance is ACTIVE, or if `leave` is called first. */
   async join(): Promise<void> {
-    const { settings, clock, journal, key, tokensFile } = this.#parts;
+    const { settings, clock, journal, key, tokensFile } = this.#deps;
     const stored = (await tokensFile?.read()) ?? [];
     await this.#register(stored);
-    this.#beats = this.#beat();
-    const { signal } = this.#end;
+    this.#heartbeatLoop = this.#runHeartbeats();
+    const { signal } = this.#controller;
     if (this.#state === "PENDING") {
       await clock.sleep(settings.joinAfterMs, signal);
       if (signal.aborted) return;
@@ -95,103 +95,113 @@ export class Lifecycler implements RingPlace {
         "auto-joining cluster after timeout",
         { ring: key },
       );
-      await this.#takeTokens(settings.observePeriodMs > 0 ? "JOINING" : "ACTIVE");
+      await this.#claimTokens(settings.observePeriodMs > 0 ? "JOINING" : "ACTIVE");
     }
     while (this.#state === "JOINING") {
       await clock.sleep(settings.observePeriodMs, signal);
       if (signal.aborted) return;
       const before = this.#tokens;
-      await this.#takeTokens("JOINING");
+      await this.#claimTokens("JOINING");
       if (before.every((token) => this.#tokens.includes(token))) await this.changeState("ACTIVE");
     }
     await tokensFile?.write(this.#tokens);
   }
 
-  /** Who has left stays out. */
+  /** Does nothing after `leave`. */
   async changeState(state: InstanceState): Promise<void> {
-    if (this.#end.signal.aborted) return;
+    if (this.#controller.signal.aborted) return;
     this.#state = state;
-    await this.#put((members) => this.#entry(members));
+    await this.#put((members) => this.#buildEntry(members));
   }
 
-  /** May be called without having joined, and again. The next process has other tokens if these are not to be kept. */
+  /**
+   * Safe to call repeatedly or before joining. Without `keepsTokens`, the next process gets new
+   * tokens.
+   */
   async leave({ keepsTokens = true } = {}): Promise<void> {
-    const { store, key, self, settings, tokensFile } = this.#parts;
-    this.#end.abort();
-    await this.#beats;
+    const { store, key, self, settings, tokensFile } = this.#deps;
+    this.#controller.abort();
+    await this.#heartbeatLoop;
     if (!keepsTokens) await tokensFile?.write([]);
     if (!settings.unregisters && keepsTokens) return;
-    await store.update(key, (members) => without(members, [self.id]));
+    await store.update(key, (members) => removeMembers(members, [self.id]));
   }
 
-  /** What an earlier process left is taken over. */
+  /** Reuses the entry or tokens of an earlier process. */
   #register(stored: readonly number[]): Promise<void> {
-    const { settings } = this.#parts;
+    const { settings } = this.#deps;
     return this.#put((members) => {
-      const left = members.get(this.#parts.self.id);
-      const kept = left?.state === "JOINING" ? [] : (left?.tokens ?? stored);
-      const isBack = kept.length > 0 && (left !== undefined || kept.length >= settings.tokenCount);
-      this.#state = isBack ? "ACTIVE" : "PENDING";
-      this.#tokens = isBack ? this.#freeTokens(members, kept) : [];
-      return this.#entry(members, this.#tokens);
+      const previous = members.get(this.#deps.self.id);
+      const kept = previous?.state === "JOINING" ? [] : (previous?.tokens ?? stored);
+      const canResume =
+        kept.length > 0 && (previous !== undefined || kept.length >= settings.tokenCount);
+      this.#state = canResume ? "ACTIVE" : "PENDING";
+      this.#tokens = canResume ? this.#pickTokens(members, kept) : [];
+      return this.#buildEntry(members, this.#tokens);
     });
   }
 
-  #takeTokens(state: InstanceState): Promise<void> {
+  #claimTokens(state: InstanceState): Promise<void> {
     this.#state = state;
     return this.#put((members) => {
-      this.#tokens = this.#freeTokens(members, this.#ownTokens(members));
-      return this.#entry(members, this.#tokens);
+      this.#tokens = this.#pickTokens(members, this.#ownTokens(members));
+      return this.#buildEntry(members, this.#tokens);
     });
   }
 
-  #freeTokens(members: RingMembers, kept: readonly number[]): readonly number[] {
-    const { self, settings, random } = this.#parts;
-    return tokensFor(self.id, members, { kept, count: settings.tokenCount, random });
+  #pickTokens(members: RingMembers, kept: readonly number[]): readonly number[] {
+    const { self, settings, random } = this.#deps;
+    return generateTokens(self.id, members, { kept, count: settings.tokenCount, random });
   }
 
-  async #beat(): Promise<void> {
-    const { clock, settings, journal } = this.#parts;
-    const { signal } = this.#end;
+  async #runHeartbeats(): Promise<void> {
+    const { clock, settings, journal } = this.#deps;
+    const { signal } = this.#controller;
     if (settings.heartbeatPeriodMs <= 0) return;
     for (;;) {
       await clock.sleep(settings.heartbeatPeriodMs, signal);
       if (signal.aborted) return;
-      this.#lookForTwin();
-      // Others find this member dead in the end, but a store that is back finds it alive.
-      await this.#put((members) => this.#entry(members)).catch((err) =>
-        journal.log("warn", "no heartbeat written", { ring: this.#parts.key, err }),
+      this.#checkDuplicateId();
+      // Keep trying after a failure, so that the instance is healthy again once the store recovers.
+      await this.#put((members) => this.#buildEntry(members)).catch((err) =>
+        journal.log("warn", "no heartbeat written", { ring: this.#deps.key, err }),
       );
     }
   }
 
-  /** Two processes of one id are one member to all others, as on one machine where the id is the host's name. */
-  #lookForTwin(): void {
-    const { self, journal, key } = this.#parts;
+  /**
+   * Two processes with the same ID look like one member. This happens on a shared machine, where
+   * the ID is the host name.
+   */
+  #checkDuplicateId(): void {
+    const { self, journal, key } = this.#deps;
     const other = this.instance?.address ?? self.address;
-    // Once may be the last word of the process before this one.
+    // A single mismatch may be the previous process's last heartbeat.
     if (other === self.address || ++this.#overwritten !== 2) return;
     const text = "another process is in the ring under the same id: give each its own";
     journal.log("warn", text, { ring: key, id: self.id, other });
   }
 
   async #put(entry: (members: RingMembers) => RingInstance): Promise<void> {
-    const { store, key } = this.#parts;
+    const { store, key } = this.#deps;
     await store.update(key, (members) => {
-      const mine = entry(members);
-      const next = new Map(this.#withoutSilent(members)).set(mine.id, mine);
+      const instance = entry(members);
+      const next = new Map(this.#forgetUnhealthy(members)).set(instance.id, instance);
       return next;
     });
   }
 
-  /** Those that the ring has: of a token that two took it leaves one its owner. Ours where it has forgotten us. */
+  /**
+   * Prefers the ring's tokens, in which conflicts are resolved. Uses the local ones if the entry
+   * was removed.
+   */
   #ownTokens(members: RingMembers): readonly number[] {
-    return members.get(this.#parts.self.id)?.tokens ?? this.#tokens;
+    return members.get(this.#deps.self.id)?.tokens ?? this.#tokens;
   }
 
-  /** Time stands in seconds, and an entry counts as newer only by that: so it never stands still. */
-  #entry(members: RingMembers, tokens = this.#ownTokens(members)): RingInstance {
-    const { self, clock } = this.#parts;
+  /** Entries are ordered only by their heartbeat second, so every update must increase it. */
+  #buildEntry(members: RingMembers, tokens = this.#ownTokens(members)): RingInstance {
+    const { self, clock } = this.#deps;
     const before = members.get(self.id);
     const nowSeconds = Math.floor(clock.nowMs() / 1000);
     return {
@@ -203,25 +213,24 @@ export class Lifecycler implements RingPlace {
     };
   }
 
-  #withoutSilent(members: RingMembers): RingMembers {
-    const { settings, clock, self, journal, key } = this.#parts;
+  #forgetUnhealthy(members: RingMembers): RingMembers {
+    const { settings, clock, self, journal, key } = this.#deps;
     if (settings.forgetAfterMs === undefined) return members;
     const sinceMs = clock.nowMs() - settings.forgetAfterMs;
-    const silent = [...members.values()].filter(
+    const unhealthy = [...members.values()].filter(
       ({ id, heartbeatSeconds }) => id !== self.id && heartbeatSeconds * 1000 < sinceMs,
     );
-    for (const { id } of silent)
+    for (const { id } of unhealthy)
       journal.log("warn", "forgetting a silent instance", { ring: key, instance: id });
-    return silent.length === 0
+    return unhealthy.length === 0
       ? members
-      : without(
+      : removeMembers(
           members,
-          silent.map(({ id }) => id),
+          unhealthy.map(({ id }) => id),
         );
   }
 }
 
-/** Takes members out of a ring by hand or by rule. */
-export function without(members: RingMembers, ids: readonly string[]): RingMembers {
+export function removeMembers(members: RingMembers, ids: readonly string[]): RingMembers {
   return new Map([...members].filter(([id]) => !ids.includes(id)));
 }

@@ -1,18 +1,18 @@
-/** Who wants to hear of changes, by key. */
+/** A registry of change listeners by key. */
 export class Listeners {
   readonly #byKey = new Map<string, Set<{ readonly changed: () => void }>>();
 
-  /** Gives what ends it. The same function may listen twice. */
+  /** Returns an unsubscribe function. The same function may be added twice. */
   add(key: string, changed: () => void): () => void {
     const listener = { changed };
-    const known = this.#byKey.get(key) ?? new Set();
-    this.#byKey.set(key, known.add(listener));
+    const listeners = this.#byKey.get(key) ?? new Set();
+    this.#byKey.set(key, listeners.add(listener));
     return () => {
-      known.delete(listener);
+      listeners.delete(listener);
     };
   }
 
-  tell(key: string): void {
+  notify(key: string): void {
     for (const { changed } of [...(this.#byKey.get(key) ?? [])]) changed();
   }
 }

@@ -1,63 +1,70 @@
 /**
- * How two descriptions of a ring become one, in whatever order they come: of each instance the newer one
- * holds, and among equally old ones the news that it has left. A token belongs to one instance.
+ * Merges two ring descriptions, independently of order. The newer entry of each instance wins, and
+ * a tombstone wins a tie. Each token ends up with one owner.
  */
-import type { RingDesc, ToldInstance } from "./desc.ts";
+import type { InstanceDesc, RingDesc } from "./desc.ts";
 
-export interface Merged {
+export interface MergeResult {
   readonly value: RingDesc;
-  /** What of it is new. */
+  /** The entries that changed. */
   readonly change: RingDesc;
 }
 
-/** Those who left before `forgetSeconds` are forgotten. */
-export function mergeRings(known: RingDesc, incoming: RingDesc, forgetSeconds: number): Merged {
-  const value = new Map(known);
+/** Tombstones older than `forgetSeconds` are removed. */
+export function mergeRings(
+  current: RingDesc,
+  incoming: RingDesc,
+  forgetSeconds: number,
+): MergeResult {
+  const value = new Map(current);
   const changed = new Set<string>();
   let hasNewTokens = false;
-  for (const [id, told] of incoming) {
-    const before = known.get(id);
-    if (!isNewer(told, before)) continue;
-    const instance = normal(told, before);
+  for (const [id, received] of incoming) {
+    const before = current.get(id);
+    if (!isNewer(received, before)) continue;
+    const instance = normalizeTokens(received, before);
     hasNewTokens ||=
       instance.tokens !== (before?.tokens ?? instance.tokens) || before === undefined;
     value.set(id, instance);
     changed.add(id);
   }
-  const settled = hasNewTokens ? withOneOwner(value) : value;
-  const change = new Map<string, ToldInstance>();
+  const resolved = hasNewTokens ? resolveTokenConflicts(value) : value;
+  const change = new Map<string, InstanceDesc>();
   for (const [id, instance] of value) {
     const isForgotten = instance.state === "LEFT" && instance.heartbeatSeconds < forgetSeconds;
-    if (isForgotten) settled.delete(id);
-    else if (changed.has(id)) change.set(id, settled.get(id)!);
+    if (isForgotten) resolved.delete(id);
+    else if (changed.has(id)) change.set(id, resolved.get(id)!);
   }
-  return { value: settled, change };
+  return { value: resolved, change };
 }
 
-function isNewer(told: ToldInstance, before: ToldInstance | undefined): boolean {
-  const difference = told.heartbeatSeconds - (before?.heartbeatSeconds ?? 0);
+function isNewer(received: InstanceDesc, before: InstanceDesc | undefined): boolean {
+  const difference = received.heartbeatSeconds - (before?.heartbeatSeconds ?? 0);
   if (difference !== 0) return difference > 0;
-  return told.state === "LEFT" && before !== undefined && before.state !== "LEFT";
+  return received.state === "LEFT" && before !== undefined && before.state !== "LEFT";
 }
 
-/** Tokens in order, each once; the same list as before where they are the same. */
-function normal(told: ToldInstance, before: ToldInstance | undefined): ToldInstance {
-  if (told.state === "LEFT") return told.tokens.length === 0 ? told : { ...told, tokens: [] };
-  const isSorted = told.tokens.every((token, at) => at === 0 || token > told.tokens[at - 1]!);
-  const tokens = isSorted ? told.tokens : [...new Set(told.tokens)].sort((a, b) => a - b);
+/** Sorts and deduplicates the tokens. Reuses the previous array if they are unchanged. */
+function normalizeTokens(received: InstanceDesc, before: InstanceDesc | undefined): InstanceDesc {
+  if (received.state === "LEFT")
+    return received.tokens.length === 0 ? received : { ...received, tokens: [] };
+  const isSorted = received.tokens.every(
+    (token, at) => at === 0 || token > received.tokens[at - 1]!,
+  );
+  const tokens = isSorted ? received.tokens : [...new Set(received.tokens)].sort((a, b) => a - b);
   if (before !== undefined && sameNumbers(before.tokens, tokens))
-    return { ...told, tokens: before.tokens };
-  return isSorted ? told : { ...told, tokens };
+    return { ...received, tokens: before.tokens };
+  return isSorted ? received : { ...received, tokens };
 }
 
-/** Of several owners one that leaves loses its token, and else the one whose id comes later. */
-function withOneOwner(ring: Map<string, ToldInstance>): Map<string, ToldInstance> {
-  const owners = new Map<number, ToldInstance>();
+/** A LEAVING instance loses a contested token; otherwise the one with the greater ID does. */
+function resolveTokenConflicts(ring: Map<string, InstanceDesc>): Map<string, InstanceDesc> {
+  const owners = new Map<number, InstanceDesc>();
   const losers = new Map<string, Set<number>>();
   for (const instance of ring.values()) {
     for (const token of instance.tokens) {
       const other = owners.get(token);
-      const loser = other === undefined ? undefined : loserOf(instance, other);
+      const loser = other === undefined ? undefined : pickLoser(instance, other);
       if (loser !== instance) owners.set(token, instance);
       if (loser === undefined) continue;
       losers.set(loser.id, (losers.get(loser.id) ?? new Set()).add(token));
@@ -70,7 +77,7 @@ function withOneOwner(ring: Map<string, ToldInstance>): Map<string, ToldInstance
   return ring;
 }
 
-function loserOf(a: ToldInstance, b: ToldInstance): ToldInstance {
+function pickLoser(a: InstanceDesc, b: InstanceDesc): InstanceDesc {
   const [leavesA, leavesB] = [a.state === "LEAVING", b.state === "LEAVING"];
   if (leavesA !== leavesB) return leavesA ? a : b;
   return a.id < b.id ? b : a;

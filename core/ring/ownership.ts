@@ -1,5 +1,10 @@
-/** How much of a ring falls to each instance: each token owns what lies between it and the one before. */
-export function shareOf(instances: readonly { readonly tokens: readonly number[] }[]): number[] {
+/**
+ * Returns the fraction of the ring that each instance owns. A token owns the range back to the
+ * previous token.
+ */
+export function computeOwnership(
+  instances: readonly { readonly tokens: readonly number[] }[],
+): number[] {
   const owned = instances.map(() => 0);
   const tokens = instances
     .flatMap(({ tokens }, instance) => tokens.map((token) => ({ token, instance })))

@@ -1,19 +1,19 @@
-/** Why a ring is no place to send work to yet, in the words of Loki's `/ready`. */
+/** Checks whether a ring is ready, with the messages of Loki's `/ready`. */
 import type { Clock } from "../ports/clock.ts";
 import type { RingMembers } from "../ports/ring.ts";
 import { isAlive } from "./health.ts";
 
 export interface RingCheck {
-  /** Of this process. */
+  /** This process's instance ID. */
   readonly id: string;
-  /** Whether the others must be well too: then a rollout waits for each. */
+  /** Whether all instances must be healthy, which makes a rollout wait for each. */
   readonly ofAll: boolean;
   readonly heartbeatTimeoutMs: number;
   readonly clock: Clock;
 }
 
-/** Undefined when all is well. */
-export function ringProblem(
+/** Returns the reason for not being ready, or undefined. */
+export function checkRingReady(
   members: RingMembers,
   { id, ofAll, heartbeatTimeoutMs, clock }: RingCheck,
 ): string | undefined {

@@ -1,4 +1,4 @@
-/** A ring as the store has it: lookups of tokens, quorums, and who is healthy. */
+/** The consistent hash ring: replica lookups, quorums and health, over a ring store. */
 import { Unavailable } from "../model/errors.ts";
 import type { Clock } from "../ports/clock.ts";
 import type {
@@ -10,17 +10,17 @@ import type {
   RingStore,
 } from "../ports/ring.ts";
 import { extendsLookup, type HealthCheck, isHealthy } from "./health.ts";
-import { shardOf } from "./shuffle-shard.ts";
+import { selectShard } from "./shuffle-shard.ts";
 import { TokenTable } from "./token-table.ts";
 
 export interface RingSettings {
   readonly replicationFactor: number;
-  /** 0 is for ever. */
+  /** 0 disables the timeout. */
   readonly heartbeatTimeoutMs: number;
   readonly zoneAware: boolean;
   /** Replicas in these zones are never looked up. */
   readonly excludedZones: readonly string[];
-  /** `one`: any healthy replica will do, as where each has all there is. */
+  /** With `one`, any healthy replica is enough, for roles in which each has all the data. */
   readonly quorum: "majority" | "one";
 }
 
@@ -32,9 +32,9 @@ export const DEFAULT_RING: RingSettings = {
   quorum: "majority",
 };
 
-export interface RingParts {
+export interface RingDeps {
   readonly store: RingStore;
-  /** In the store, prefix and all: `collectors/ring`. */
+  /** The ring's key in the store, including the prefix: `collectors/ring`. */
   readonly key: string;
   readonly clock: Clock;
   readonly settings: RingSettings;
@@ -42,46 +42,46 @@ export interface RingParts {
   readonly history?: { readonly hadPeers: boolean } | undefined;
 }
 
-type Choose = (instances: readonly RingInstance[]) => readonly RingInstance[];
+type InstanceFilter = (instances: readonly RingInstance[]) => readonly RingInstance[];
 
 export class StoredRing implements Ring {
-  readonly #parts: RingParts;
-  /** Which of the instances are in this part of the ring. */
-  readonly #choose: Choose;
+  readonly #deps: RingDeps;
+  /** Selects the instances of this subring. */
+  readonly #filter: InstanceFilter;
   #seen: RingMembers | undefined;
   #table = new TokenTable([]);
 
-  constructor(parts: RingParts, choose: Choose = (all) => all) {
-    this.#parts = parts;
-    this.#choose = choose;
+  constructor(deps: RingDeps, filter: InstanceFilter = (all) => all) {
+    this.#deps = deps;
+    this.#filter = filter;
   }
 
   replicas(token: number, operation: RingOperation): ReplicationSet {
-    const table = this.#current();
+    const table = this.#currentTable();
     if (table.instances.length === 0) throw new Unavailable("empty ring");
     const found = this.#walk(table, token, operation);
-    const { replicationFactor, quorum, zoneAware } = this.#parts.settings;
-    const healthy = this.#healthyOf(found, operation);
+    const { replicationFactor, quorum, zoneAware } = this.#deps.settings;
+    const healthy = this.#filterHealthy(found, operation);
     const needed =
       quorum === "one" ? 1 : Math.floor(Math.max(replicationFactor, found.length) / 2) + 1;
     if (healthy.length < needed) {
       const dead = found.filter((instance) => !healthy.includes(instance));
-      throw new Unavailable(tooFew(needed, healthy.length, dead, zoneAware));
+      throw new Unavailable(formatQuorumError(needed, healthy.length, dead, zoneAware));
     }
     return { instances: healthy, errorsMax: healthy.length - needed };
   }
 
   everybody(operation: RingOperation): ReplicationSet {
-    const { instances } = this.#current();
+    const { instances } = this.#currentTable();
     if (instances.length === 0) throw new Unavailable("empty ring");
-    const { replicationFactor, zoneAware } = this.#parts.settings;
-    const healthy = this.#healthyOf(instances, operation);
-    // The count of zones below would take the only known member for the whole cluster.
-    if (instances.length === 1 && replicationFactor > 1 && this.#parts.history?.hadPeers) {
+    const { replicationFactor, zoneAware } = this.#deps.settings;
+    const healthy = this.#filterHealthy(instances, operation);
+    // The zone count below would mistake the only known member for the whole cluster.
+    if (instances.length === 1 && replicationFactor > 1 && this.#deps.history?.hadPeers) {
       const majority = Math.floor(replicationFactor / 2) + 1;
-      throw new Unavailable(tooFew(majority, healthy.length, [], zoneAware));
+      throw new Unavailable(formatQuorumError(majority, healthy.length, [], zoneAware));
     }
-    if (zoneAware) return wholeZones(instances, healthy, replicationFactor);
+    if (zoneAware) return selectHealthyZones(instances, healthy, replicationFactor);
     const needed =
       Math.max(instances.length, replicationFactor) - Math.floor(replicationFactor / 2);
     if (healthy.length < needed) throw new Unavailable(TOO_MANY_UNHEALTHY);
@@ -89,54 +89,54 @@ export class StoredRing implements Ring {
   }
 
   healthy(operation: RingOperation): readonly RingInstance[] {
-    return this.#healthyOf(this.#current().instances, operation);
+    return this.#filterHealthy(this.#currentTable().instances, operation);
   }
 
   instances(): readonly RingInstance[] {
-    return this.#current().instances;
+    return this.#currentTable().instances;
   }
 
   shard(tenant: string, size: number): Ring {
     if (size <= 0) return this;
-    const { zoneAware } = this.#parts.settings;
+    const { zoneAware } = this.#deps.settings;
     const shard = { tenant, size, zoneAware };
-    return new StoredRing(this.#parts, (all) => shardOf(this.#choose(all), shard));
+    return new StoredRing(this.#deps, (all) => selectShard(this.#filter(all), shard));
   }
 
   watch(changed: () => void): () => void {
-    const { store, key } = this.#parts;
+    const { store, key } = this.#deps;
     let before = store.read(key);
     return store.watch(key, () => {
       const now = store.read(key);
-      const isSame = sameButHeartbeats(before, now);
+      const isSame = sameTopology(before, now);
       before = now;
       if (!isSame) changed();
     });
   }
 
-  /** The clock face is drawn anew only after something has changed. */
-  #current(): TokenTable {
-    const { store, key, settings } = this.#parts;
+  /** Rebuilds the token table only if the ring has changed. */
+  #currentTable(): TokenTable {
+    const { store, key, settings } = this.#deps;
     const members = store.read(key);
     if (members === this.#seen) return this.#table;
     const instances = [...members.values()]
       .filter(({ zone }) => !settings.excludedZones.includes(zone))
       .sort((a, b) => (a.id < b.id ? -1 : 1));
-    this.#table = new TokenTable(this.#choose(instances), this.#table);
+    this.#table = new TokenTable(this.#filter(instances), this.#table);
     this.#seen = members;
     return this.#table;
   }
 
-  #healthyOf(instances: readonly RingInstance[], operation: RingOperation): RingInstance[] {
-    const { clock, settings } = this.#parts;
+  #filterHealthy(instances: readonly RingInstance[], operation: RingOperation): RingInstance[] {
+    const { clock, settings } = this.#deps;
     const { heartbeatTimeoutMs } = settings;
     const check: HealthCheck = { operation, nowMs: clock.nowMs(), heartbeatTimeoutMs };
     return instances.filter((instance) => isHealthy(instance, check));
   }
 
-  /** The instances of a token, healthy or not: with zones each from another one. */
+  /** Returns a token's replicas regardless of health, one per zone if the ring is zone-aware. */
   #walk(table: TokenTable, token: number, operation: RingOperation): readonly RingInstance[] {
-    const { replicationFactor, zoneAware } = this.#parts.settings;
+    const { replicationFactor, zoneAware } = this.#deps.settings;
     const { instances, zoneCount } = table;
     const found = new Set<RingInstance>();
     const zones = new Set<string>();
@@ -155,7 +155,7 @@ export class StoredRing implements Ring {
 
 const TOO_MANY_UNHEALTHY = "too many unhealthy instances in the ring";
 
-function tooFew(
+function formatQuorumError(
   needed: number,
   found: number,
   dead: readonly RingInstance[],
@@ -167,15 +167,17 @@ function tooFew(
   return `at least ${needed} live replicas required${where}, could only find ${found}${which}`;
 }
 
-/** A zone with one dead instance may miss something, so that none of its instances is asked. */
-function wholeZones(
+/** A zone with a dead instance may be missing data, so the whole zone is excluded. */
+function selectHealthyZones(
   instances: readonly RingInstance[],
   healthy: readonly RingInstance[],
   replicationFactor: number,
 ): ReplicationSet {
   const alive = new Set(healthy);
   const zones = new Set(instances.map(({ zone }) => zone));
-  const failing = new Set(instances.filter((each) => !alive.has(each)).map(({ zone }) => zone));
+  const failing = new Set(
+    instances.filter((instance) => !alive.has(instance)).map(({ zone }) => zone),
+  );
   const failingMax = Math.floor(Math.min(zones.size, replicationFactor) / 2);
   if (failing.size > failingMax) throw new Unavailable(TOO_MANY_UNHEALTHY);
   return {
@@ -185,16 +187,16 @@ function wholeZones(
   };
 }
 
-function sameButHeartbeats(a: RingMembers, b: RingMembers): boolean {
+function sameTopology(a: RingMembers, b: RingMembers): boolean {
   if (a.size !== b.size) return false;
   for (const [id, now] of b) {
     const before = a.get(id);
-    if (before === undefined || !sameButHeartbeat(before, now)) return false;
+    if (before === undefined || !sameInstance(before, now)) return false;
   }
   return true;
 }
 
-function sameButHeartbeat(a: RingInstance, b: RingInstance): boolean {
+function sameInstance(a: RingInstance, b: RingInstance): boolean {
   if (a.address !== b.address || a.zone !== b.zone || a.state !== b.state) return false;
   if ((a.isReadOnly ?? false) !== (b.isReadOnly ?? false)) return false;
   if (a.tokens === b.tokens) return true;

@@ -1,4 +1,4 @@
-/** Shards of tenants and replicas of tokens are those that dskit's ring, which Loki uses, gave for the same instances. */
+/** Compares tenant shards and token replicas with results from dskit's ring, which Loki uses. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { RingInstance } from "../ports/ring.ts";
@@ -8,7 +8,7 @@ import { MemoryRingStore } from "./memory-store.ts";
 import { DEFAULT_RING, StoredRing } from "./ring.ts";
 
 /** Nine instances in three zones with 16 tokens each, and one that has none yet. */
-async function given(zoneAware: boolean): Promise<StoredRing> {
+async function createRing(zoneAware: boolean): Promise<StoredRing> {
   const [clock, store] = [new SimClock(), new MemoryRingStore()];
   const heartbeatSeconds = Math.floor(clock.nowMs() / 1000);
   const instances = Array.from({ length: 10 }, (_, index): [string, RingInstance] => {
@@ -44,28 +44,32 @@ const REPLICAS: readonly (readonly [token: number, plain: string, zones: string]
 ];
 
 test("shard() chooses as dskit does", async () => {
-  const [plain, zones] = [await given(false), await given(true)];
-  for (const [tenant, size, one, other] of SHARDS) {
-    assert.equal(ids(plain.shard(tenant, size).instances()), one, `${tenant} ${size}`);
-    assert.equal(ids(zones.shard(tenant, size).instances()), other, `${tenant} ${size}, zones`);
+  const [plain, zones] = [await createRing(false), await createRing(true)];
+  for (const [tenant, size, expectedPlain, expectedZoned] of SHARDS) {
+    assert.equal(ids(plain.shard(tenant, size).instances()), expectedPlain, `${tenant} ${size}`);
+    assert.equal(
+      ids(zones.shard(tenant, size).instances()),
+      expectedZoned,
+      `${tenant} ${size}, zones`,
+    );
   }
 });
 
 test("replicas() chooses as dskit does", async () => {
-  const [plain, zones] = [await given(false), await given(true)];
-  for (const [token, one, other] of REPLICAS) {
-    assert.equal(ids(plain.replicas(token, "write").instances), one);
-    assert.equal(ids(zones.replicas(token, "write").instances), other);
+  const [plain, zones] = [await createRing(false), await createRing(true)];
+  for (const [token, expectedPlain, expectedZoned] of REPLICAS) {
+    assert.equal(ids(plain.replicas(token, "write").instances), expectedPlain);
+    assert.equal(ids(zones.replicas(token, "write").instances), expectedZoned);
   }
 });
 
-test("GoRandom gives what Go's generator gives for the seed 1", () => {
+test("GoRandom matches Go's generator for seed 1", () => {
   const random = new GoRandom(1n);
   const numbers = [1, 2, 3].map(() => BigInt.asUintN(63, random.uint64()));
-  const known = [
+  const expected = [
     5_577_006_791_947_779_410n,
     8_674_665_223_082_153_551n,
     6_129_484_611_666_145_821n,
   ];
-  assert.deepEqual(numbers, known);
+  assert.deepEqual(numbers, expected);
 });

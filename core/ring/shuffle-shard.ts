@@ -1,6 +1,6 @@
 /**
- * Which instances work for a tenant: a few of all, so that one tenant's trouble is not everybody's. They are drawn as Loki draws
- * them: chance begins with the tenant's name, and each draw is a place on the ring.
+ * Shuffle sharding gives each tenant a subset of the instances, which isolates tenants from each
+ * other. As in Loki, a generator seeded with the tenant's name picks positions on the ring.
  */
 import { utf8 } from "../bytes/text.ts";
 import type { RingInstance } from "../ports/ring.ts";
@@ -14,8 +14,8 @@ export interface Shard {
   readonly zoneAware: boolean;
 }
 
-/** With zones each gives as many. */
-export function shardOf(
+/** In a zone-aware ring, every zone contributes equally. */
+export function selectShard(
   instances: readonly RingInstance[],
   { tenant, size, zoneAware }: Shard,
 ): readonly RingInstance[] {
@@ -24,9 +24,11 @@ export function shardOf(
   const perZone = Math.ceil(size / zones.length);
   const chosen = new Set<RingInstance>();
   for (const zone of zones) {
-    const own = zoneAware ? instances.filter((instance) => instance.zone === zone) : instances;
-    const table = new TokenTable(own);
-    const random = new GoRandom(seedOf(tenant, zone));
+    const zoneInstances = zoneAware
+      ? instances.filter((instance) => instance.zone === zone)
+      : instances;
+    const table = new TokenTable(zoneInstances);
+    const random = new GoRandom(computeSeed(tenant, zone));
     for (let count = 0; count < perZone; count++) {
       const next = firstFree(table, random.uint32(), chosen);
       if (next === undefined) break;
@@ -36,7 +38,7 @@ export function shardOf(
   return instances.filter((instance) => chosen.has(instance));
 }
 
-/** Clockwise from a key the first that is not chosen yet, and takes new work. */
+/** Returns the first instance clockwise from a key that is neither chosen nor read-only. */
 function firstFree(
   table: TokenTable,
   key: number,
@@ -49,7 +51,7 @@ function firstFree(
   return undefined;
 }
 
-function seedOf(tenant: string, zone: string): bigint {
+function computeSeed(tenant: string, zone: string): bigint {
   const digest = md5(utf8(zone === "" ? tenant : `${tenant}\0${zone}`));
   return new DataView(digest.buffer, digest.byteOffset).getBigInt64(0);
 }

@@ -1,4 +1,4 @@
-/** Where a stream lies on the ring: FNV-1 over its tenant and its labels, without anything between them. */
+/** Returns a stream's ring token: FNV-1 of its tenant and labels, with no separator. */
 import { fnv1 } from "../bytes/fnv1.ts";
 import { utf8 } from "../bytes/text.ts";
 

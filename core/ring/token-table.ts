@@ -1,43 +1,46 @@
-/** All tokens of a ring in order, each with its instance: the clock face on which a key's instances are looked up. */
+/** The sorted tokens of a ring with their owners, for looking up the instances of a key. */
 import type { RingInstance } from "../ports/ring.ts";
 
 export class TokenTable {
   readonly instances: readonly RingInstance[];
   readonly zoneCount: number;
   readonly #tokens: Uint32Array;
-  /** By place in `#tokens`: the index in `instances`. */
+  /** For each token, its owner's index in `instances`. */
   readonly #owners: Uint32Array;
 
-  /** `before` is an older table of the same ring: where only heartbeats differ its order is taken over. */
-  constructor(instances: readonly RingInstance[], before?: TokenTable) {
+  /** If the tokens are unchanged since `previous`, its sorted arrays are reused. */
+  constructor(instances: readonly RingInstance[], previous?: TokenTable) {
     this.instances = instances;
     this.zoneCount = new Set(instances.map(({ zone }) => zone)).size;
-    if (before !== undefined && sameTokens(instances, before.instances)) {
-      this.#tokens = before.#tokens;
-      this.#owners = before.#owners;
+    if (previous !== undefined && sameTokens(instances, previous.instances)) {
+      this.#tokens = previous.#tokens;
+      this.#owners = previous.#owners;
       return;
     }
     const size = instances.reduce((sum, { tokens }) => sum + tokens.length, 0);
-    // Token and owner in one number, so that one sort of numbers orders both; an owner fits in 21 bits.
-    const joined = new Float64Array(size);
+    // Pack token and owner (21 bits) into one number, so that a numeric sort orders both.
+    const packed = new Float64Array(size);
     let at = 0;
     for (const [owner, { tokens }] of instances.entries()) {
-      for (const token of tokens) joined[at++] = token * OWNERS_MAX + owner;
+      for (const token of tokens) packed[at++] = token * OWNERS_MAX + owner;
     }
-    joined.sort();
-    this.#tokens = Uint32Array.from(joined, (value) => Math.floor(value / OWNERS_MAX));
-    this.#owners = Uint32Array.from(joined, (value) => value % OWNERS_MAX);
+    packed.sort();
+    this.#tokens = Uint32Array.from(packed, (value) => Math.floor(value / OWNERS_MAX));
+    this.#owners = Uint32Array.from(packed, (value) => value % OWNERS_MAX);
   }
 
-  /** Instances clockwise from a key, one for each token, at most one lap. The key's own token comes last. */
+  /**
+   * Yields the owner of each token clockwise from a key, for one lap. A token equal to the key
+   * comes last.
+   */
   *from(key: number): Generator<number> {
     const count = this.#tokens.length;
-    const first = this.#after(key);
+    const first = this.#upperBound(key);
     for (let step = 0; step < count; step++) yield this.#owners[(first + step) % count]!;
   }
 
-  /** Place of the first token that is larger. */
-  #after(key: number): number {
+  /** Returns the index of the first token greater than the key. */
+  #upperBound(key: number): number {
     let [low, high] = [0, this.#tokens.length];
     while (low < high) {
       const middle = (low + high) >>> 1;
@@ -50,9 +53,10 @@ export class TokenTable {
 
 const OWNERS_MAX = 1 << 21;
 
-/** Stores keep the list of an instance whose tokens are as they were. */
-function sameTokens(now: readonly RingInstance[], before: readonly RingInstance[]): boolean {
+/** Identity comparison suffices, because stores reuse the array of unchanged tokens. */
+function sameTokens(current: readonly RingInstance[], previous: readonly RingInstance[]): boolean {
   return (
-    now.length === before.length && now.every(({ tokens }, at) => tokens === before[at]!.tokens)
+    current.length === previous.length &&
+    current.every(({ tokens }, at) => tokens === previous[at]!.tokens)
   );
 }

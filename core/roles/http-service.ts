@@ -3,7 +3,7 @@
 import { fromUtf8 } from "../bytes/text.ts";
 import { messageOfResponse, requestOf } from "../frontend/http-messages.ts";
 import type { RpcHandlers, ServedCall } from "../ports/rpc.ts";
-import { answering } from "../rpc/call.ts";
+import { handleUnary } from "../rpc/call.ts";
 import { HTTP } from "../rpc/methods.ts";
 import { httpFailure } from "../rpc/status.ts";
 
@@ -11,7 +11,7 @@ import { httpFailure } from "../rpc/status.ts";
 export function httpCalls(
   fetch: (request: Request, call: ServedCall) => Response | Promise<Response>,
 ): RpcHandlers {
-  return answering(HTTP.handle, async (request, call) => {
+  return handleUnary(HTTP.handle, async (request, call) => {
     const answer = await messageOfResponse(await fetch(requestOf(request, call.signal), call));
     if (answer.code >= 500) throw httpFailure(answer.code, fromUtf8(answer.body));
     return answer;

@@ -10,7 +10,7 @@ import type { Select, StreamVolume } from "../ports/log-source.ts";
 import type { IndexStats } from "../ports/query-service.ts";
 import type { ServedCall } from "../ports/rpc.ts";
 import { volumeAnswer } from "../query/metadata/volume.ts";
-import { ask } from "../rpc/call.ts";
+import { callUnary } from "../rpc/call.ts";
 import type { VOLUME_REQUEST } from "../rpc/logproto.ts";
 import type { MessageOf } from "../rpc/message.ts";
 import type { QUERIER } from "../rpc/methods.ts";
@@ -58,8 +58,8 @@ export function volumesCall(
   const byStream = { ...request, matchers, limit: STREAMS_MAX, aggregateBy: "series" };
   return async (peer, options) => {
     const [{ volumes }, total] = await Promise.all([
-      ask(peer, methods.volume, byStream, options),
-      ask(peer, methods.stats, request, options),
+      callUnary(peer, methods.volume, byStream, options),
+      callUnary(peer, methods.stats, request, options),
     ]);
     return volumes.map(({ name, volume: bytes }) => {
       const share = total.bytes > 0 ? bytes / total.bytes : 0;

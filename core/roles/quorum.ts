@@ -11,7 +11,7 @@ import { groupBy } from "../model/maps.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { ReplicationSet, RingInstance } from "../ports/ring.ts";
 import type { CallOptions, RpcPeer } from "../ports/rpc.ts";
-import { ask } from "../rpc/call.ts";
+import { callUnary } from "../rpc/call.ts";
 import type { Method } from "../rpc/methods.ts";
 import type { PeerPool } from "../rpc/peer-pool.ts";
 
@@ -26,7 +26,7 @@ export interface Network {
 export type PeerCall<T> = (peer: RpcPeer, options: CallOptions) => Promise<T>;
 
 export function unaryCall<Q, A>(method: Method<unknown, Q, A, unknown>, request: Q): PeerCall<A> {
-  return (peer, options) => ask(peer, method, request, options);
+  return (peer, options) => callUnary(peer, method, request, options);
 }
 
 const RETRY_MS = 500;

@@ -1,68 +1,69 @@
-/** Calls and their answers as values: `ask` and `askStream` on one side, `answering` and `streaming` on the other. */
+/** Typed RPC calls and handlers, for unary, server-streaming and bidirectional methods. */
 import type { CallOptions, RpcHandler, RpcPeer, ServedCall } from "../ports/rpc.ts";
 import type { Method } from "./methods.ts";
-import { errorOf, failureOf } from "./status.ts";
+import { fromRpcFailure, toRpcFailure } from "./status.ts";
 
-/** Throws what the peer threw, as errorOf says. */
-export async function ask<SQ, A>(
+/** Rethrows the peer's error as mapped by `fromRpcFailure`. */
+export async function callUnary<ReqInit, Res>(
   peer: RpcPeer,
-  { path, request, answer }: Method<unknown, SQ, A, unknown>,
-  message: SQ,
+  { path, request, answer: response }: Method<unknown, ReqInit, Res, unknown>,
+  message: ReqInit,
   options?: CallOptions,
-): Promise<A> {
+): Promise<Res> {
   try {
-    return answer.decode(await peer.unary(path, request.encode(message), options));
+    return response.decode(await peer.unary(path, request.encode(message), options));
   } catch (error) {
-    throw errorOf(error);
+    throw fromRpcFailure(error);
   }
 }
 
-/** One question that is answered with a stream. */
-export function askStream<SQ, A>(
+export function callServerStream<ReqInit, Res>(
   peer: RpcPeer,
-  method: Method<unknown, SQ, A, unknown>,
-  message: SQ,
+  method: Method<unknown, ReqInit, Res, unknown>,
+  message: ReqInit,
   options?: CallOptions,
-): AsyncGenerator<A> {
-  return converse(peer, method, one(message), options);
+): AsyncGenerator<Res> {
+  return callBidiStream(peer, method, singleMessage(message), options);
 }
 
-/** Streams both ways. */
-export async function* converse<SQ, A>(
+export async function* callBidiStream<ReqInit, Res>(
   peer: RpcPeer,
-  { path, request, answer }: Method<unknown, SQ, A, unknown>,
-  messages: AsyncIterable<SQ>,
+  { path, request, answer: response }: Method<unknown, ReqInit, Res, unknown>,
+  messages: AsyncIterable<ReqInit>,
   options?: CallOptions,
-): AsyncGenerator<A> {
-  const requests = encoded(messages, (message) => request.encode(message));
+): AsyncGenerator<Res> {
+  const requests = mapStream(messages, (message) => request.encode(message));
   try {
-    for await (const bytes of peer.stream(path, requests, options)) yield answer.decode(bytes);
+    for await (const bytes of peer.stream(path, requests, options)) yield response.decode(bytes);
   } catch (error) {
-    throw errorOf(error);
+    throw fromRpcFailure(error);
   }
 }
 
-/** Handlers by path, for a listener's table: `{ ...answering(QUERIER.label, …) }`. */
-export function answering<Q, SA>(
-  { path, request, answer }: Method<Q, unknown, unknown, SA>,
-  reply: (message: Q, call: ServedCall) => Promise<SA>,
+/** Returns an entry for a listener's handler table: `{ ...handleUnary(QUERIER.label, …) }`. */
+export function handleUnary<Req, ResInit>(
+  { path, request, answer: response }: Method<Req, unknown, unknown, ResInit>,
+  reply: (message: Req, call: ServedCall) => Promise<ResInit>,
 ): Record<string, RpcHandler> {
   const unary = async (bytes: Uint8Array, call: ServedCall) => {
     try {
-      return answer.encode(await reply(request.decode(bytes, REQUEST_MESSAGES_MAX), call));
+      return response.encode(await reply(request.decode(bytes, REQUEST_MESSAGES_MAX), call));
     } catch (error) {
-      throw failureOf(error);
+      throw toRpcFailure(error);
     }
   };
   return { [path]: { unary } };
 }
 
-/** As `answering`, for a question that is answered with a stream. Bytes are a message that is encoded already. */
-export function streaming<Q, SA>(
-  method: Method<Q, unknown, unknown, SA>,
-  reply: (message: Q, call: ServedCall) => AsyncIterable<NoInfer<SA> | Uint8Array>,
+/**
+ * Like `handleUnary`, with a stream of responses. A Uint8Array is sent as an already encoded
+ * message.
+ */
+export function handleServerStream<Req, ResInit>(
+  method: Method<Req, unknown, unknown, ResInit>,
+  reply: (message: Req, call: ServedCall) => AsyncIterable<NoInfer<ResInit> | Uint8Array>,
 ): Record<string, RpcHandler> {
-  return conversing(method, async function* (messages, call) {
+  return handleBidiStream(method, async function* (messages, call) {
     for await (const message of messages) {
       yield* reply(message, call);
       return;
@@ -70,33 +71,36 @@ export function streaming<Q, SA>(
   });
 }
 
-/** As `answering`, for streams both ways. */
-export function conversing<Q, SA>(
-  { path, request, answer }: Method<Q, unknown, unknown, SA>,
-  reply: (messages: AsyncGenerator<Q>, call: ServedCall) => AsyncIterable<NoInfer<SA> | Uint8Array>,
+/** Like `handleUnary`, with streams in both directions. */
+export function handleBidiStream<Req, ResInit>(
+  { path, request, answer: response }: Method<Req, unknown, unknown, ResInit>,
+  reply: (
+    messages: AsyncGenerator<Req>,
+    call: ServedCall,
+  ) => AsyncIterable<NoInfer<ResInit> | Uint8Array>,
 ): Record<string, RpcHandler> {
   const stream = async function* (requests: AsyncIterable<Uint8Array>, call: ServedCall) {
-    const messages = encoded(requests, (bytes) => request.decode(bytes, REQUEST_MESSAGES_MAX));
+    const messages = mapStream(requests, (bytes) => request.decode(bytes, REQUEST_MESSAGES_MAX));
     try {
       for await (const message of reply(messages, call))
-        yield message instanceof Uint8Array ? message : answer.encode(message);
+        yield message instanceof Uint8Array ? message : response.encode(message);
     } catch (error) {
-      throw failureOf(error);
+      throw toRpcFailure(error);
     }
   };
   return { [path]: { stream } };
 }
 
-async function* encoded<T, U>(
+async function* mapStream<T, U>(
   messages: AsyncIterable<T>,
-  change: (message: T) => U,
+  transform: (message: T) => U,
 ): AsyncGenerator<U> {
-  for await (const message of messages) yield change(message);
+  for await (const message of messages) yield transform(message);
 }
 
-export async function* one<T>(message: T): AsyncGenerator<T> {
+export async function* singleMessage<T>(message: T): AsyncGenerator<T> {
   yield message;
 }
 
-/** An empty message is two bytes on the wire and an object in memory. */
+/** Bounds memory: an empty message is two bytes on the wire but an object when decoded. */
 const REQUEST_MESSAGES_MAX = 500_000;

@@ -1,4 +1,7 @@
-/** What queriers and frontends ask the compactor: which deletes are pending, and which cached answers are void. */
+/**
+ * The compactor's messages: pending delete requests, and the generation that invalidates cached
+ * results.
+ */
 import { message, repeated } from "./message.ts";
 import { bool, int, nanoseconds, string } from "./scalars.ts";
 

@@ -1,4 +1,7 @@
-/** HTTP requests and answers as messages: how queries travel between frontends and queriers, and errors in statuses. */
+/**
+ * HTTP requests and responses as protobuf. They carry queries between frontends and queriers, and
+ * errors in status details.
+ */
 import { message, repeated } from "./message.ts";
 import { bytes, int, string } from "./scalars.ts";
 

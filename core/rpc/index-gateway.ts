@@ -1,4 +1,4 @@
-/** What an index gateway is asked beside what ingesters are asked too. */
+/** The index gateway's messages, apart from those that it shares with ingesters. */
 import { CHUNK_REF_GROUP, INDEX_STATS_RESPONSE, LABEL_PAIR } from "./logproto.ts";
 import { message, repeated } from "./message.ts";
 import { int, string, uint64 } from "./scalars.ts";

@@ -1,6 +1,6 @@
 /**
- * What ingesters are told and asked. Times are Unix nanoseconds; `from` and `through` are
- * milliseconds. Fields that only Loki 3.x has are absent between older roles.
+ * The ingester's push and query messages. Times are Unix nanoseconds; `from` and `through` are
+ * milliseconds. Older peers omit the fields that Loki 3.x added.
  */
 import { mapOf, message, repeated } from "./message.ts";
 import { bool, bytes, double, int, int64, nanoseconds, string, uint, uint64 } from "./scalars.ts";
@@ -33,7 +33,7 @@ export const STREAM_RATES_RESPONSE = message({
       message({
         streamHash: [1, uint64],
         streamHashNoShard: [2, uint64],
-        /** Bytes a second. */
+        /** Bytes per second. */
         rate: [3, int],
         tenant: [4, string],
         pushes: [5, uint],
@@ -42,7 +42,7 @@ export const STREAM_RATES_RESPONSE = message({
   ],
 });
 
-/** The parsed query as JSON. The text beside it says the same. */
+/** The parsed query as JSON, equivalent to the query text in the same message. */
 export const PLAN = bytes;
 
 export const CHUNK_REF = message({
@@ -55,7 +55,7 @@ export const CHUNK_REF = message({
 
 export const CHUNK_REF_GROUP = message({ refs: [1, repeated(CHUNK_REF)] });
 
-/** A request that waits to be processed, for whoever answers meanwhile. */
+/** A pending delete request, which queries must apply as a filter. */
 const DELETE = message({ selector: [1, string], start: [2, int64], end: [3, int64] });
 
 export const DIRECTIONS = { forward: 0, backward: 1 } as const;
@@ -71,7 +71,10 @@ export const QUERY_REQUEST = message({
   deletes: [8, repeated(DELETE)],
   plan: [9, PLAN],
   storeChunks: [10, CHUNK_REF_GROUP],
-  /** Ours, which Loki passes over: a log query as plain data of that release. Rows that it drops need not be sent. */
+  /**
+   * A lokits extension that Loki ignores: a serialised log query for the given release. Rows that
+   * it drops need not be sent.
+   */
   reader: [1000, message({ release: [1, string], log: [2, bytes] })],
 });
 
@@ -105,7 +108,7 @@ export const SAMPLE_QUERY_RESPONSE = message({
 
 export const LABEL_REQUEST = message({
   name: [1, string],
-  /** Values of that label are wanted, not names. */
+  /** Whether to return the label's values instead of label names. */
   values: [2, bool],
   start: [3, nanoseconds],
   end: [4, nanoseconds],
@@ -199,7 +202,10 @@ export const CHUNK_REFS_REQUEST = message({
   matchers: [3, string],
   filters: [4, repeated(PLAN)],
   plan: [5, PLAN],
-  /** Ours: asks for `streams`, or with `totals` for `volumes`, in place of `refs`. Other gateways ignore it. */
+  /**
+   * A lokits extension that other gateways ignore: requests `streams`, or `volumes` with `totals`,
+   * in place of `refs`.
+   */
   byStream: [1000, message({ totals: [1, bool] })],
 });
 

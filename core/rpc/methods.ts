@@ -1,4 +1,4 @@
-/** The methods that Loki's roles call on each other: path, request, answer. */
+/** The gRPC methods between Loki's roles, with their paths and message types. */
 import {
   CACHE_GEN_NUMBERS_RESPONSE,
   DELETE_REQUESTS_REQUEST,
@@ -8,26 +8,26 @@ import {
 import { HTTP_REQUEST, HTTP_RESPONSE } from "./httpgrpc.ts";
 import * as index from "./index-gateway.ts";
 import * as logs from "./logproto.ts";
-import { type MessageKind, message } from "./message.ts";
+import { type MessageCodec, message } from "./message.ts";
 import { PATTERNS, PATTERNS_REQUEST, STREAM_PATTERNS } from "./query-range.ts";
-import * as queue from "./queue.ts";
 import { RULES_REQUEST, RULES_RESPONSE } from "./ruler.ts";
 import { string, uint } from "./scalars.ts";
-import { SNAPSHOT_ANSWER, SNAPSHOT_QUESTION } from "./snapshot.ts";
+import * as queue from "./scheduler.ts";
+import { SNAPSHOT_REQUEST, SNAPSHOT_RESPONSE } from "./snapshot.ts";
 
-/** `Q` and `A` are what is received, `SQ` and `SA` what is sent. */
-export interface Method<Q, SQ, A, SA> {
+/** `Req` and `Res` are the decoded types; `ReqInit` and `ResInit` are what the encoders accept. */
+export interface Method<Req, ReqInit, Res, ResInit> {
   readonly path: string;
-  readonly request: MessageKind<Q, SQ>;
-  readonly answer: MessageKind<A, SA>;
+  readonly request: MessageCodec<Req, ReqInit>;
+  readonly answer: MessageCodec<Res, ResInit>;
 }
 
-function method<Q, SQ, A, SA>(
+function method<Req, ReqInit, Res, ResInit>(
   path: string,
-  request: MessageKind<Q, SQ>,
-  answer: MessageKind<A, SA>,
-): Method<Q, SQ, A, SA> {
-  return { path, request, answer };
+  request: MessageCodec<Req, ReqInit>,
+  response: MessageCodec<Res, ResInit>,
+): Method<Req, ReqInit, Res, ResInit> {
+  return { path, request, answer: response };
 }
 
 const { EMPTY } = logs;
@@ -46,69 +46,81 @@ export const STREAM_DATA = {
   rates: method("/logproto.StreamData/GetStreamRates", EMPTY, logs.STREAM_RATES_RESPONSE),
 };
 
-const onQuerier = "/logproto.Querier";
+const querierService = "/logproto.Querier";
 
-/** `query`, `samples` and `tail` answer with streams of messages. */
+/** `query`, `samples` and `tail` are server-streaming. */
 export const QUERIER = {
-  query: method(`${onQuerier}/Query`, logs.QUERY_REQUEST, logs.QUERY_RESPONSE),
+  query: method(`${querierService}/Query`, logs.QUERY_REQUEST, logs.QUERY_RESPONSE),
   samples: method(
-    `${onQuerier}/QuerySample`,
+    `${querierService}/QuerySample`,
     logs.SAMPLE_QUERY_REQUEST,
     logs.SAMPLE_QUERY_RESPONSE,
   ),
-  tail: method(`${onQuerier}/Tail`, logs.TAIL_REQUEST, logs.TAIL_RESPONSE),
-  label: method(`${onQuerier}/Label`, logs.LABEL_REQUEST, logs.LABEL_RESPONSE),
-  series: method(`${onQuerier}/Series`, logs.SERIES_REQUEST, logs.SERIES_RESPONSE),
-  tailersCount: method(`${onQuerier}/TailersCount`, EMPTY, logs.TAILERS_COUNT_RESPONSE),
-  chunkIds: method(`${onQuerier}/GetChunkIDs`, logs.CHUNK_IDS_REQUEST, logs.CHUNK_IDS_RESPONSE),
-  stats: method(`${onQuerier}/GetStats`, logs.INDEX_STATS_REQUEST, logs.INDEX_STATS_RESPONSE),
-  volume: method(`${onQuerier}/GetVolume`, logs.VOLUME_REQUEST, logs.VOLUME_RESPONSE),
+  tail: method(`${querierService}/Tail`, logs.TAIL_REQUEST, logs.TAIL_RESPONSE),
+  label: method(`${querierService}/Label`, logs.LABEL_REQUEST, logs.LABEL_RESPONSE),
+  series: method(`${querierService}/Series`, logs.SERIES_REQUEST, logs.SERIES_RESPONSE),
+  tailersCount: method(`${querierService}/TailersCount`, EMPTY, logs.TAILERS_COUNT_RESPONSE),
+  chunkIds: method(
+    `${querierService}/GetChunkIDs`,
+    logs.CHUNK_IDS_REQUEST,
+    logs.CHUNK_IDS_RESPONSE,
+  ),
+  stats: method(`${querierService}/GetStats`, logs.INDEX_STATS_REQUEST, logs.INDEX_STATS_RESPONSE),
+  volume: method(`${querierService}/GetVolume`, logs.VOLUME_REQUEST, logs.VOLUME_RESPONSE),
   detectedLabels: method(
-    `${onQuerier}/GetDetectedLabels`,
+    `${querierService}/GetDetectedLabels`,
     logs.DETECTED_LABELS_REQUEST,
     logs.LABEL_TO_VALUES_RESPONSE,
   ),
 };
 
-/** Streams both ways. Loki's ingesters do not have it. */
-export const SNAPSHOT = method("/lokits.Ingester/Snapshot", SNAPSHOT_QUESTION, SNAPSHOT_ANSWER);
+/** A bidirectional stream. Loki's ingesters do not implement it. */
+export const SNAPSHOT = method("/lokits.Ingester/Snapshot", SNAPSHOT_REQUEST, SNAPSHOT_RESPONSE);
 
-const onIndex = "/indexgatewaypb.IndexGateway";
+const indexService = "/indexgatewaypb.IndexGateway";
 
-/** `shards` answers with a stream of messages. */
+/** `shards` is server-streaming. */
 export const INDEX_GATEWAY = {
-  chunkRefs: method(`${onIndex}/GetChunkRef`, logs.CHUNK_REFS_REQUEST, logs.CHUNK_REFS_RESPONSE),
-  series: method(`${onIndex}/GetSeries`, index.INDEX_SERIES_REQUEST, index.INDEX_SERIES_RESPONSE),
+  chunkRefs: method(
+    `${indexService}/GetChunkRef`,
+    logs.CHUNK_REFS_REQUEST,
+    logs.CHUNK_REFS_RESPONSE,
+  ),
+  series: method(
+    `${indexService}/GetSeries`,
+    index.INDEX_SERIES_REQUEST,
+    index.INDEX_SERIES_RESPONSE,
+  ),
   labelNames: method(
-    `${onIndex}/LabelNamesForMetricName`,
+    `${indexService}/LabelNamesForMetricName`,
     index.INDEX_LABEL_NAMES_REQUEST,
     logs.LABEL_RESPONSE,
   ),
   labelValues: method(
-    `${onIndex}/LabelValuesForMetricName`,
+    `${indexService}/LabelValuesForMetricName`,
     index.INDEX_LABEL_VALUES_REQUEST,
     logs.LABEL_RESPONSE,
   ),
-  stats: method(`${onIndex}/GetStats`, logs.INDEX_STATS_REQUEST, logs.INDEX_STATS_RESPONSE),
-  volume: method(`${onIndex}/GetVolume`, logs.VOLUME_REQUEST, logs.VOLUME_RESPONSE),
-  shards: method(`${onIndex}/GetShards`, index.SHARDS_REQUEST, index.SHARDS_RESPONSE),
+  stats: method(`${indexService}/GetStats`, logs.INDEX_STATS_REQUEST, logs.INDEX_STATS_RESPONSE),
+  volume: method(`${indexService}/GetVolume`, logs.VOLUME_REQUEST, logs.VOLUME_RESPONSE),
+  shards: method(`${indexService}/GetShards`, index.SHARDS_REQUEST, index.SHARDS_RESPONSE),
 };
 
-const onScheduler = "/schedulerpb";
+const schedulerPackage = "/schedulerpb";
 
 export const SCHEDULER = {
   frontendLoop: method(
-    `${onScheduler}.SchedulerForFrontend/FrontendLoop`,
+    `${schedulerPackage}.SchedulerForFrontend/FrontendLoop`,
     queue.FRONTEND_TO_SCHEDULER,
     queue.SCHEDULER_TO_FRONTEND,
   ),
   querierLoop: method(
-    `${onScheduler}.SchedulerForQuerier/QuerierLoop`,
+    `${schedulerPackage}.SchedulerForQuerier/QuerierLoop`,
     queue.QUERIER_TO_SCHEDULER,
     queue.SCHEDULER_TO_QUERIER,
   ),
   querierLeaves: method(
-    `${onScheduler}.SchedulerForQuerier/NotifyQuerierShutdown`,
+    `${schedulerPackage}.SchedulerForQuerier/NotifyQuerierShutdown`,
     queue.SHUTDOWN_NOTICE,
     EMPTY,
   ),
@@ -116,7 +128,7 @@ export const SCHEDULER = {
 
 export const FRONTEND = {
   result: method("/frontendv2pb.FrontendForQuerier/QueryResult", queue.QUERY_RESULT, EMPTY),
-  /** The frontend asks and the querier answers: the server's messages are the questions. */
+  /** The roles are reversed: the frontend is the gRPC server, but its messages are the requests. */
   process: method(
     "/frontend.Frontend/Process",
     queue.QUERIER_TO_FRONTEND,
@@ -136,7 +148,10 @@ export const COMPACTOR = {
   cacheGenerations: method("/grpc.Compactor/GetCacheGenNumbers", EMPTY, CACHE_GEN_NUMBERS_RESPONSE),
 };
 
-/** From the compactor, with the requests that it is about to process. Loki's ingesters do not have it. */
+/**
+ * The compactor sends the delete requests that it is about to process. Loki's ingesters do not
+ * implement it.
+ */
 export const FLUSH_FOR_DELETES = method(
   "/lokits.Ingester/FlushForDeletes",
   DELETE_REQUESTS_RESPONSE,
@@ -145,13 +160,13 @@ export const FLUSH_FOR_DELETES = method(
 
 export const RULER = { rules: method("/base.Ruler/Rules", RULES_REQUEST, RULES_RESPONSE) };
 
-/** `query` answers with a stream of messages. */
+/** `query` is server-streaming. */
 export const PATTERN_INGESTER = {
   push: method("/logproto.Pattern/Push", logs.PUSH_REQUEST, EMPTY),
   query: method("/logproto.Pattern/Query", PATTERNS_REQUEST, PATTERNS),
 };
 
-/** Answers with a stream of messages. Loki's ingesters do not have it. */
+/** Server-streaming. Loki's ingesters do not implement it. */
 export const INGESTER_PATTERNS = method(
   "/lokits.Ingester/Patterns",
   PATTERNS_REQUEST,

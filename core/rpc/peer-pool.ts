@@ -1,20 +1,20 @@
 /**
- * Connections to the members of a ring, one each. Who does not answer a health check in time is dropped with all calls
- * on that connection: they fail at once rather than wait for a process that hangs.
+ * Keeps one connection per ring member. A peer that fails its health checks is disconnected, so its
+ * calls fail at once instead of waiting for a hung process.
  */
 import type { Clock } from "../ports/clock.ts";
 import type { RpcDialer, RpcPeer } from "../ports/rpc.ts";
-import { ask } from "./call.ts";
+import { callUnary } from "./call.ts";
 import { HEALTH } from "./methods.ts";
 
-export interface PeerPoolParts {
+export interface PeerPoolDeps {
   readonly dialer: RpcDialer;
   readonly clock: Clock;
   /** Milliseconds between two checks; 0 for none. */
   readonly checkMs: number;
-  /** What a check may take. */
+  /** The timeout of one health check. */
   readonly checkTimeoutMs: number;
-  /** Addresses that are still wanted; others are closed. All when left out. */
+  /** Returns the addresses to keep; others are closed. By default, all are kept. */
   readonly wanted?: () => ReadonlySet<string>;
 }
 
@@ -22,49 +22,53 @@ export interface PeerPoolParts {
 export const POOL_CHECKS = { checkMs: 15_000, checkTimeoutMs: 1000 } as const;
 
 export class PeerPool {
-  readonly #parts: PeerPoolParts;
+  readonly #deps: PeerPoolDeps;
   readonly #peers = new Map<string, RpcPeer>();
 
-  constructor(parts: PeerPoolParts) {
-    this.#parts = parts;
+  constructor(deps: PeerPoolDeps) {
+    this.#deps = deps;
   }
 
-  /** The peer at an address; whoever uses it does not keep it. */
+  /** Returns the connection for an address. Callers must not retain it. */
   at(address: string): RpcPeer {
     let peer = this.#peers.get(address);
     if (peer === undefined) {
-      this.#peers.set(address, (peer = this.#parts.dialer.connect(address)));
+      this.#peers.set(address, (peer = this.#deps.dialer.connect(address)));
     }
     return peer;
   }
 
-  /** Lets go of those that are not wanted any more: one that comes back is connected to at once, not after a pause. */
-  letGo(): void {
-    const wanted = this.#parts.wanted?.();
+  /**
+   * Closes unwanted connections, so that a returning peer is dialled at once and not after a
+   * backoff.
+   */
+  removeStale(): void {
+    const wanted = this.#deps.wanted?.();
     if (wanted === undefined) return;
     for (const address of [...this.#peers.keys()]) if (!wanted.has(address)) this.#drop(address);
   }
 
-  /** Checks all peers again and again until the signal is aborted, then closes them. */
+  /** Runs periodic health checks until the signal aborts, then closes all connections. */
   async run(signal: AbortSignal): Promise<void> {
-    const { clock, checkMs } = this.#parts;
+    const { clock, checkMs } = this.#deps;
     while (!signal.aborted) {
       await clock.sleep(checkMs > 0 ? checkMs : 2 ** 31 - 1, signal);
       if (!signal.aborted)
-        await Promise.all([...this.#peers.keys()].map((one) => this.#check(one)));
+        await Promise.all([...this.#peers.keys()].map((address) => this.#check(address)));
     }
     for (const address of [...this.#peers.keys()]) this.#drop(address);
   }
 
   async #check(address: string): Promise<void> {
-    const { wanted, checkTimeoutMs: timeoutMs } = this.#parts;
+    const { wanted, checkTimeoutMs: timeoutMs } = this.#deps;
     if (wanted !== undefined && !wanted().has(address)) return this.#drop(address);
     const peer = this.at(address);
-    const serves = async () =>
-      (await ask(peer, HEALTH.check, {}, { timeoutMs }).catch(() => UNKNOWN)).status === SERVING;
-    // One late answer may be a busy moment of either side.
-    if ((await serves()) || (await serves())) return;
-    // Somebody else may have dropped it meanwhile.
+    const isServing = async () =>
+      (await callUnary(peer, HEALTH.check, {}, { timeoutMs }).catch(() => UNKNOWN)).status ===
+      SERVING;
+    // Check twice, since one late response may only mean that either side was busy.
+    if ((await isServing()) || (await isServing())) return;
+    // The connection may have been replaced meanwhile.
     if (this.#peers.get(address) === peer) this.#drop(address);
   }
 

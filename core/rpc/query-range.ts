@@ -1,6 +1,6 @@
 /**
- * Queries and answers between frontend and querier where `frontend.encoding` is protobuf: Loki 3.x
- * then sends these in place of HTTP requests and answers.
+ * The messages that Loki 3.x sends between frontend and querier in place of HTTP when
+ * `frontend.encoding` is protobuf.
  */
 import { SHARDS_REQUEST, SHARDS_RESPONSE } from "./index-gateway.ts";
 import {
@@ -24,7 +24,7 @@ const HEADERS = [
   2,
   repeated(message({ name: [1, string], values: [2, repeated(string)] })),
 ] as const;
-const MANY_HEADERS = HEADERS[1];
+const HEADER_LIST = HEADERS[1];
 
 const RANGE_REQUEST = message({
   query: [1, string],
@@ -80,7 +80,7 @@ export const PATTERNS_REQUEST = message({
   step: [4, int],
 });
 
-/** One of these, and the headers of the request as `metadata`. */
+/** Exactly one request field is set. `metadata` holds the HTTP headers. */
 export const TYPED_REQUEST = message({
   series: [1, SERIES_REQUEST],
   labels: [2, LABEL_REQUEST],
@@ -100,16 +100,16 @@ const SAMPLE_STREAM = message({
   samples: [2, repeated(message({ value: [1, double], timestampMs: [2, int] }))],
 });
 
-const METRIC_ANSWER = message({
+const METRIC_RESPONSE = message({
   status: [1, string],
   data: [2, message({ resultType: [1, string], result: [2, repeated(SAMPLE_STREAM)] })],
   errorType: [3, string],
   error: [4, string],
-  headers: [5, MANY_HEADERS],
+  headers: [5, HEADER_LIST],
   warnings: [6, repeated(string)],
 });
 
-const STREAMS_ANSWER = message({
+const STREAMS_RESPONSE = message({
   status: [1, string],
   data: [2, message({ resultType: [1, string], result: [2, repeated(STREAM)] })],
   errorType: [3, string],
@@ -118,23 +118,23 @@ const STREAMS_ANSWER = message({
   limit: [6, uint],
   version: [7, uint],
   statistics: [8, RESULT_STATS],
-  headers: [9, MANY_HEADERS],
+  headers: [9, HEADER_LIST],
   warnings: [10, repeated(string)],
 });
 
-const SERIES_ANSWER = message({
+const SERIES_RESPONSE = message({
   status: [1, string],
   data: [2, repeated(SERIES_IDENTIFIER)],
   version: [3, uint],
-  headers: [4, MANY_HEADERS],
+  headers: [4, HEADER_LIST],
   statistics: [5, RESULT_STATS],
 });
 
-const LABELS_ANSWER = message({
+const LABELS_RESPONSE = message({
   status: [1, string],
   data: [2, repeated(string)],
   version: [3, uint],
-  headers: [4, MANY_HEADERS],
+  headers: [4, HEADER_LIST],
   statistics: [5, RESULT_STATS],
 });
 
@@ -172,11 +172,11 @@ export const STATUS = message({
 
 export const TYPED_RESPONSE = message({
   status: [1, STATUS],
-  series: [2, SERIES_ANSWER],
-  labels: [3, LABELS_ANSWER],
+  series: [2, SERIES_RESPONSE],
+  labels: [3, LABELS_RESPONSE],
   stats: [4, message({ response: [1, INDEX_STATS_RESPONSE], headers: HEADERS })],
-  prom: [5, message({ response: [1, METRIC_ANSWER], statistics: [2, RESULT_STATS] })],
-  streams: [6, STREAMS_ANSWER],
+  prom: [5, message({ response: [1, METRIC_RESPONSE], statistics: [2, RESULT_STATS] })],
+  streams: [6, STREAMS_RESPONSE],
   volume: [7, message({ response: [1, VOLUME_RESPONSE], headers: HEADERS })],
   shardsResponse: [10, message({ response: [1, SHARDS_RESPONSE], headers: HEADERS })],
   detectedFields: [11, message({ response: [1, DETECTED_FIELDS], headers: HEADERS })],

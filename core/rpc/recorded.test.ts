@@ -1,18 +1,18 @@
 /**
- * Every message that Loki's roles were seen to send is read, and written again with the same meaning: nothing is lost,
- * and but for the order of fields, in which 3.x differs, nothing is changed.
+ * Decodes and re-encodes every recorded Loki message. Only the field order may change, in which 3.x
+ * differs.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { RECORDED, recordedCalls } from "../../fixtures/grpc/calls.ts";
-import type { MessageKind } from "./message.ts";
+import type { MessageCodec } from "./message.ts";
 import * as services from "./methods.ts";
 
 interface Messages {
   readonly path: string;
-  readonly request: MessageKind<unknown, unknown>;
-  readonly answer: MessageKind<unknown, unknown>;
+  readonly request: MessageCodec<unknown, unknown>;
+  readonly answer: MessageCodec<unknown, unknown>;
 }
 
 const METHODS = new Map(
@@ -22,7 +22,7 @@ const METHODS = new Map(
 );
 
 for (const version of RECORDED) {
-  test(`recorded messages of ${version} mean the same when they are written again`, () => {
+  test(`recorded messages of ${version} round-trip`, () => {
     const seen = new Set<string>();
     const different: string[] = [];
     for (const { n, path, messages } of recordedCalls(version)) {
@@ -30,10 +30,11 @@ for (const version of RECORDED) {
       const method = METHODS.get(path);
       assert.ok(method !== undefined, path);
       messages.forEach(({ by, bytes }, index) => {
-        const kind = by === "client" ? method.request : method.answer;
-        const read = kind.decode(bytes);
-        const again = kind.encode(read);
-        const isSame = again.length === bytes.length && isDeepStrictEqual(kind.decode(again), read);
+        const codec = by === "client" ? method.request : method.answer;
+        const decoded = codec.decode(bytes);
+        const reencoded = codec.encode(decoded);
+        const isSame =
+          reencoded.length === bytes.length && isDeepStrictEqual(codec.decode(reencoded), decoded);
         if (!isSame) different.push(`${path} ${by} ${n}.${index}`);
         seen.add(`${path} ${by}`);
       });

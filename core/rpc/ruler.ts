@@ -1,10 +1,10 @@
-/** What rulers tell each other of their groups. */
+/** The messages in which rulers exchange the status of their groups. */
 import { message, repeated } from "./message.ts";
 import { bytes, double, int, nanoseconds, string, uint } from "./scalars.ts";
 
 const LABELS = repeated(message({ name: [1, bytes], value: [2, bytes] }));
 
-/** Fields from 13 on are ours, and Loki passes over them. */
+/** Fields from 13 on are lokits extensions, which Loki ignores. */
 export const RULE = message({
   expr: [1, string],
   record: [2, string],
@@ -34,7 +34,7 @@ export const RULES_REQUEST = message({
   file: [4, repeated(string)],
 });
 
-/** Also what a bucket has of a group. Fields from 100 on are ours. */
+/** Also the stored format of a group in a bucket. Fields from 100 on are lokits extensions. */
 export const RULE_GROUP = message({
   name: [1, string],
   namespace: [2, string],

@@ -1,14 +1,14 @@
-/** The kinds of single values in Loki's messages. */
+/** The codecs of scalar protobuf fields. */
 
 import type { ProtoReader, ProtoWriter } from "../bytes/proto.ts";
 import { NS_PER_SECOND } from "../model/time.ts";
-import { type Kind, message } from "./message.ts";
+import { type FieldCodec, message } from "./message.ts";
 
 function scalar<T>(
   absent: T,
   read: (field: ProtoReader) => T,
   write: (out: ProtoWriter, number: number, value: T) => void,
-): Kind<T> {
+): FieldCodec<T> {
   return { absent, read, write, isAbsent: (value) => value === absent };
 }
 
@@ -18,7 +18,7 @@ export const string = scalar(
   (out, number, value) => out.string(number, value),
 );
 
-export const bytes: Kind<Uint8Array> = {
+export const bytes: FieldCodec<Uint8Array> = {
   absent: new Uint8Array(0),
   read: (field) => field.bytes(),
   write: (out, number, value) => out.bytes(number, value),
@@ -38,7 +38,7 @@ export const uint = scalar(
   (out, number, value) => out.uint(number, value),
 );
 
-/** int32 and int64 that count something: exact up to 2^53. */
+/** int32 and int64 as a number, exact up to 2^53. */
 export const int = scalar(
   0,
   (field) => Number(field.int64()),
@@ -58,26 +58,26 @@ export const int64 = scalar(
   (out, number, value) => out.int64(number, value),
 );
 
-export const double: Kind<number> = {
+export const double: FieldCodec<number> = {
   absent: 0,
   read: (field) => field.double(),
   write: (out, number, value) => out.double(number, value),
   isAbsent: (value) => Object.is(value, 0),
 };
 
-const SPLIT = message({ seconds: [1, int64], nanos: [2, int] });
+const SECONDS_AND_NANOS = message({ seconds: [1, int64], nanos: [2, int] });
 
 /** google.protobuf.Timestamp as Unix nanoseconds, google.protobuf.Duration as nanoseconds. */
-export const nanoseconds: Kind<bigint | undefined> = {
+export const nanoseconds: FieldCodec<bigint | undefined> = {
   absent: undefined,
   read: (field) => {
-    const { seconds, nanos } = SPLIT.read(field, undefined)!;
+    const { seconds, nanos } = SECONDS_AND_NANOS.read(field, undefined)!;
     return seconds * NS_PER_SECOND + BigInt(nanos);
   },
   write: (out, number, value = 0n) => {
     const nanos = ((value % NS_PER_SECOND) + NS_PER_SECOND) % NS_PER_SECOND;
     const seconds = (value - nanos) / NS_PER_SECOND;
-    SPLIT.write(out, number, { seconds, nanos: Number(nanos) });
+    SECONDS_AND_NANOS.write(out, number, { seconds, nanos: Number(nanos) });
   },
   isAbsent: (value) => value === undefined,
 };

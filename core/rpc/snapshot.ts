@@ -1,20 +1,21 @@
 /**
- * Our own call from a querier to an ingester, for one metric query. The ingester keeps its lines as they are at the first
- * question until the call ends, and answers one question after the other:
+ * A lokits-only call from a querier to an ingester for one metric query. The ingester holds a
+ * snapshot of its lines from the first request until the call ends, and serves requests in order:
  *
- *     opening              →  its streams, with digests of their lines
- *     windows, with work   →  what the lines in them come to
- *     windows              →  those lines
+ * - `opening` returns its streams, with digests of their lines
+ * - `windows` with `work` returns the aggregate of those lines
+ * - `windows` alone returns the lines
  *
- * Questions and answers are several messages each, of which the last says so. An empty answer says that the ingester is at work.
+ * Requests and responses may span several messages, ending with `isLast`. An empty response is a
+ * keepalive.
  */
 import { CHUNK_REF } from "./logproto.ts";
 import { message, repeated } from "./message.ts";
 import { bool, bytes, int64, string, uint } from "./scalars.ts";
 
-/** Far below what clients and servers may send at once. */
+/** Well below gRPC's message size limits. */
 export const MESSAGE_BYTES = 256 << 10;
-/** An ingester that is asked something is silent for no longer. */
+/** A busy ingester sends a message at least this often. */
 export const ALIVE_MS = 400;
 
 const OPENING = message({
@@ -27,10 +28,10 @@ const OPENING = message({
   // Field 6 is reserved: earlier releases send it.
 });
 
-/** A stream is known by its place in the first answer. */
+/** `stream` is an index into the streams of the first response. */
 const WINDOW = message({ stream: [1, uint], minTime: [2, int64], maxTime: [3, int64] });
 
-export const SNAPSHOT_QUESTION = message({
+export const SNAPSHOT_REQUEST = message({
   opening: [1, OPENING],
   windows: [2, repeated(WINDOW)],
   work: [3, bytes],
@@ -47,11 +48,11 @@ export const SNAPSHOT_SPAN = message({
 
 const STREAM = message({ labels: [1, string], spans: [2, repeated(SNAPSHOT_SPAN)] });
 
-export const SNAPSHOT_ANSWER = message({
+export const SNAPSHOT_RESPONSE = message({
   streams: [1, repeated(STREAM)],
-  /** A piece of the result. */
+  /** A fragment of the encoded result. */
   result: [2, bytes],
-  /** Rows of one of the question's windows, as a push has them. */
+  /** The rows of one requested window, in push format. */
   window: [3, uint],
   rows: [4, bytes],
   isLast: [5, bool],

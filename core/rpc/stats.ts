@@ -1,4 +1,6 @@
-/** What a query touched, as roles tell each other. Times are nanoseconds, those with a fraction seconds. */
+/**
+ * The query statistics that roles exchange. Integer times are nanoseconds, and doubles are seconds.
+ */
 import { message } from "./message.ts";
 import { bool, double, int, nanoseconds } from "./scalars.ts";
 
@@ -22,7 +24,7 @@ const STORE = message({
   chunkRefsFetchTime: [5, int],
   congestionControlLatency: [6, int],
   pipelineWrapperFilteredLines: [7, int],
-  /** Of Loki's newer storage; empty where it is not used. */
+  /** Statistics of Loki's newer storage; empty if it is unused. */
   dataobj: [8, message({})],
   queryReferencedStructured: [13, bool],
   queryUsedV2Engine: [14, bool],
@@ -94,7 +96,7 @@ export const RESULT_STATS = message({
   index: [5, INDEX_QUERY_STATS],
 });
 
-/** What a querier tells a frontend beside an answer. */
+/** The statistics that a querier sends to the frontend with a response. */
 export const QUERIER_STATS = message({
   wallTime: [1, nanoseconds],
   fetchedSeriesCount: [2, int],

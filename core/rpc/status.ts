@@ -1,6 +1,6 @@
 /**
- * Our errors as statuses of calls and back. What a user did wrong has its HTTP status as its code, and
- * the same again as an HTTP answer among the details: without those Loki makes a 500 of it.
+ * Converts errors to and from RPC statuses. A client error uses its HTTP status as the code and
+ * repeats it as an HTTP response in the details, without which Loki reports a 500.
  */
 import { utf8 } from "../bytes/text.ts";
 import { BadRequest, Unavailable } from "../model/errors.ts";
@@ -9,7 +9,7 @@ import { HTTP_RESPONSE } from "./httpgrpc.ts";
 
 const HTTP_DETAIL = "type.googleapis.com/httpgrpc.HTTPResponse";
 
-export function failureOf(error: unknown): RpcFailure {
+export function toRpcFailure(error: unknown): RpcFailure {
   if (error instanceof RpcFailure) return error;
   if (error instanceof BadRequest) return httpFailure(error.status, error.message);
   const message = error instanceof Error ? error.message : String(error);
@@ -17,42 +17,45 @@ export function failureOf(error: unknown): RpcFailure {
   return new RpcFailure(code, message);
 }
 
-/** An answer of HTTP as the status of a call. */
+/** Wraps an HTTP error in an RPC status. */
 export function httpFailure(code: number, message: string): RpcFailure {
   const value = HTTP_RESPONSE.encode({ code, body: utf8(message) });
   return new RpcFailure(code, message, [{ type: HTTP_DETAIL, value }]);
 }
 
-/** BadRequest for what the user did wrong, Unavailable for what the peer could not do; other errors as they are. */
-export function errorOf(error: unknown): unknown {
+/**
+ * Maps a 4xx failure to BadRequest and any other to Unavailable. Errors that are not RPC failures
+ * pass through.
+ */
+export function fromRpcFailure(error: unknown): unknown {
   if (!(error instanceof RpcFailure)) return error;
-  const status = statusOf(error);
+  const status = getHttpStatus(error);
   if (status >= 400 && status < 500) {
     return new BadRequest(error.message, { status, cause: error });
   }
-  return new Unavailable(shown(error), { cause: error });
+  return new Unavailable(formatFailure(error), { cause: error });
 }
 
-/** Whether an error of `errorOf` says that the peer does not have a method. */
-export function isUnknownCall(error: unknown): error is Unavailable {
+/** Whether an error from `fromRpcFailure` means that the peer does not implement the method. */
+export function isUnimplemented(error: unknown): error is Unavailable {
   const failure = error instanceof Unavailable ? error.cause : undefined;
   return failure instanceof RpcFailure && failure.code === RPC_CODES.unimplemented;
 }
 
-/** The status of HTTP that a failure has; 500 where it has none. */
-function statusOf({ code, details }: RpcFailure): number {
+/** Returns 500 if the failure carries no HTTP status. */
+function getHttpStatus({ code, details }: RpcFailure): number {
   const detail = details.find(({ type }: RpcDetail) => type === HTTP_DETAIL);
   if (detail !== undefined) return HTTP_RESPONSE.decode(detail.value).code;
   return code >= 400 ? code : 500;
 }
 
-const NAMES: readonly string[] = [
+const CODE_NAMES: readonly string[] = [
   ...["OK", "Canceled", "Unknown", "InvalidArgument", "DeadlineExceeded", "NotFound"],
   ...["AlreadyExists", "PermissionDenied", "ResourceExhausted", "FailedPrecondition", "Aborted"],
   ...["OutOfRange", "Unimplemented", "Internal", "Unavailable", "DataLoss", "Unauthenticated"],
 ];
 
-/** As Loki shows such a failure to users. */
-function shown({ code, message }: RpcFailure): string {
-  return `rpc error: code = ${NAMES[code] ?? `Code(${code})`} desc = ${message}`;
+/** Formats a failure as Loki shows it to users. */
+function formatFailure({ code, message }: RpcFailure): string {
+  return `rpc error: code = ${CODE_NAMES[code] ?? `Code(${code})`} desc = ${message}`;
 }

@@ -5,8 +5,8 @@
 import type { Tenant } from "../model/tenant.ts";
 import { msOf, nsOf } from "../model/time.ts";
 import { asTenant } from "../roles/caller.ts";
-import { ask } from "../rpc/call.ts";
-import type { DraftOf, MessageOf } from "../rpc/message.ts";
+import { callUnary } from "../rpc/call.ts";
+import type { MessageInit, MessageOf } from "../rpc/message.ts";
 import { RULER } from "../rpc/methods.ts";
 import type { PeerPool } from "../rpc/peer-pool.ts";
 import type { RULES_REQUEST, RULES_RESPONSE } from "../rpc/ruler.ts";
@@ -41,7 +41,7 @@ export async function collectStatus(
   const warnings: string[] = [];
   const others = ring.healthy("write").filter(({ id }) => id !== self);
   const responses = others.map(({ id, address }) =>
-    ask(
+    callUnary(
       peers.at(address),
       RULER.rules,
       {},
@@ -76,7 +76,7 @@ export function buildRulesResponse(
   user: Tenant,
   local: readonly GroupStatus[],
   request: MessageOf<typeof RULES_REQUEST>,
-): DraftOf<typeof RULES_RESPONSE> {
+): MessageInit<typeof RULES_RESPONSE> {
   const type = ([undefined, "alert", "record"] as const)[request.filter];
   const time = (ms: number | undefined) => (ms === undefined ? ZERO_TIME : nsOf(ms));
   const times = ({ evaluatedAtMs, tookMs }: EvaluationTiming) => ({

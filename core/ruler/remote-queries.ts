@@ -10,7 +10,7 @@ import { BadRequest, LimitExceeded, Unavailable } from "../model/errors.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type { QueryAnswer, QueryRequest } from "../ports/query-service.ts";
 import { asTenant } from "../roles/caller.ts";
-import { ask } from "../rpc/call.ts";
+import { callUnary } from "../rpc/call.ts";
 import { HTTP } from "../rpc/methods.ts";
 import type { PeerPool } from "../rpc/peer-pool.ts";
 import type { TenantRulerSettings } from "./settings.ts";
@@ -46,7 +46,7 @@ export function createRemoteQuerier({
     );
     for (const address of [...addresses.slice(first), ...addresses.slice(0, first)]) {
       try {
-        const response = await ask(
+        const response = await callUnary(
           peers.at(address),
           HTTP.handle,
           request,

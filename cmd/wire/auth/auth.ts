@@ -10,9 +10,9 @@ import {
 } from "../../../adapters/bun/serve-tls.ts";
 import { assertTls, type Refused } from "../../../adapters/bun/tls-front.ts";
 import { isLoopback, parseNetwork } from "../../../core/auth/addresses.ts";
+import { Authenticator } from "../../../core/auth/authenticate.ts";
 import { MEMBER_HEADER } from "../../../core/auth/cluster-secret.ts";
-import { ReloadedFiles, type ReloadParts, reloadEvery } from "../../../core/auth/reload.ts";
-import { SignIn } from "../../../core/auth/sign-in.ts";
+import { FileReloader, type ReloadDeps, reloadEvery } from "../../../core/auth/reload.ts";
 import { Throttle } from "../../../core/auth/throttle.ts";
 import { toHex } from "../../../core/bytes/text.ts";
 import type { Config } from "../../../core/config/config.ts";
@@ -56,8 +56,8 @@ export async function openEntrance(config: Config, parts: EntranceParts): Promis
   const { journal, meter, signal } = parts;
   const { clock } = runtime;
   const read = (path: string) => readFile(path, "utf8");
-  const reload: ReloadParts = { clock, journal, meter, read };
-  const groups: ReloadedFiles[] = [];
+  const reload: ReloadDeps = { clock, journal, meter, read };
+  const groups: FileReloader[] = [];
   const signIn = signsIn(config) ? await openSignIn(config, reload, groups) : undefined;
   const members = await clusterAuth(config);
   const address = config.text("server.http_listen_address");
@@ -159,19 +159,19 @@ function listenerKeys(config: Config, block: ListenerBlock): string {
 
 async function openSignIn(
   config: Config,
-  reload: ReloadParts,
-  groups: ReloadedFiles[],
-): Promise<SignIn> {
+  reload: ReloadDeps,
+  groups: FileReloader[],
+): Promise<Authenticator> {
   const { clock, journal, meter } = reload;
   const source = new SignInFiles(config, { clock, journal, fetch: systemFetch });
-  let signIn: SignIn | undefined;
-  const files = new ReloadedFiles(
+  let signIn: Authenticator | undefined;
+  const files = new FileReloader(
     "sign-in",
     async (read) => {
       const settings = await source.settings(read);
       const salt = toHex(runtime.random.bytes(16));
       if (signIn !== undefined) signIn.replace(settings);
-      else signIn = new SignIn(settings, { clock, journal, meter, passwords, salt });
+      else signIn = new Authenticator(settings, { clock, journal, meter, passwords, salt });
     },
     reload,
   );
@@ -187,11 +187,11 @@ async function openTls(
     options,
     reload,
     groups,
-  }: { options: ListenOptions; reload: ReloadParts; groups: ReloadedFiles[] },
+  }: { options: ListenOptions; reload: ReloadDeps; groups: FileReloader[] },
 ): Promise<ListeningTls> {
   let server: ListeningTls | undefined;
   const refused = tellRefused(reload);
-  const files = new ReloadedFiles(
+  const files = new FileReloader(
     block === "server" ? "tls" : "internal-tls",
     async (read) => {
       const tls = await withKeysInError(tlsKeys(config, block), async () => {
@@ -216,11 +216,12 @@ async function openTls(
 const REFUSED_LOG_MS = 60_000;
 
 /** Who only looks whether the port is open, as health checks do, has not been refused. */
-function tellRefused({ clock, journal, meter }: ReloadParts): Refused {
+function tellRefused({ clock, journal, meter }: ReloadDeps): Refused {
   const peers = new Throttle({ failuresMax: 1, windowMs: REFUSED_LOG_MS }, clock);
   return ({ code, why }, peer) => {
     if (code === "ECONNRESET") return;
     meter.count("lokits_tls_handshake_failures_total", 1, { code });
-    if (peers.failed(peer) === 1) journal.log("warn", "TLS handshake refused", { peer, why });
+    if (peers.recordFailure(peer) === 1)
+      journal.log("warn", "TLS handshake refused", { peer, why });
   };
 }

@@ -1,13 +1,13 @@
 /** Reads the credentials of the `auth` block: users, tokens, certificates and their files. */
 
 import type { KeySource } from "../../../adapters/jose/verify.ts";
-import type { User } from "../../../core/auth/basic.ts";
-import { CERTIFICATE_MARKS, type KnownCertificate } from "../../../core/auth/certificates.ts";
+import type { AuthenticatorSettings } from "../../../core/auth/authenticate.ts";
+import type { StoredToken } from "../../../core/auth/bearer-tokens.ts";
+import { CERTIFICATE_FIELDS, type KnownCertificate } from "../../../core/auth/certificates.ts";
 import { sha256 } from "../../../core/auth/digest.ts";
-import { type Grants, grantsOf } from "../../../core/auth/grants.ts";
+import { createGrants, type Grants } from "../../../core/auth/grants.ts";
+import type { User } from "../../../core/auth/passwords.ts";
 import type { ReadText } from "../../../core/auth/reload.ts";
-import type { SignInSettings } from "../../../core/auth/sign-in.ts";
-import type { StoredToken } from "../../../core/auth/tokens.ts";
 import { fromHex } from "../../../core/bytes/text.ts";
 import type { Config } from "../../../core/config/config.ts";
 import {
@@ -40,7 +40,7 @@ export class SignInFiles {
     this.#parts = parts;
   }
 
-  async settings(read: ReadText): Promise<SignInSettings> {
+  async settings(read: ReadText): Promise<AuthenticatorSettings> {
     const config = this.#config;
     const users = config.items("auth.users");
     const tokens = config.items("auth.tokens");
@@ -51,7 +51,7 @@ export class SignInFiles {
       ...(takesJwt(config) ? { jwt: await this.#jwt(read) } : {}),
       certificates: config.items("auth.certificates").map(certificateOf),
       ...(takesAnyCertificate(config)
-        ? { certificate: grantsOf(listsAt(config, "auth.client_certificate")) }
+        ? { certificate: createGrants(listsAt(config, "auth.client_certificate")) }
         : {}),
       throttle: {
         failuresMax: config.number("auth.failures_max"),
@@ -60,7 +60,7 @@ export class SignInFiles {
     };
   }
 
-  async #jwt(read: ReadText): Promise<NonNullable<SignInSettings["jwt"]>> {
+  async #jwt(read: ReadText): Promise<NonNullable<AuthenticatorSettings["jwt"]>> {
     const config = this.#config;
     const claim = (name: string) => config.text(`auth.jwt.${name}_claim`);
     return {
@@ -113,14 +113,14 @@ async function tokenOf(item: Item, index: number, read: ReadText): Promise<Store
 }
 
 function certificateOf(item: Item, index: number): KnownCertificate {
-  const by = CERTIFICATE_MARKS.find((mark) => item[mark] !== "")!;
+  const by = CERTIFICATE_FIELDS.find((mark) => item[mark] !== "")!;
   const name = String(item["name"]) || `certificates[${index}]`;
   return { name, by, value: String(item[by]), grants: itemGrants(item) };
 }
 
 function itemGrants(item: Item): Grants {
   const list = (key: string) => item[key] as readonly string[];
-  return grantsOf({
+  return createGrants({
     read: list("read"),
     write: list("write"),
     admin: list("admin"),

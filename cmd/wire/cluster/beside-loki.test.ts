@@ -6,7 +6,7 @@ import { gunzipSync } from "node:zlib";
 import { nsOf } from "../../../core/model/time.ts";
 import type { RpcPeer } from "../../../core/ports/rpc.ts";
 import { asTenant, MERGING, OUR_QUERIER } from "../../../core/roles/caller.ts";
-import { ask, askStream } from "../../../core/rpc/call.ts";
+import { callServerStream, callUnary } from "../../../core/rpc/call.ts";
 import { INDEX_GATEWAY, QUERIER } from "../../../core/rpc/methods.ts";
 import { inProcessCluster } from "../../testing/in-process-cluster.ts";
 import { pushLines } from "../../testing/process.ts";
@@ -46,13 +46,13 @@ function pushTen(url: string, app: string, width = 0): Promise<void> {
 
 async function samples(peer: RpcPeer, more: object = {}) {
   const request = { selector: `sum(count_over_time(${ALL}[1h]))`, ...NS, ...more };
-  const answers = await Array.fromAsync(askStream(peer, QUERIER.samples, request, AS_LOKI));
+  const answers = await Array.fromAsync(callServerStream(peer, QUERIER.samples, request, AS_LOKI));
   return answers.flatMap(({ series }) => series.flatMap((one) => one.samples));
 }
 
 async function lineCount(peer: RpcPeer, caller = AS_LOKI, more: object = {}): Promise<number> {
   const answers = await Array.fromAsync(
-    askStream(peer, QUERIER.query, { selector: ALL, ...NS, ...more }, caller),
+    callServerStream(peer, QUERIER.query, { selector: ALL, ...NS, ...more }, caller),
   );
   return answers.flatMap(({ streams }) => streams.flatMap(({ entries }) => entries)).length;
 }
@@ -88,9 +88,9 @@ test("with boltdb-shipper, querier, ingester and index gateway shard as Loki doe
     const answers = [
       await get("query", { query: `count_over_time(${ALL}[30m])` }),
       await get("series", { "match[]": ALL }),
-      JSON.stringify(await ask(peer, QUERIER.series, { ...NS, shards: [shard] }, AS_LOKI)),
+      JSON.stringify(await callUnary(peer, QUERIER.series, { ...NS, shards: [shard] }, AS_LOKI)),
       JSON.stringify(
-        await ask(
+        await callUnary(
           peer,
           INDEX_GATEWAY.series,
           { ...MS, matchers: `{app=~".+", __cortex_shard__="${shard}"}` },
@@ -144,19 +144,19 @@ test("Loki's queriers get labels and sizes of chunks just stored, and from targe
   const assertIndexed = async () => {
     const peer = cluster.dial("write");
     const request = { matchers: ALL, ...MS, limit: 10 };
-    assert.deepEqual(await ask(peer, QUERIER.stats, request, AS_LOKI), {
+    assert.deepEqual(await callUnary(peer, QUERIER.stats, request, AS_LOKI), {
       streams: 1,
       chunks: 1,
       bytes: 10240,
       entries: 10,
     });
-    assert.deepEqual((await ask(peer, QUERIER.volume, request, AS_LOKI)).volumes, [
+    assert.deepEqual((await callUnary(peer, QUERIER.volume, request, AS_LOKI)).volumes, [
       { name: '{app="a"}', volume: 10240 },
     ]);
-    assert.deepEqual((await ask(peer, QUERIER.volume, request, AS_LOKITS)).volumes, []);
-    assert.deepEqual((await ask(peer, QUERIER.label, NS, AS_LOKI)).values, ["app"]);
+    assert.deepEqual((await callUnary(peer, QUERIER.volume, request, AS_LOKITS)).volumes, []);
+    assert.deepEqual((await callUnary(peer, QUERIER.label, NS, AS_LOKI)).values, ["app"]);
     assert.deepEqual(
-      (await ask(peer, QUERIER.label, { ...NS, name: "app", values: true }, AS_LOKI)).values,
+      (await callUnary(peer, QUERIER.label, { ...NS, name: "app", values: true }, AS_LOKI)).values,
       ["a"],
     );
   };

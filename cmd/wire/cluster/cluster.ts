@@ -8,7 +8,7 @@ import type { Journal } from "../../../core/ports/journal.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { RingName } from "../../../core/ports/ring.ts";
 import type { RpcDialer, RpcHandlers, RpcListener } from "../../../core/ports/rpc.ts";
-import { gaugeRing } from "../../../core/ring/meters.ts";
+import { recordRingMetrics } from "../../../core/ring/metrics.ts";
 import { PeerPool } from "../../../core/rpc/peer-pool.ts";
 import { usesSchedulerRing } from "../../../core/settings/queue-config.ts";
 import { isWhole } from "../../../core/settings/ring-settings.ts";
@@ -139,7 +139,7 @@ function gaugeCluster(meter: Meter, rings: Rings, gossip: Gossip | undefined): v
   const nowMs = runtime.clock.nowMs();
   for (const name of new Set<RingName>(["ingester", ...rings.places().keys()])) {
     const { heartbeatTimeoutMs } = rings.config(name).lookup;
-    gaugeRing(meter, name, rings.members(name), { nowMs, heartbeatTimeoutMs });
+    recordRingMetrics(meter, name, rings.members(name), { nowMs, heartbeatTimeoutMs });
   }
 }
 

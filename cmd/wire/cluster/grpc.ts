@@ -8,7 +8,7 @@ import type { Config } from "../../../core/config/config.ts";
 import type { Journal } from "../../../core/ports/journal.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { RpcDialer, RpcHandlers, RpcListener } from "../../../core/ports/rpc.ts";
-import { answering } from "../../../core/rpc/call.ts";
+import { handleUnary } from "../../../core/rpc/call.ts";
 import { HEALTH } from "../../../core/rpc/methods.ts";
 import { trustSystemAuthorities } from "../../common/authorities.ts";
 import { clusterAuth, hasGrpcMtls } from "../auth/cluster-auth.ts";
@@ -18,7 +18,7 @@ import { meteredHandlers } from "../telemetry/request-metrics.ts";
 import { wildcardHost } from "./wildcard-host.ts";
 
 /** Whoever asks for the health of a process that answers hears that it serves. */
-const SERVING = answering(HEALTH.check, async () => ({ status: 1 }));
+const SERVING = handleUnary(HEALTH.check, async () => ({ status: 1 }));
 
 interface Telemetry {
   readonly journal: Journal;
@@ -59,7 +59,7 @@ async function memberCheck(config: Config, { journal, meter }: Telemetry): Promi
         ? "this port serves cluster members only: they need the same cluster_auth.secret"
         : "invalid member token: cluster_auth.secret differs, or the clocks do by over 10 minutes";
     meter.count("lokits_auth_failures_total", 1, { kind: "member" });
-    if (logged.failed(peer) === 1) journal.log("warn", "gRPC call refused", { peer, why });
+    if (logged.recordFailure(peer) === 1) journal.log("warn", "gRPC call refused", { peer, why });
     return why;
   };
 }

@@ -3,7 +3,7 @@ import type { Config } from "../../../core/config/config.ts";
 import type { RingView, Services } from "../../../core/http/services.ts";
 import type { RingName } from "../../../core/ports/ring.ts";
 import { isAlive } from "../../../core/ring/health.ts";
-import { without } from "../../../core/ring/lifecycler.ts";
+import { removeMembers } from "../../../core/ring/lifecycler.ts";
 import { runtime } from "../runtime.ts";
 import type { Rings } from "./rings.ts";
 
@@ -54,5 +54,5 @@ function viewOf({ store, config, isShared }: Rings, name: RingName): RingView {
   };
   // One that is alone would be back with its next heartbeat.
   if (!isShared) return { members };
-  return { members, forget: (id) => store.update(key, (all) => without(all, [id])) };
+  return { members, forget: (id) => store.update(key, (all) => removeMembers(all, [id])) };
 }

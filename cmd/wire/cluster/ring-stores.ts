@@ -7,7 +7,7 @@ import type { KeyValue } from "../../../core/ports/key-value.ts";
 import { RING_KEYS, type RingName, type RingStore } from "../../../core/ports/ring.ts";
 import { DeferredRingStore } from "../../../core/ring/deferred-store.ts";
 import { etcdKeyValue } from "../../../core/ring/etcd.ts";
-import { ServerRingStore } from "../../../core/ring/server-store.ts";
+import { KvRingStore } from "../../../core/ring/kv-store.ts";
 import { ringHome, ringKey } from "../../../core/settings/ring-settings.ts";
 import { trustSystemAuthorities } from "../../common/authorities.ts";
 import { systemFetch } from "../../common/network.ts";
@@ -44,7 +44,7 @@ export async function openRingStores(
     } else {
       const client = await openKeyValue(config, block, ending.signal, store);
       const server = store === "consul" ? meteredConsul(client, name, told.meter) : client;
-      stores.set(ringKey(config, name), new ServerRingStore({ ...told, server, clock, random }));
+      stores.set(ringKey(config, name), new KvRingStore({ ...told, server, clock, random }));
     }
   }
   const store: RingStore = {
@@ -61,7 +61,7 @@ export async function openRingStores(
         hint: "a single process needs none: set kvstore.store to inmemory",
       });
       for (const [key, each] of stores) {
-        if (each instanceof ServerRingStore)
+        if (each instanceof KvRingStore)
           stores.set(key, new DeferredRingStore(each, clock, told.signal));
       }
     });

@@ -7,7 +7,7 @@ import type { StreamRateSource } from "../../../core/ports/stream-rates.ts";
 import { remotePusher } from "../../../core/roles/ingester-client/push-client.ts";
 import { remoteRates } from "../../../core/roles/ingester-client/rates-client.ts";
 import { teePatterns } from "../../../core/roles/patterns/tee.ts";
-import { ask } from "../../../core/rpc/call.ts";
+import { callUnary } from "../../../core/rpc/call.ts";
 import { HEALTH } from "../../../core/rpc/methods.ts";
 import type { PeerPool } from "../../../core/rpc/peer-pool.ts";
 import type { Rings } from "../cluster/rings.ts";
@@ -47,9 +47,9 @@ export function openWay(settings: AppSettings, parts: DistributorParts): WayToIn
   });
   // A connection takes its time: it is there before the first push wants it.
   const greet = () => {
-    peers.letGo();
+    peers.removeStale();
     for (const { address } of ring.healthy("write"))
-      void ask(peers.at(address), HEALTH.check, {}, { timeoutMs }).catch(() => {});
+      void callUnary(peers.at(address), HEALTH.check, {}, { timeoutMs }).catch(() => {});
   };
   ring.watch(greet);
   greet();

@@ -14,7 +14,7 @@ import type { Journal } from "../../../core/ports/journal.ts";
 import type { LogSource } from "../../../core/ports/log-source.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { Lifecycler } from "../../../core/ring/lifecycler.ts";
-import { type RingCheck, ringProblem } from "../../../core/ring/readiness.ts";
+import { checkRingReady, type RingCheck } from "../../../core/ring/readiness.ts";
 import type { Part } from "../../../core/service/part.ts";
 import { UploadedChunks } from "../../../core/store/index/uploaded-chunks.ts";
 import type { Buckets } from "../../../core/store/objects/buckets.ts";
@@ -144,7 +144,7 @@ export function ingesterPart(
     },
     unready: reasonAgainst({
       ...{ phase: () => life.phase, clock: runtime.clock, waitMs },
-      inRing: () => ringProblem(rings().members("ingester"), ringCheck(config, rings())),
+      inRing: () => checkRingReady(rings().members("ingester"), ringCheck(config, rings())),
     }),
     state: () => STATES[life.phase.name],
   };

@@ -9,7 +9,7 @@ import { ruleRoutes } from "../../../core/http/rule-routes.ts";
 import { BadRequest, Unavailable } from "../../../core/model/errors.ts";
 import type { RpcHandlers } from "../../../core/ports/rpc.ts";
 import { tenantOfCall } from "../../../core/roles/caller.ts";
-import { answering } from "../../../core/rpc/call.ts";
+import { handleUnary } from "../../../core/rpc/call.ts";
 import { RULER } from "../../../core/rpc/methods.ts";
 import type { AppSettings } from "../config.ts";
 import { runtime } from "../runtime.ts";
@@ -83,7 +83,7 @@ export function openRuler(settings: AppSettings, world: Omit<RulerWorld, "signal
     routes: config.bool("ruler.enable_api")
       ? ruleRoutes(async () => (await running()).api, { settings: settings.http, clock })
       : [],
-    handlers: answering(
+    handlers: handleUnary(
       RULER.rules,
       async (asked, call) => made?.answer(tenantOfCall(call), asked) ?? {},
     ),

@@ -9,7 +9,7 @@ import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Journal } from "../../ports/journal.ts";
 import type { RpcPeer } from "../../ports/rpc.ts";
-import { ask } from "../../rpc/call.ts";
+import { callUnary } from "../../rpc/call.ts";
 import { COMPACTOR } from "../../rpc/methods.ts";
 import { asTenant } from "../caller.ts";
 import { pendingDelete } from "./compactor-service.ts";
@@ -91,11 +91,16 @@ export function compactorByRpc(peer: RpcPeer): CompactorTransport {
   const as = (tenant: Tenant) => asTenant(tenant, { timeoutMs: TIMEOUT_MS });
   return {
     deletes: async (tenant) => {
-      const found = await ask(peer, COMPACTOR.deletes, { forQuerytimeFiltering: true }, as(tenant));
+      const found = await callUnary(
+        peer,
+        COMPACTOR.deletes,
+        { forQuerytimeFiltering: true },
+        as(tenant),
+      );
       return found.deleteRequests.map((message, part) => pendingDelete(message, part, tenant));
     },
     generation: async (tenant) =>
-      (await ask(peer, COMPACTOR.cacheGenerations, {}, as(tenant))).resultsCacheGen,
+      (await callUnary(peer, COMPACTOR.cacheGenerations, {}, as(tenant))).resultsCacheGen,
   };
 }
 

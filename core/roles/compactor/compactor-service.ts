@@ -3,7 +3,7 @@ import type { DeleteRequest } from "../../model/delete-request.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { DeleteRequests } from "../../ports/delete-requests.ts";
 import type { RpcHandlers } from "../../ports/rpc.ts";
-import { answering } from "../../rpc/call.ts";
+import { handleUnary } from "../../rpc/call.ts";
 import { COMPACTOR } from "../../rpc/methods.ts";
 import { tenantOfCall } from "../caller.ts";
 
@@ -13,11 +13,11 @@ export function serveCompactor(
   isActive = ({ status }: DeleteRequest) => status === "received",
 ): RpcHandlers {
   return {
-    ...answering(COMPACTOR.deletes, async (_, call) => {
+    ...handleUnary(COMPACTOR.deletes, async (_, call) => {
       const found = (await requests?.list(tenantOfCall(call))) ?? [];
       return { deleteRequests: found.filter(isActive).map(deleteMessage) };
     }),
-    ...answering(COMPACTOR.cacheGenerations, async (_, call) => ({
+    ...handleUnary(COMPACTOR.cacheGenerations, async (_, call) => ({
       resultsCacheGen: (await requests?.generation(tenantOfCall(call))) ?? "",
     })),
   };

@@ -5,7 +5,7 @@ import { literalTenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Journal } from "../../ports/journal.ts";
 import type { RpcHandlers, RpcPeer } from "../../ports/rpc.ts";
-import { answering, ask } from "../../rpc/call.ts";
+import { callUnary, handleUnary } from "../../rpc/call.ts";
 import { FLUSH_FOR_DELETES } from "../../rpc/methods.ts";
 import { asTenant } from "../caller.ts";
 import { deleteMessage, pendingDelete } from "./compactor-service.ts";
@@ -68,12 +68,12 @@ export function remoteFlush(peer: RpcPeer): FlushForDeletes {
   return async (requests, signal) => {
     const options = asTenant(requests[0]!.tenant, { timeoutMs: CALL_TIMEOUT_MS, signal });
     const deleteRequests = requests.map(deleteMessage);
-    return (await ask(peer, FLUSH_FOR_DELETES, { deleteRequests }, options)).flushed;
+    return (await callUnary(peer, FLUSH_FOR_DELETES, { deleteRequests }, options)).flushed;
   };
 }
 
 export function serveFlush(flush: FlushForDeletes): RpcHandlers {
-  return answering(FLUSH_FOR_DELETES, async ({ deleteRequests }) => {
+  return handleUnary(FLUSH_FOR_DELETES, async ({ deleteRequests }) => {
     const requests = deleteRequests.map((it, i) => pendingDelete(it, i, literalTenant(it.userID)));
     return { flushed: await flush(requests) };
   });

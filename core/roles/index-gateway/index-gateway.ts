@@ -8,7 +8,7 @@ import { METRIC_NAME } from "../../model/labels.ts";
 import type { Schema } from "../../model/schema.ts";
 import type { LogSource, Select, StreamVolume } from "../../ports/log-source.ts";
 import type { RpcHandlers } from "../../ports/rpc.ts";
-import { answering, streaming } from "../../rpc/call.ts";
+import { handleServerStream, handleUnary } from "../../rpc/call.ts";
 import { INDEX_GATEWAY, type Method } from "../../rpc/methods.ts";
 import { inShards, resolveShards } from "../../store/index/shard.ts";
 import { shareOf } from "../../store/index/weigh.ts";
@@ -25,7 +25,7 @@ export function serveIndex(index: LogSource, schema?: Schema): RpcHandlers {
     method: Method<Q, unknown, unknown, A>,
     respond: (source: LogSource, select: Select, request: Q) => Promise<NoInfer<A>>,
   ) =>
-    answering(method, (request, call) => {
+    handleUnary(method, (request, call) => {
       const select = parseIndexRequest(request, call);
       const shards = select.matchers.filter(({ name }) => name === SHARD).map(({ value }) => value);
       const matchers = select.matchers.filter(({ name }) => name !== SHARD && name !== METRIC_NAME);
@@ -67,7 +67,7 @@ export function serveIndex(index: LogSource, schema?: Schema): RpcHandlers {
     ...handle(INDEX_GATEWAY.volume, async (source, select, request) =>
       volumeResponse(request, select, await streamSizes(source, select, request)),
     ),
-    ...streaming(INDEX_GATEWAY.shards, async function* (request, call) {
+    ...handleServerStream(INDEX_GATEWAY.shards, async function* (request, call) {
       const [matchers = []] = selectorsOf(parseQuery(request.query));
       const select = { ...parseIndexRequest({ ...request, matchers: "" }, call), matchers };
       // Chunks count whole, because they are fetched whole.

@@ -12,7 +12,7 @@ import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { SILENT } from "../../ports/journal.ts";
 import type { LogSource } from "../../ports/log-source.ts";
 import type { RpcHandlers } from "../../ports/rpc.ts";
-import { answering } from "../../rpc/call.ts";
+import { handleUnary } from "../../rpc/call.ts";
 import { INDEX_GATEWAY, PUSHER } from "../../rpc/methods.ts";
 import { PeerPool } from "../../rpc/peer-pool.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
@@ -141,7 +141,7 @@ test("label names are asked for with {}, since Loki 3 cannot parse an empty sele
   const { net, names, asked } = await given();
   net.listen(
     "echo",
-    answering(INDEX_GATEWAY.labelNames, async ({ matchers }) => ({ values: [matchers] })),
+    handleUnary(INDEX_GATEWAY.labelNames, async ({ matchers }) => ({ values: [matchers] })),
   );
   names.unshift("echo");
   assert.deepEqual(
@@ -157,7 +157,7 @@ test("after an undecodable response the next gateway is called, and then the ind
   net.listen("broken", Object.fromEntries(paths.map((path) => [path, truncated])));
   net.listen(
     "next",
-    answering(INDEX_GATEWAY.labelNames, async () => ({ values: ["from_next"] })),
+    handleUnary(INDEX_GATEWAY.labelNames, async () => ({ values: ["from_next"] })),
   );
   names.splice(0, 2, "broken", "next");
   const select = { tenant: SINGLE_TENANT, matchers: ALL, from: START, through: END };

@@ -7,7 +7,7 @@ import type { StreamBlock } from "../../model/block.ts";
 import { WaitingLines } from "../../model/waiting-lines.ts";
 import type { Ring } from "../../ports/ring.ts";
 import type { Follow } from "../../query/tail.ts";
-import { one } from "../../rpc/call.ts";
+import { singleMessage } from "../../rpc/call.ts";
 import { QUERIER } from "../../rpc/methods.ts";
 import { asTenant } from "../caller.ts";
 import type { Network } from "../quorum.ts";
@@ -32,7 +32,7 @@ export function followIngesters({ ring, peers, clock }: Network & { readonly rin
 
     async function follow(address: string): Promise<void> {
       connected.add(address);
-      const request = one(QUERIER.tail.request.encode(query));
+      const request = singleMessage(QUERIER.tail.request.encode(query));
       const options = asTenant(tenant, { signal });
       try {
         for await (const message of peers.at(address).stream(QUERIER.tail.path, request, options)) {

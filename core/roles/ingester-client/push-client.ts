@@ -6,7 +6,7 @@ import type { PushStream } from "../../model/push.ts";
 import type { Pusher } from "../../ports/pusher.ts";
 import type { RpcPeer } from "../../ports/rpc.ts";
 import { PUSHER } from "../../rpc/methods.ts";
-import { errorOf } from "../../rpc/status.ts";
+import { fromRpcFailure } from "../../rpc/status.ts";
 import { asTenant } from "../caller.ts";
 
 /** The message is written before the first wait: the rows may go away then. */
@@ -17,7 +17,7 @@ export function remotePusher(peer: RpcPeer, timeoutMs: number): Pusher {
       try {
         await peer.unary(PUSHER.push.path, request, asTenant(tenant, { timeoutMs }));
       } catch (error) {
-        throw counted(errorOf(error));
+        throw counted(fromRpcFailure(error));
       }
     },
   };

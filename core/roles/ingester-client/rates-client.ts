@@ -2,13 +2,13 @@
 import { storedTenant } from "../../model/tenant.ts";
 import type { RpcPeer } from "../../ports/rpc.ts";
 import type { StreamRate, StreamRateSource } from "../../ports/stream-rates.ts";
-import { ask } from "../../rpc/call.ts";
+import { callUnary } from "../../rpc/call.ts";
 import { STREAM_DATA } from "../../rpc/methods.ts";
 
 export function remoteRates(peer: RpcPeer, timeoutMs: number): StreamRateSource {
   return {
     streamRates: async () => {
-      const { streamRates } = await ask(peer, STREAM_DATA.rates, {}, { timeoutMs });
+      const { streamRates } = await callUnary(peer, STREAM_DATA.rates, {}, { timeoutMs });
       return streamRates.flatMap((told): StreamRate[] => {
         const tenant = storedTenant(told.tenant);
         // Each is a shard; whoever adds them up counts them.

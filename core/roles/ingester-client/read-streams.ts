@@ -19,10 +19,10 @@ import { addWarning } from "../../model/stats.ts";
 import { msCeilOf, msOf, nsOf } from "../../model/time.ts";
 import type { Select, Span, StreamSpans } from "../../ports/log-source.ts";
 import { escapeRegex } from "../../query/plan/stream-matchers.ts";
-import { one } from "../../rpc/call.ts";
+import { singleMessage } from "../../rpc/call.ts";
 import { DIRECTIONS } from "../../rpc/logproto.ts";
 import { QUERIER } from "../../rpc/methods.ts";
-import { errorOf } from "../../rpc/status.ts";
+import { fromRpcFailure } from "../../rpc/status.ts";
 import { LISTING_MS } from "../../store/index/listings.ts";
 import { handleOf } from "../../store/open-span.ts";
 import type { Quorum } from "../quorum.ts";
@@ -166,7 +166,11 @@ async function fetchLines(read: Read, bounds: SliceBounds, bytesMax = Infinity):
     const blocks = new Map<StreamId, Block[]>();
     let bytes = 0;
     try {
-      for await (const message of peer.stream(QUERIER.query.path, one(request), options)) {
+      for await (const message of peer.stream(
+        QUERIER.query.path,
+        singleMessage(request),
+        options,
+      )) {
         bytes += message.length;
         if (bytes > bytesMax) throw TOO_MANY_LINES;
         for (const { stream, block } of sentStreams(message, known)) {
@@ -175,7 +179,7 @@ async function fetchLines(read: Read, bounds: SliceBounds, bytesMax = Infinity):
         }
       }
     } catch (error) {
-      throw errorOf(error);
+      throw fromRpcFailure(error);
     }
     return [...blocks];
   });

@@ -20,11 +20,11 @@ import type {
 } from "../../ports/log-source.ts";
 import type { CallOptions, RpcPeer } from "../../ports/rpc.ts";
 import { RESULT_BYTES_MAX } from "../../query/plan/message.ts";
-import { converse } from "../../rpc/call.ts";
-import type { DraftOf, MessageOf } from "../../rpc/message.ts";
+import { callBidiStream } from "../../rpc/call.ts";
+import type { MessageInit, MessageOf } from "../../rpc/message.ts";
 import { SNAPSHOT } from "../../rpc/methods.ts";
-import type { SNAPSHOT_ANSWER, SNAPSHOT_QUESTION, SNAPSHOT_SPAN } from "../../rpc/snapshot.ts";
-import { isUnknownCall } from "../../rpc/status.ts";
+import type { SNAPSHOT_REQUEST, SNAPSHOT_RESPONSE, SNAPSHOT_SPAN } from "../../rpc/snapshot.ts";
+import { isUnimplemented } from "../../rpc/status.ts";
 import { decodeDigests } from "../../segment/digests.ts";
 import { refOf } from "../../store/chunks/named-chunks.ts";
 import { handleOf } from "../../store/open-span.ts";
@@ -32,8 +32,8 @@ import { withinKeepalive } from "../keepalive.ts";
 import type { Quorum } from "../quorum.ts";
 import type { KnownStreams } from "./known-streams.ts";
 
-type Request = DraftOf<typeof SNAPSHOT_QUESTION>;
-type Response = MessageOf<typeof SNAPSHOT_ANSWER>;
+type Request = MessageInit<typeof SNAPSHOT_REQUEST>;
+type Response = MessageOf<typeof SNAPSHOT_RESPONSE>;
 type SpanMessage = MessageOf<typeof SNAPSHOT_SPAN>;
 
 export interface SnapshotRequest {
@@ -99,7 +99,7 @@ class Snapshot implements RemoteReader {
     this.#signal = signal;
     this.#lease = lease;
     this.#clock = clock;
-    this.#responses = converse(peer, SNAPSHOT, this.#requests, { ...options, signal });
+    this.#responses = callBidiStream(peer, SNAPSHOT, this.#requests, { ...options, signal });
     // The signal alone only ends a call while a response is awaited.
     const end = () => {
       this.#requests.end();
@@ -123,7 +123,7 @@ class Snapshot implements RemoteReader {
       return streams;
     } catch (error) {
       // The quorum must not retry it, and so wait for another member that hangs.
-      throw isUnknownCall(error) ? new BadRequest(error.message) : error;
+      throw isUnimplemented(error) ? new BadRequest(error.message) : error;
     } finally {
       signal.removeEventListener("abort", cancel);
     }

@@ -8,7 +8,7 @@ import { distinctStreams } from "../../labels/stream-numbers.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import type { LogSource, Select } from "../../ports/log-source.ts";
 import type { RpcHandlers, ServedCall } from "../../ports/rpc.ts";
-import { answering } from "../../rpc/call.ts";
+import { handleUnary } from "../../rpc/call.ts";
 import { QUERIER } from "../../rpc/methods.ts";
 import { inShards, resolveShards } from "../../store/index/shard.ts";
 import { sumVolumes } from "../../store/joined-source.ts";
@@ -24,7 +24,7 @@ export function ingesterIndex(
   const withUploaded = (select: Select) =>
     sumVolumes([exactVolume(ingester, select), uploaded?.volumes(select) ?? []]);
   return {
-    ...answering(QUERIER.label, async ({ name, values, query, ...bounds }, call) => {
+    ...handleUnary(QUERIER.label, async ({ name, values, query, ...bounds }, call) => {
       const list = (from: LogSource, select: Select) =>
         values ? from.labelValues(select, name) : from.labelNames(select);
       const select = selectOf(query, bounds, call);
@@ -40,14 +40,14 @@ export function ingesterIndex(
       }
       return { values: sortTexts([...found]) };
     }),
-    ...answering(QUERIER.series, async ({ groups, shards, ...bounds }, call) => {
+    ...handleUnary(QUERIER.series, async ({ groups, shards, ...bounds }, call) => {
       const part = inShards(source, resolveShards(shards, schema, bounds.start ?? 0n));
       const asked = groups.length === 0 ? [""] : groups;
       const found = asked.map((group) => part.series(selectOf(group, bounds, call)));
       const streams = distinctStreams(await Promise.all(found));
       return { series: streams.map(({ labels }) => ({ labels: toObject(labels) })) };
     }),
-    ...answering(QUERIER.detectedLabels, async ({ query, ...bounds }, call) => {
+    ...handleUnary(QUERIER.detectedLabels, async ({ query, ...bounds }, call) => {
       const values = new Map<string, Set<string>>();
       for (const { labels } of await source.series(selectOf(query, bounds, call))) {
         for (const [name, value] of labels) getOrInsert(values, name, () => new Set()).add(value);
@@ -55,17 +55,17 @@ export function ingesterIndex(
       const labels = [...values].map(([name, all]) => [name, { values: [...all] }] as const);
       return { labels: Object.fromEntries(labels) };
     }),
-    ...answering(QUERIER.stats, async (request, call) => {
+    ...handleUnary(QUERIER.stats, async (request, call) => {
       const select = parseIndexRequest(request, call);
       if (!isOurQuerier(call)) return indexStats(withUploaded(select));
       return indexStats(exactVolume(ingester, select, { all: true }));
     }),
-    ...answering(QUERIER.volume, async (request, call) => {
+    ...handleUnary(QUERIER.volume, async (request, call) => {
       const select = parseIndexRequest(request, call);
       const volumes = isOurQuerier(call) ? exactVolume(ingester, select) : withUploaded(select);
       return volumeResponse(request, select, volumes);
     }),
-    ...answering(QUERIER.chunkIds, async ({ matchers, start, end }, call) => ({
+    ...handleUnary(QUERIER.chunkIds, async ({ matchers, start, end }, call) => ({
       chunkIDs: uploaded?.names(selectOf(matchers, { start, end }, call)) ?? [],
     })),
   };

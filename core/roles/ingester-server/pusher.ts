@@ -4,7 +4,7 @@ import { LabelCache } from "../../distributor/label-cache.ts";
 import type { Pusher } from "../../ports/pusher.ts";
 import type { RpcHandlers } from "../../ports/rpc.ts";
 import { PUSHER } from "../../rpc/methods.ts";
-import { failureOf } from "../../rpc/status.ts";
+import { toRpcFailure } from "../../rpc/status.ts";
 import { tenantOfCall } from "../caller.ts";
 
 const NOTHING = new Uint8Array(0);
@@ -23,7 +23,7 @@ export function servePusher(pusher: Pusher, path = PUSHER.push.path): RpcHandler
           await pusher.push(tenantOfCall(call), streams);
           return NOTHING;
         } catch (error) {
-          throw failureOf(error);
+          throw toRpcFailure(error);
         }
       },
     },

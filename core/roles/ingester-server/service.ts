@@ -2,7 +2,7 @@
 import type { Ingester } from "../../ingester/ingester.ts";
 import type { RpcHandlers } from "../../ports/rpc.ts";
 import type { StreamRateSource } from "../../ports/stream-rates.ts";
-import { answering, conversing, streaming } from "../../rpc/call.ts";
+import { handleBidiStream, handleServerStream, handleUnary } from "../../rpc/call.ts";
 import { QUERIER, SNAPSHOT, STREAM_DATA } from "../../rpc/methods.ts";
 import { MERGING, OUR_QUERIER, tenantOfCall } from "../caller.ts";
 import { serveLines, serveSamples, serveTail } from "./loki-queries.ts";
@@ -22,22 +22,22 @@ export function serveIngester(
   const follow = tailers.follow.bind(tailers);
   return {
     ...servePusher(ingester),
-    ...streaming(QUERIER.query, (request, call) =>
+    ...handleServerStream(QUERIER.query, (request, call) =>
       call.metadata[OUR_QUERIER] === MERGING
         ? serveRows(request, call, { ...parts, release: snapshots?.release })
         : serveLines(request, call, parts),
     ),
-    ...streaming(QUERIER.samples, (request, call) => serveSamples(request, call, parts)),
+    ...handleServerStream(QUERIER.samples, (request, call) => serveSamples(request, call, parts)),
     ...(snapshots &&
-      conversing(SNAPSHOT, (requests, call) =>
+      handleBidiStream(SNAPSHOT, (requests, call) =>
         serveSnapshot(requests, call, { ...parts, ...snapshots }),
       )),
-    ...streaming(QUERIER.tail, ({ query }, call) => serveTail(query, call, parts, follow)),
-    ...answering(QUERIER.tailersCount, async (_, call) => ({
+    ...handleServerStream(QUERIER.tail, ({ query }, call) => serveTail(query, call, parts, follow)),
+    ...handleUnary(QUERIER.tailersCount, async (_, call) => ({
       count: tailers.count(tenantOfCall(call)),
     })),
     ...ingesterIndex(ingester, parts),
-    ...answering(STREAM_DATA.rates, async () => ({ streamRates: await ratesOf(ingester.rates) })),
+    ...handleUnary(STREAM_DATA.rates, async () => ({ streamRates: await ratesOf(ingester.rates) })),
   };
 }
 

@@ -20,8 +20,12 @@ import type { ServedCall } from "../../ports/rpc.ts";
 import { aggregateWindows, type PushdownOptions } from "../../query/exchange/pushdown-server.ts";
 import { BlockDecoder } from "../../query/scan/block-decoder.ts";
 import { inWholeMs, type ScanBounds } from "../../query/scan/scan-order.ts";
-import type { DraftOf, MessageOf } from "../../rpc/message.ts";
-import { MESSAGE_BYTES, type SNAPSHOT_ANSWER, type SNAPSHOT_QUESTION } from "../../rpc/snapshot.ts";
+import type { MessageInit, MessageOf } from "../../rpc/message.ts";
+import {
+  MESSAGE_BYTES,
+  type SNAPSHOT_REQUEST,
+  type SNAPSHOT_RESPONSE,
+} from "../../rpc/snapshot.ts";
 import { computeDigests, encodeDigests } from "../../segment/digests.ts";
 import { inShards } from "../../store/index/shard.ts";
 import { openSpan } from "../../store/open-span.ts";
@@ -30,8 +34,8 @@ import { withinKeepalive } from "../keepalive.ts";
 import { cutRows, readBlocks } from "./rows.ts";
 import type { MemoryParts } from "./scope.ts";
 
-type Request = MessageOf<typeof SNAPSHOT_QUESTION>;
-type Response = DraftOf<typeof SNAPSHOT_ANSWER>;
+type Request = MessageOf<typeof SNAPSHOT_REQUEST>;
+type Response = MessageInit<typeof SNAPSHOT_RESPONSE>;
 
 export interface SnapshotOptions extends Pick<PushdownOptions, "workers" | "memory"> {
   readonly release: string;

@@ -10,11 +10,11 @@ import { BUCKET_MS } from "../../patterns/bucket-counts.ts";
 import { mergePatterns, type PatternSum } from "../../patterns/merge.ts";
 import type { PatternSource } from "../../ports/patterns.ts";
 import type { Ring } from "../../ports/ring.ts";
-import { askStream } from "../../rpc/call.ts";
+import { callServerStream } from "../../rpc/call.ts";
 import type { MessageOf } from "../../rpc/message.ts";
 import { INGESTER_PATTERNS, PATTERN_INGESTER } from "../../rpc/methods.ts";
 import type { PATTERNS } from "../../rpc/query-range.ts";
-import { isUnknownCall } from "../../rpc/status.ts";
+import { isUnimplemented } from "../../rpc/status.ts";
 import { asTenant } from "../caller.ts";
 import type { Network } from "../quorum.ts";
 import { Quorum } from "../quorum.ts";
@@ -36,14 +36,16 @@ export function clusterPatterns(cluster: ClusterPatternsOptions): PatternSource 
       const call = asTenant(tenant, { signal });
       const quorum = new Quorum(() => ingesters.everybody("read"), cluster, call);
       const replicas = quorum.call((peer, options) =>
-        readSums(askStream(peer, INGESTER_PATTERNS, request, options), step).catch((error) => {
-          // Loki's ingesters have no patterns.
-          if (isUnknownCall(error)) return new Map();
-          throw error;
-        }),
+        readSums(callServerStream(peer, INGESTER_PATTERNS, request, options), step).catch(
+          (error) => {
+            // Loki's ingesters have no patterns.
+            if (isUnimplemented(error)) return new Map();
+            throw error;
+          },
+        ),
       );
       const dedicated = patternIngesters.healthy("write").map(async ({ address }) => {
-        const messages = askStream(peers.at(address), PATTERN_INGESTER.query, request, call);
+        const messages = callServerStream(peers.at(address), PATTERN_INGESTER.query, request, call);
         return [...(await readSums(messages, step)).values()].flat();
       });
       const sums = await Promise.all([replicas.then(fullestReplicas), ...dedicated]);

@@ -9,7 +9,7 @@ import type { Clock } from "../../ports/clock.ts";
 import type { PatternRequest } from "../../ports/patterns.ts";
 import type { Pusher } from "../../ports/pusher.ts";
 import type { RpcHandlers } from "../../ports/rpc.ts";
-import { streaming } from "../../rpc/call.ts";
+import { handleServerStream } from "../../rpc/call.ts";
 import type { MessageOf } from "../../rpc/message.ts";
 import { INGESTER_PATTERNS, PATTERN_INGESTER } from "../../rpc/methods.ts";
 import type { PATTERNS_REQUEST } from "../../rpc/query-range.ts";
@@ -21,7 +21,7 @@ import { servePusher } from "../ingester-server/pusher.ts";
 const PATTERNS_PER_MESSAGE = 64;
 
 export function serveIngesterPatterns(store: PatternStore, clock: Clock): RpcHandlers {
-  return streaming(INGESTER_PATTERNS, async function* (message, call) {
+  return handleServerStream(INGESTER_PATTERNS, async function* (message, call) {
     const pacer = new Pacer(clock, call.signal);
     const streams = await store.byStream(tenantOfCall(call), parseRequest(message));
     for (const { stream, sums } of streams) {
@@ -48,7 +48,7 @@ export function servePatternIngester(store: PatternStore, clock: Clock): RpcHand
   };
   return {
     ...servePusher(observer, PATTERN_INGESTER.push.path),
-    ...streaming(PATTERN_INGESTER.query, async function* (message, call) {
+    ...handleServerStream(PATTERN_INGESTER.query, async function* (message, call) {
       const found = await store.patterns(tenantOfCall(call), parseRequest(message));
       const series = found.map(({ pattern, level, times, counts }) => ({
         pattern,

@@ -3,15 +3,15 @@ import type { HttpRequestDraft } from "../../frontend/http-messages.ts";
 import { type Queriers, queueIsFull, queuePathOf } from "../../frontend/queriers.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { RpcHandlers } from "../../ports/rpc.ts";
-import { conversing } from "../../rpc/call.ts";
+import { handleBidiStream } from "../../rpc/call.ts";
 import type { MessageOf } from "../../rpc/message.ts";
 import { FRONTEND } from "../../rpc/methods.ts";
-import { FRONTEND_ASKS, type QUERIER_TO_FRONTEND } from "../../rpc/queue.ts";
+import { FRONTEND_TO_QUERIER_TYPE, type QUERIER_TO_FRONTEND } from "../../rpc/scheduler.ts";
 import { type QueueLimits, RequestQueue } from "./request-queue.ts";
 
 /** A querier that does not know this message type treats it as a request. */
 const GET_ID = {
-  type: FRONTEND_ASKS.id,
+  type: FRONTEND_TO_QUERIER_TYPE.id,
   httpRequest: { method: "GET", url: "/invalid_request_sent_by_frontend" },
 };
 
@@ -32,7 +32,7 @@ export class LocalQueue implements Queriers {
   handlers(): RpcHandlers {
     const queue = this.#queue;
     return {
-      ...conversing(FRONTEND.process, async function* (messages, { signal }) {
+      ...handleBidiStream(FRONTEND.process, async function* (messages, { signal }) {
         yield GET_ID;
         const first = await messages.next();
         if (!first.done) yield* queue.serve(first.value.clientID, messages, signal);

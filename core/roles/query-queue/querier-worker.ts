@@ -12,11 +12,15 @@ import {
 import { toHttpRequest, toTypedResponse } from "../../frontend/protobuf.ts";
 import { nsOf } from "../../model/time.ts";
 import type { RpcPeer } from "../../ports/rpc.ts";
-import { ask, converse } from "../../rpc/call.ts";
-import type { DraftOf } from "../../rpc/message.ts";
+import { callBidiStream, callUnary } from "../../rpc/call.ts";
+import type { MessageInit } from "../../rpc/message.ts";
 import { FRONTEND, SCHEDULER } from "../../rpc/methods.ts";
 import type { PeerPool } from "../../rpc/peer-pool.ts";
-import { FRONTEND_ASKS, type QUERIER_TO_FRONTEND, type QUERY_RESULT } from "../../rpc/queue.ts";
+import {
+  FRONTEND_TO_QUERIER_TYPE,
+  type QUERIER_TO_FRONTEND,
+  type QUERY_RESULT,
+} from "../../rpc/scheduler.ts";
 import { asTenant } from "../caller.ts";
 import type { DiscoveryOptions } from "./connections.ts";
 import { keepConnected } from "./connections.ts";
@@ -49,7 +53,7 @@ export function runWorker(options: WorkerOptions, signal: AbortSignal): Promise<
       streams: (index, total) => Math.max(1, Math.ceil((concurrency - index) / total)),
       connect: async (address, closing) => serve(queues.at(address), closing, options),
       beforeClose: (address) =>
-        ask(queues.at(address), querierLeaves, { id }, { timeoutMs: NOTICE_TIMEOUT_MS }),
+        callUnary(queues.at(address), querierLeaves, { id }, { timeoutMs: NOTICE_TIMEOUT_MS }),
     },
     options,
     signal,
@@ -60,15 +64,20 @@ function serveScheduler(peer: RpcPeer, closing: AbortSignal, options: WorkerOpti
   const { id, frontends, journal } = options;
   const replies = new Outbox<{ readonly querierID?: string }>();
   replies.put({ querierID: id });
-  const messages = converse(peer, SCHEDULER.querierLoop, replies);
+  const messages = callBidiStream(peer, SCHEDULER.querierLoop, replies);
   return handleEach(messages, closing, async (message, cancelled) => {
     const { queryRequest, queryID, frontendAddress, userID } = message;
     const httpRequest = queryRequest ? toHttpRequest(queryRequest) : message.httpRequest;
     const { httpResponse, stats } = await execute({ ...message, httpRequest }, cancelled, options);
     if (cancelled.aborted) return;
     const call = asTenant(userID, { timeoutMs: RESULT_TIMEOUT_MS });
-    const deliver = (result: DraftOf<typeof QUERY_RESULT>) =>
-      ask(frontends.at(frontendAddress), FRONTEND.result, { queryID, stats, ...result }, call);
+    const deliver = (result: MessageInit<typeof QUERY_RESULT>) =>
+      callUnary(
+        frontends.at(frontendAddress),
+        FRONTEND.result,
+        { queryID, stats, ...result },
+        call,
+      );
     const queryResponse = queryRequest && toTypedResponse(queryRequest, httpResponse);
     // The response may exceed the frontend's message size. It then gets an error instead of waiting.
     await deliver(queryResponse ? { queryResponse } : { httpResponse })
@@ -79,10 +88,10 @@ function serveScheduler(peer: RpcPeer, closing: AbortSignal, options: WorkerOpti
 }
 
 function serveFrontend(peer: RpcPeer, closing: AbortSignal, options: WorkerOptions) {
-  const replies = new Outbox<DraftOf<typeof QUERIER_TO_FRONTEND>>();
-  const messages = converse(peer, FRONTEND.process, replies);
+  const replies = new Outbox<MessageInit<typeof QUERIER_TO_FRONTEND>>();
+  const messages = callBidiStream(peer, FRONTEND.process, replies);
   return handleEach(messages, closing, async (message, cancelled) => {
-    if (message.type === FRONTEND_ASKS.id) return replies.put({ clientID: options.id });
+    if (message.type === FRONTEND_TO_QUERIER_TYPE.id) return replies.put({ clientID: options.id });
     const reply = await execute(message, cancelled, options);
     if (!cancelled.aborted) replies.put(reply);
   }).finally(() => replies.end());

@@ -4,10 +4,10 @@ import { test } from "node:test";
 import { RECORDED, recordedCalls } from "../../../fixtures/grpc/calls.ts";
 import { Outbox } from "../../concurrency/outbox.ts";
 import { SILENT } from "../../ports/journal.ts";
-import { converse } from "../../rpc/call.ts";
+import { callBidiStream } from "../../rpc/call.ts";
 import { SCHEDULER } from "../../rpc/methods.ts";
 import { PeerPool } from "../../rpc/peer-pool.ts";
-import { FRONTEND_SAYS } from "../../rpc/queue.ts";
+import { FRONTEND_TO_SCHEDULER_TYPE } from "../../rpc/scheduler.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { SimRpc } from "../../sim/rpc.ts";
 import { Scheduler } from "./scheduler.ts";
@@ -48,7 +48,7 @@ for (const version of RECORDED) {
 
     const ready = new Outbox<{ querierID?: string }>();
     ready.put({ querierID: "querier" });
-    const questions = converse(peer, querierLoop, ready);
+    const questions = callBidiStream(peer, querierLoop, ready);
     const calls = recordedCalls(version);
     const theirs = new Map<bigint, unknown>();
     for (const { path, messages } of calls) {
@@ -62,13 +62,13 @@ for (const version of RECORDED) {
     for (const { path, messages } of calls) {
       if (path !== frontendLoop.path) continue;
       const said = new Outbox<ReturnType<typeof frontendLoop.request.decode>>();
-      const answers = converse(peer, frontendLoop, said);
+      const answers = callBidiStream(peer, frontendLoop, said);
       for (const { by, bytes } of messages) {
         if (by === "server") continue;
         const message = frontendLoop.request.decode(bytes);
         said.put(message);
         assert.equal((await answers.next()).value?.status, 0);
-        if (message.type !== FRONTEND_SAYS.enqueue) continue;
+        if (message.type !== FRONTEND_TO_SCHEDULER_TYPE.enqueue) continue;
         const { value } = await questions.next();
         const recorded = theirs.get(message.queryID);
         if (recorded !== undefined) {

@@ -9,7 +9,7 @@ import { unlessAborted } from "../../concurrency/unless-aborted.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import type { RpcHandlers } from "../../ports/rpc.ts";
 import { RPC_CODES, RpcFailure } from "../../ports/rpc.ts";
-import { answering } from "../../rpc/call.ts";
+import { handleUnary } from "../../rpc/call.ts";
 import type { SCHEDULER } from "../../rpc/methods.ts";
 
 export interface QueueLimits {
@@ -100,7 +100,7 @@ export class RequestQueue<Message, Reply> {
 
   /** Handles a querier's shutdown notice: it gets no more requests until it connects again. */
   shutdownHandler(method: typeof SCHEDULER.querierLeaves): RpcHandlers {
-    return answering(method, async ({ id }) => {
+    return handleUnary(method, async ({ id }) => {
       this.#dismissed.add(id);
       for (const [wake, querier] of this.#idle) if (querier === id) wake();
       return {};

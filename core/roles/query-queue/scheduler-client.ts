@@ -7,16 +7,16 @@ import type { HttpRequestDraft, HttpResponseMessage } from "../../frontend/http-
 import { type Queriers, queueIsFull, queuePathOf } from "../../frontend/queriers.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { RpcHandlers } from "../../ports/rpc.ts";
-import { answering, converse } from "../../rpc/call.ts";
-import type { DraftOf, MessageOf } from "../../rpc/message.ts";
+import { callBidiStream, handleUnary } from "../../rpc/call.ts";
+import type { MessageInit, MessageOf } from "../../rpc/message.ts";
 import { FRONTEND, SCHEDULER } from "../../rpc/methods.ts";
 import type { PeerPool } from "../../rpc/peer-pool.ts";
 import {
-  FRONTEND_SAYS,
   type FRONTEND_TO_SCHEDULER,
-  SCHEDULER_SAYS,
+  FRONTEND_TO_SCHEDULER_TYPE,
+  SCHEDULER_STATUS,
   type SCHEDULER_TO_FRONTEND,
-} from "../../rpc/queue.ts";
+} from "../../rpc/scheduler.ts";
 import type { DiscoveryOptions } from "./connections.ts";
 import { keepConnected } from "./connections.ts";
 
@@ -28,7 +28,7 @@ export interface SchedulerClientOptions extends DiscoveryOptions {
   readonly schedulers: PeerPool;
 }
 
-type Message = DraftOf<typeof FRONTEND_TO_SCHEDULER>;
+type Message = MessageInit<typeof FRONTEND_TO_SCHEDULER>;
 type Status = MessageOf<typeof SCHEDULER_TO_FRONTEND>;
 
 interface Stream {
@@ -63,7 +63,7 @@ export class SchedulerClient implements Queriers {
   }
 
   handlers(): RpcHandlers {
-    return answering(FRONTEND.result, async ({ queryID, httpResponse }) => {
+    return handleUnary(FRONTEND.result, async ({ queryID, httpResponse }) => {
       if (httpResponse !== undefined) this.#pending.get(queryID)?.(httpResponse);
       return {};
     });
@@ -82,7 +82,10 @@ export class SchedulerClient implements Queriers {
 
   async ask(userID: string, httpRequest: HttpRequestDraft, signal: AbortSignal) {
     const queryID = this.#nextId++;
-    const header = { type: FRONTEND_SAYS.enqueue, frontendAddress: this.#options.ownAddress };
+    const header = {
+      type: FRONTEND_TO_SCHEDULER_TYPE.enqueue,
+      frontendAddress: this.#options.ownAddress,
+    };
     const message = {
       ...header,
       queryID,
@@ -99,15 +102,15 @@ export class SchedulerClient implements Queriers {
         stream = await this.#nextStream(signal);
         reply = await unlessAborted(signal, stream.send(message));
       }
-      if (reply?.status === SCHEDULER_SAYS.tooManyRequests)
+      if (reply?.status === SCHEDULER_STATUS.tooManyRequests)
         throw queueIsFull("max_outstanding_requests_per_tenant");
-      if (reply && reply.status !== SCHEDULER_SAYS.ok) throw new Unavailable(reply.error);
+      if (reply && reply.status !== SCHEDULER_STATUS.ok) throw new Unavailable(reply.error);
       // A scheduler's queue is lost with it, so the caller has to retry.
       const response = await unlessAborted(signal, unlessAborted(stream!.ended, delivery.promise));
       if (response === undefined) throw signal.reason ?? stream!.ended.reason;
       return response;
     } finally {
-      if (signal.aborted) void stream?.send({ type: FRONTEND_SAYS.cancel, queryID });
+      if (signal.aborted) void stream?.send({ type: FRONTEND_TO_SCHEDULER_TYPE.cancel, queryID });
       this.#pending.delete(queryID);
       // Removes the listener from the long-lived signal of the stream.
       delivery.resolve(undefined);
@@ -141,12 +144,14 @@ export class SchedulerClient implements Queriers {
         return unlessAborted(end.signal, new Promise((resolve) => waiting.push(resolve)));
       },
     };
-    messages.put({ type: FRONTEND_SAYS.init, frontendAddress: ownAddress });
-    waiting.push(({ status }) => status === SCHEDULER_SAYS.ok && this.#streams.add(stream));
-    const replies = converse(schedulers.at(address), SCHEDULER.frontendLoop, messages, { signal });
+    messages.put({ type: FRONTEND_TO_SCHEDULER_TYPE.init, frontendAddress: ownAddress });
+    waiting.push(({ status }) => status === SCHEDULER_STATUS.ok && this.#streams.add(stream));
+    const replies = callBidiStream(schedulers.at(address), SCHEDULER.frontendLoop, messages, {
+      signal,
+    });
     try {
       for await (const reply of replies) {
-        if (reply.status === SCHEDULER_SAYS.shuttingDown) break;
+        if (reply.status === SCHEDULER_STATUS.shuttingDown) break;
         waiting.shift()?.(reply);
       }
       end.abort(new Unavailable("the scheduler is shutting down"));

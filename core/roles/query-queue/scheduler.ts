@@ -5,16 +5,16 @@ import type { Clock } from "../../ports/clock.ts";
 import type { Journal } from "../../ports/journal.ts";
 import type { Meter } from "../../ports/meter.ts";
 import { RPC_CODES, RpcFailure, type RpcHandlers } from "../../ports/rpc.ts";
-import { ask, conversing } from "../../rpc/call.ts";
-import type { DraftOf, MessageOf } from "../../rpc/message.ts";
+import { callUnary, handleBidiStream } from "../../rpc/call.ts";
+import type { MessageInit, MessageOf } from "../../rpc/message.ts";
 import { FRONTEND, SCHEDULER } from "../../rpc/methods.ts";
 import type { PeerPool } from "../../rpc/peer-pool.ts";
 import {
-  FRONTEND_SAYS,
   type FRONTEND_TO_SCHEDULER,
-  SCHEDULER_SAYS,
+  FRONTEND_TO_SCHEDULER_TYPE,
+  SCHEDULER_STATUS,
   type SCHEDULER_TO_QUERIER,
-} from "../../rpc/queue.ts";
+} from "../../rpc/scheduler.ts";
 import { asTenant } from "../caller.ts";
 import { type QueueLimits, RequestQueue } from "./request-queue.ts";
 
@@ -28,7 +28,7 @@ export interface SchedulerOptions {
 }
 
 type FromFrontend = MessageOf<typeof FRONTEND_TO_SCHEDULER>;
-type ToQuerier = DraftOf<typeof SCHEDULER_TO_QUERIER>;
+type ToQuerier = MessageInit<typeof SCHEDULER_TO_QUERIER>;
 
 interface Frontend {
   readonly address: string;
@@ -55,8 +55,8 @@ export class Scheduler {
     const queue = this.#queue;
     const stopping = this.#stopping.signal;
     return {
-      ...conversing(SCHEDULER.frontendLoop, (messages) => this.#serveFrontend(messages)),
-      ...conversing(SCHEDULER.querierLoop, async function* (messages, { signal }) {
+      ...handleBidiStream(SCHEDULER.frontendLoop, (messages) => this.#serveFrontend(messages)),
+      ...handleBidiStream(SCHEDULER.querierLoop, async function* (messages, { signal }) {
         const first = await messages.next();
         if (first.done) return;
         yield* queue.serve(first.value.querierID, messages, AbortSignal.any([signal, stopping]));
@@ -80,8 +80,8 @@ export class Scheduler {
   async *#serveFrontend(messages: AsyncGenerator<FromFrontend>) {
     const first = await messages.next();
     if (first.done) return;
-    if (first.value.type !== FRONTEND_SAYS.init) {
-      yield { status: SCHEDULER_SAYS.error, error: "the first message of a stream is INIT" };
+    if (first.value.type !== FRONTEND_TO_SCHEDULER_TYPE.init) {
+      yield { status: SCHEDULER_STATUS.error, error: "the first message of a stream is INIT" };
       return;
     }
     const address = first.value.frontendAddress;
@@ -93,11 +93,11 @@ export class Scheduler {
     this.#frontends.set(address, frontend);
     frontend.streams++;
     try {
-      yield { status: SCHEDULER_SAYS.ok };
+      yield { status: SCHEDULER_STATUS.ok };
       for await (const message of messages) {
         const status = this.#handle(frontend, message);
         yield { status };
-        if (status === SCHEDULER_SAYS.shuttingDown) return;
+        if (status === SCHEDULER_STATUS.shuttingDown) return;
       }
     } finally {
       // Without its last stream the frontend is gone, and no one waits for its responses.
@@ -109,17 +109,17 @@ export class Scheduler {
   }
 
   #handle(frontend: Frontend, message: FromFrontend): number {
-    if (message.type === FRONTEND_SAYS.cancel) {
+    if (message.type === FRONTEND_TO_SCHEDULER_TYPE.cancel) {
       frontend.requests.get(message.queryID)?.abort();
-      return SCHEDULER_SAYS.ok;
+      return SCHEDULER_STATUS.ok;
     }
-    if (this.#stopping.signal.aborted) return SCHEDULER_SAYS.shuttingDown;
-    if (this.#queue.isFull(message.userID)) return SCHEDULER_SAYS.tooManyRequests;
+    if (this.#stopping.signal.aborted) return SCHEDULER_STATUS.shuttingDown;
+    if (this.#queue.isFull(message.userID)) return SCHEDULER_STATUS.tooManyRequests;
     this.#run(frontend, message).catch((err) => {
       const fields = { frontend: frontend.address, err };
       this.#options.journal.log("warn", "frontend not told of a lost querier", fields);
     });
-    return SCHEDULER_SAYS.ok;
+    return SCHEDULER_STATUS.ok;
   }
 
   async #run({ address, requests }: Frontend, message: FromFrontend): Promise<void> {
@@ -140,7 +140,7 @@ export class Scheduler {
     const body = utf8("rpc error: code = Canceled desc = context canceled");
     const result = { queryID, httpResponse: { code: 500, body } };
     const options = asTenant(userID, { timeoutMs: REPORT_TIMEOUT_MS });
-    await ask(frontends.at(address), FRONTEND.result, result, options);
+    await callUnary(frontends.at(address), FRONTEND.result, result, options);
   }
 }
 

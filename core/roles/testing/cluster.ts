@@ -25,7 +25,7 @@ import { Querier } from "../../query/service.ts";
 import { GossipRingStore, ringCodec } from "../../ring/gossip-store.ts";
 import { DEFAULT_LIFECYCLER, Lifecycler } from "../../ring/lifecycler.ts";
 import { DEFAULT_RING, StoredRing } from "../../ring/ring.ts";
-import { answering } from "../../rpc/call.ts";
+import { handleUnary } from "../../rpc/call.ts";
 import { HEALTH } from "../../rpc/methods.ts";
 import { PeerPool, POOL_CHECKS } from "../../rpc/peer-pool.ts";
 import { SimClock } from "../../sim/clock.ts";
@@ -211,7 +211,7 @@ export class SimCluster {
     );
     const source = new IngesterSource(ingester);
     this.#rpc.listen(calls, {
-      ...answering(HEALTH.check, async () => ({ status: 1 })),
+      ...handleUnary(HEALTH.check, async () => ({ status: 1 })),
       ...serveIngester(ingester, { source, limits, search: portableSearch, clock }),
     });
     await life.start();

@@ -16,7 +16,7 @@ import { runTask } from "../../query/exchange/run-task.ts";
 import type { TaskWorkers } from "../../query/exchange/tasks.ts";
 import { MemoryRingStore } from "../../ring/memory-store.ts";
 import { DEFAULT_RING, StoredRing } from "../../ring/ring.ts";
-import { answering, streaming } from "../../rpc/call.ts";
+import { handleServerStream, handleUnary } from "../../rpc/call.ts";
 import { HEALTH, QUERIER } from "../../rpc/methods.ts";
 import { PeerPool } from "../../rpc/peer-pool.ts";
 import { SimClock } from "../../sim/clock.ts";
@@ -149,10 +149,11 @@ export class TestIngesters {
     const workers = workersOf?.(name, own) ?? own;
     const snapshots = { release: releaseOf?.(name) ?? RELEASE, codecs: portableCodecs, workers };
     this.net.listen(name, {
-      ...answering(HEALTH.check, async () => ({ status: 1 })),
+      ...handleUnary(HEALTH.check, async () => ({ status: 1 })),
       ...serveIngester(ingester, parts, asLoki ? undefined : snapshots),
-      ...(options.flushedToBolt && answering(QUERIER.stats, async () => ({}))),
-      ...(asLoki && streaming(QUERIER.query, (request, call) => serveLines(request, call, parts))),
+      ...(options.flushedToBolt && handleUnary(QUERIER.stats, async () => ({}))),
+      ...(asLoki &&
+        handleServerStream(QUERIER.query, (request, call) => serveLines(request, call, parts))),
     });
     return { name, ingester, stored };
   }

@@ -6,13 +6,13 @@ import { byName } from "../../labels/labels.ts";
 import type { Label, Labels } from "../../model/labels.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { msOf, nsOf } from "../../model/time.ts";
-import type { DraftOf, MessageOf } from "../../rpc/message.ts";
+import type { MessageInit, MessageOf } from "../../rpc/message.ts";
 import type { RULE, RULE_GROUP } from "../../rpc/ruler.ts";
 import type { Rule, StoredGroup } from "./group.ts";
 
 type Pairs = MessageOf<typeof RULE>["labels"];
 
-export function groupToProto(group: StoredGroup): DraftOf<typeof RULE_GROUP> {
+export function groupToProto(group: StoredGroup): MessageInit<typeof RULE_GROUP> {
   const { name, namespace, limit, queryOffsetMs } = group;
   return {
     ...{ name, namespace, limit, user: group.tenant },
@@ -34,7 +34,7 @@ export function groupFromProto(message: MessageOf<typeof RULE_GROUP>, tenant: Te
   };
 }
 
-export function ruleToProto({ alert, record, expr, ...rule }: Rule): DraftOf<typeof RULE> {
+export function ruleToProto({ alert, record, expr, ...rule }: Rule): MessageInit<typeof RULE> {
   return {
     ...{ alert, record, expr },
     for: nsOf(rule.forMs),

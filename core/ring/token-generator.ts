@@ -1,9 +1,9 @@
-/** Tokens for an instance that comes: by chance, and none that somebody has. */
+/** Generates random, unused tokens for a joining instance. */
 import type { Random } from "../ports/clock.ts";
 import type { RingMembers } from "../ports/ring.ts";
 
-/** `kept` topped up or cut to `count`, in order. Those that another member has are replaced. */
-export function tokensFor(
+/** Returns `count` sorted tokens, reusing those in `kept` that no other member owns. */
+export function generateTokens(
   self: string,
   members: RingMembers,
   { kept, count, random }: { kept: readonly number[]; count: number; random: Random },
@@ -12,10 +12,10 @@ export function tokensFor(
   for (const { id, tokens } of members.values()) {
     if (id !== self) for (const token of tokens) taken.add(token);
   }
-  const own = new Set(kept.filter((token) => !taken.has(token)).slice(0, count));
-  while (own.size < count) {
+  const chosen = new Set(kept.filter((token) => !taken.has(token)).slice(0, count));
+  while (chosen.size < count) {
     const token = random.int(0, 2 ** 32);
-    if (!taken.has(token)) own.add(token);
+    if (!taken.has(token)) chosen.add(token);
   }
-  return [...own].sort((a, b) => a - b);
+  return [...chosen].sort((a, b) => a - b);
 }

@@ -1,25 +1,25 @@
-/** The header `Authorization` as what it presents: a user with a password, or a bearer token. */
+/** Parses the `Authorization` header into basic or bearer credentials. */
 import { fromBase64 } from "../bytes/text.ts";
 
-export type Presented =
+export type ParsedAuthorization =
   | { readonly kind: "basic"; readonly user: string; readonly password: string }
   | { readonly kind: "bearer"; readonly token: string }
   | { readonly kind: "none" }
-  /** A header that is there and says nothing we take. */
+  /** The header is malformed or uses an unsupported scheme. */
   | { readonly kind: "unknown" };
 
-/** Characters of a header that we look at; identity providers' tokens are well below. */
+/** The length limit of the header. Tokens of identity providers are much shorter. */
 const HEADER_MAX = 16_384;
 
 const STRICT_UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-export function presentedBy(header: string | null): Presented {
+export function parseAuthorization(header: string | null): ParsedAuthorization {
   if (header === null || header === "") return { kind: "none" };
   if (header.length > HEADER_MAX) return { kind: "unknown" };
   const [, scheme = "", value = ""] = /^(\S+) +(\S+)$/.exec(header.trim()) ?? [];
   switch (scheme.toLowerCase()) {
     case "basic":
-      return basic(value);
+      return parseBasic(value);
     case "bearer":
       return { kind: "bearer", token: value };
     default:
@@ -28,7 +28,7 @@ export function presentedBy(header: string | null): Presented {
 }
 
 /** RFC 7617: the user ends at the first colon, the password may have more of them. */
-function basic(value: string): Presented {
+function parseBasic(value: string): ParsedAuthorization {
   const bytes = fromBase64(value);
   if (bytes === undefined) return { kind: "unknown" };
   let text: string;

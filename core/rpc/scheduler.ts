@@ -1,14 +1,11 @@
-/**
- * How queries get from frontends to queriers: through schedulers, or from the frontend itself
- * where there is none.
- */
+/** The messages that carry queries from frontends to queriers, through a scheduler or directly. */
 import { HTTP_REQUEST, HTTP_RESPONSE } from "./httpgrpc.ts";
 import { message, repeated } from "./message.ts";
 import { TYPED_REQUEST, TYPED_RESPONSE } from "./query-range.ts";
 import { bool, string, uint, uint64 } from "./scalars.ts";
 import { QUERIER_STATS } from "./stats.ts";
 
-export const FRONTEND_SAYS = { init: 0, enqueue: 1, cancel: 2 } as const;
+export const FRONTEND_TO_SCHEDULER_TYPE = { init: 0, enqueue: 1, cancel: 2 } as const;
 
 export const FRONTEND_TO_SCHEDULER = message({
   type: [1, uint],
@@ -21,11 +18,11 @@ export const FRONTEND_TO_SCHEDULER = message({
   queryRequest: [8, TYPED_REQUEST],
 });
 
-export const SCHEDULER_SAYS = { ok: 0, tooManyRequests: 1, error: 2, shuttingDown: 3 } as const;
+export const SCHEDULER_STATUS = { ok: 0, tooManyRequests: 1, error: 2, shuttingDown: 3 } as const;
 
 export const SCHEDULER_TO_FRONTEND = message({ status: [1, uint], error: [2, string] });
 
-/** Its name first, then nothing each time it is ready for the next. */
+/** A querier first sends its ID, then an empty message whenever it is ready for the next query. */
 export const QUERIER_TO_SCHEDULER = message({ querierID: [1, string] });
 
 export const SCHEDULER_TO_QUERIER = message({
@@ -47,7 +44,7 @@ export const QUERY_RESULT = message({
 /** `querierID` to a scheduler, `clientID` to a frontend: the same on the wire. */
 export const SHUTDOWN_NOTICE = message({ id: [1, string] });
 
-export const FRONTEND_ASKS = { request: 0, id: 1 } as const;
+export const FRONTEND_TO_QUERIER_TYPE = { request: 0, id: 1 } as const;
 
 export const FRONTEND_TO_QUERIER = message({
   httpRequest: [1, HTTP_REQUEST],
