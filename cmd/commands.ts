@@ -10,7 +10,7 @@ export const COMMANDS: Record<string, (args?: readonly string[]) => Promise<Comm
   mcp: async () => (await import("./mcp/mcp.ts")).command,
   tail: async () => (await import("./tail/tail.ts")).command,
   ingest: async () => (await import("./ingest/ingest.ts")).command,
-  compact: async (args = []) => (await import("./compact/compact.ts")).commandOf(args),
+  compact: async (args = []) => (await import("./compact/compact.ts")).resolveCompactCommand(args),
   rules: async (args = []) => (await import("./rules/rules.ts")).commandOf(args),
   ring: async () => (await import("./ring/ring.ts")).command,
   doctor: async () => (await import("./doctor/doctor.ts")).command,

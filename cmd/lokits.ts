@@ -5,7 +5,7 @@ import { ACTIONS, COMMANDS, describeCommands } from "./commands.ts";
 import { ExitError } from "./common/exit-error.ts";
 import { UsageError } from "./common/flags.ts";
 import { programState } from "./common/program-state.ts";
-import { escapeConsoleErrors } from "./common/terminal-text.ts";
+import { escapeConsoleErrors } from "./common/terminal-escape.ts";
 import { threadStartBytes } from "./common/thread-start.ts";
 import { VERSION } from "./common/version.ts";
 

@@ -1,8 +1,8 @@
 /** Tests ring storage against real etcd and Consul servers. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { eventually, skipIfMissing } from "../../cmd/testing/external-programs.ts";
 import { inFolder } from "../../cmd/testing/process.ts";
-import { eventually, without } from "../../cmd/testing/program.ts";
 import { SILENT } from "../../core/ports/journal.ts";
 import type { KeyValue } from "../../core/ports/key-value.ts";
 import { etcdKeyValue } from "../../core/ring/etcd.ts";
@@ -62,7 +62,7 @@ async function checkRingStore(server: KeyValue, daemon: Daemon): Promise<void> {
   }
 }
 
-test("Consul stores a ring under concurrent updates", { skip: without(CONSUL) }, async () => {
+test("Consul stores a ring under concurrent updates", { skip: skipIfMissing(CONSUL) }, async () => {
   const consul = await startConsul();
   await checkRingStore(
     consulKeyValue({ host: consul.address, token: "", timeoutMs, isConsistent: true }),
@@ -71,7 +71,7 @@ test("Consul stores a ring under concurrent updates", { skip: without(CONSUL) },
 });
 
 test("etcd stores a ring with password authentication and one closed endpoint", {
-  skip: without("etcd"),
+  skip: skipIfMissing("etcd"),
 }, async () => {
   await inFolder(async (folder) => {
     const etcd = await startEtcd(folder);

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { test } from "node:test";
 import { promisify } from "node:util";
-import { without } from "../../cmd/testing/program.ts";
+import { skipIfMissing } from "../../cmd/testing/external-programs.ts";
 import { toBase64, utf8 } from "../../core/bytes/text.ts";
 import { ByteWriter } from "../../core/bytes/writer.ts";
 import { Envelope } from "../../core/gossip/envelope.ts";
@@ -20,7 +20,7 @@ import { systemRandom } from "../bun/random.ts";
 import { openUdpTransport } from "./udp.ts";
 
 const host = "127.0.0.1";
-const skip = without("serf");
+const skip = skipIfMissing("serf");
 /**
  * A broadcast goes a few times to random members, dead ones included. A member that misses it
  * catches up at the next push/pull.

@@ -107,10 +107,10 @@ export const CLIENT_ENVIRONMENT = {
   "max-backoff": "LOKI_CLIENT_MAX_BACKOFF",
 };
 
-/** Those that may come more than once. */
+/** Flags that may be repeated. */
 export const CLIENT_REPEATABLE = ["header"];
 
-/** logcli has these for every command, whatever they do there. */
+/** logcli accepts these flags on every command, even where they have no effect. */
 export const GLOBAL_ARGS: ArgsDef = {
   quiet: { type: "boolean", alias: "q", description: "Suppress informational messages on stderr" },
   stats: { type: "boolean", description: "Print query statistics to stderr" },

@@ -1,19 +1,21 @@
-/** How commands behave towards servers that refuse, break off or are none, and what stands between. */
+/**
+ * Tests client commands against error responses, broken connections, non-Loki servers and proxies.
+ */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { createServer, type Server, type Socket } from "node:net";
 import { resolve } from "node:path";
 import { test } from "node:test";
 import { freePort } from "../../scripts/services/free-port.ts";
-import { fakeLoki, streamsJson } from "../testing/fake-loki.ts";
+import { streamsJson, withFakeLoki } from "../testing/fake-loki.ts";
 import { lokits } from "../testing/process.ts";
 
 const LABELS = { status: "success", data: ["a"] };
 
-test("what may pass is tried again, and each try is told; a refusal is not", async () => {
-  await fakeLoki(
+test("a 503 is retried and each attempt is logged; a 400 is not retried", async () => {
+  await withFakeLoki(
     () => new Response("busy", { status: 503 }),
-    async (addr, asked) => {
+    async (addr, requests) => {
       const [labels, query] = await Promise.all([
         lokits(["labels", ...addr, "-q", "--retries", "1"]),
         lokits(["query", "{}", ...addr, "-q"]),
@@ -26,22 +28,22 @@ test("what may pass is tried again, and each try is told; a refusal is not", asy
         query.stderr,
         /\nQuery failed: run out of attempts while querying the server\n$/,
       );
-      assert.deepEqual([labels.code, query.code, asked.length], [1, 1, 3]);
+      assert.deepEqual([labels.code, query.code, requests.length], [1, 1, 3]);
     },
   );
-  await fakeLoki(
+  await withFakeLoki(
     () => new Response("no", { status: 400 }),
-    async (addr, asked) => {
+    async (addr, requests) => {
       const run = await lokits(["stats", "{}", ...addr, "-q", "--retries", "3"]);
       assert.match(run.stderr, /no \(400\) attempts remaining: 0\n/);
-      assert.deepEqual([run.code, asked.length], [1, 1]);
+      assert.deepEqual([run.code, requests.length], [1, 1]);
     },
   );
 });
 
-test("an answer that is not Loki's is told as what it is", async () => {
-  const f = async (answer: () => Response, line: string[], expected: RegExp) =>
-    await fakeLoki(answer, async (addr) => {
+test("a non-Loki response is reported with an excerpt", async () => {
+  const assertFails = async (respond: () => Response, line: string[], expected: RegExp) =>
+    await withFakeLoki(respond, async (addr) => {
       const run = await lokits([...line, ...addr, "-q"]);
       assert.match(run.stderr, expected);
       assert.deepEqual([run.code, run.stdout], [1, ""], line.join(" "));
@@ -54,19 +56,34 @@ test("an answer that is not Loki's is told as what it is", async () => {
     /not Loki's JSON but 1\d\d\d characters of text\/html: <html> <body>Sign in<\/body> x{1,180}…; is --addr right\?\n$/;
   const json = (body: unknown) => () => Response.json(body);
   await Promise.all([
-    f(page, ["query", "{}"], html),
-    f(page, ["labels"], html),
-    f(page, ["delete", "list"], html),
-    f(page, ["tail", "{}"], /Tailing logs failed: http:\S+ answers 200 and no WebSocket: <html>/),
-    f(json(null), ["query", "{}"], /has not "data" with "resultType"/),
-    f(json({ data: { resultType: "streams", result: 3 } }), ["query", "{}"], /has not "data"/),
-    f(json({ data: "x" }), ["labels"], /has not a list "data" as Loki's has: \{"data":"x"\}/),
-    f(json({}), ["stats", "{}"], /has not a number "bytes"/),
-    f(json(LABELS), ["volume", "{}"], /has not "data" with "resultType"/),
+    assertFails(page, ["query", "{}"], html),
+    assertFails(page, ["labels"], html),
+    assertFails(page, ["delete", "list"], html),
+    assertFails(
+      page,
+      ["tail", "{}"],
+      /Tailing logs failed: http:\S+ answers 200 and no WebSocket: <html>/,
+    ),
+    assertFails(json(null), ["query", "{}"], /has not "data" with "resultType"/),
+    assertFails(
+      json({ data: { resultType: "streams", result: 3 } }),
+      ["query", "{}"],
+      /has not "data"/,
+    ),
+    assertFails(
+      json({ data: "x" }),
+      ["labels"],
+      /has not a list "data" as Loki's has: \{"data":"x"\}/,
+    ),
+    assertFails(json({}), ["stats", "{}"], /has not a number "bytes"/),
+    assertFails(json(LABELS), ["volume", "{}"], /has not "data" with "resultType"/),
   ]);
 });
 
-async function withTcp<T>(onData: (socket: Socket) => void, run: (addr: string[]) => Promise<T>) {
+async function withTcpServer<T>(
+  onData: (socket: Socket) => void,
+  run: (addr: string[]) => Promise<T>,
+) {
   const server: Server = createServer((socket) => {
     socket.on("error", () => {});
     socket.once("data", () => onData(socket));
@@ -80,14 +97,14 @@ async function withTcp<T>(onData: (socket: Socket) => void, run: (addr: string[]
   }
 }
 
-test("a connection that breaks is told with its request, and not in Bun's words", async () => {
+test("a broken connection is reported with its request and without Bun's advice", async () => {
   const breaks = [
     (socket: Socket) => void socket.resetAndDestroy(),
     (socket: Socket) => void socket.end("\0\0garbage\r\n\r\n"),
     (socket: Socket) => void socket.end('HTTP/1.1 200 OK\r\nContent-Length: 500\r\n\r\n{"status'),
   ];
-  for (const each of breaks) {
-    await withTcp(each, async (addr) => {
+  for (const breakConnection of breaks) {
+    await withTcpServer(breakConnection, async (addr) => {
       const run = await lokits(["labels", ...addr, "-q"]);
       assert.match(
         run.stderr,
@@ -104,8 +121,8 @@ test("a connection that breaks is told with its request, and not in Bun's words"
   assert.equal(tail.code, 1);
 });
 
-test("Ctrl-C ends the waiting for a server that hangs, with exit code 130", async () => {
-  await withTcp(
+test("Ctrl-C aborts a hanging request with exit code 130", async () => {
+  await withTcpServer(
     () => {},
     async (addr) => {
       const launch = resolve(import.meta.dirname, "../launch.mjs");
@@ -119,10 +136,10 @@ test("Ctrl-C ends the waiting for a server that hangs, with exit code 130", asyn
   );
 });
 
-test("who asks: pairs, addresses with a user, and nothing secret on stderr", async () => {
-  await fakeLoki(
+test("credentials come from flags or the URL and never appear on stderr", async () => {
+  await withFakeLoki(
     () => Response.json(LABELS),
-    async (addr, asked) => {
+    async (addr, requests) => {
       const url = addr[1]!.replace("http://", "http://ada:p%40ss@");
       const runs = [
         await lokits(["labels", "--addr", url]),
@@ -134,54 +151,63 @@ test("who asks: pairs, addresses with a user, and nothing secret on stderr", asy
         assert.deepEqual([code, /p%40ss|p@ss|tok\b/.test(stderr)], [0, false]);
       const basic = (text: string) => `Basic ${Buffer.from(text).toString("base64")}`;
       assert.deepEqual(
-        asked.map(({ headers }) => headers.get("authorization")),
+        requests.map(({ headers }) => headers.get("authorization")),
         [basic("ada:p@ss"), null, basic("ada:ü"), "Bearer tok"],
       );
     },
   );
-  const refused = async (...flags: string[]) => {
+  const expectUsageError = async (...flags: string[]) => {
     const run = await lokits(["labels", ...flags]);
     assert.deepEqual([run.code, run.stdout, /s3cret/.test(run.stderr)], [2, "", false]);
     return run.stderr;
   };
-  assert.match(await refused("--header", "a b: s3cret"), /"a b" cannot be the name of a header/);
-  assert.match(await refused("--bearer-token", "s3cret\n"), /header Authorization is to say/);
-  assert.match(await refused("--proxy-url", "user:s3cret@host"), /--proxy-url is no address/);
-  assert.match(await refused("--addr", "ftp://u:s3cret@host"), /--addr is "ftp:\/\/host"/);
+  assert.match(
+    await expectUsageError("--header", "a b: s3cret"),
+    /"a b" cannot be the name of a header/,
+  );
+  assert.match(
+    await expectUsageError("--bearer-token", "s3cret\n"),
+    /header Authorization is to say/,
+  );
+  assert.match(
+    await expectUsageError("--proxy-url", "user:s3cret@host"),
+    /--proxy-url is no address/,
+  );
+  assert.match(await expectUsageError("--addr", "ftp://u:s3cret@host"), /--addr is "ftp:\/\/host"/);
 });
 
-test("proxies: the one that is named, those of the environment only with --envproxy", async () => {
-  const saying = (name: string) => () => Response.json({ status: "success", data: [name] });
-  await fakeLoki(saying("server"), async ([, server = ""]) => {
-    await fakeLoki(saying("proxy"), async ([, proxy = ""], asked) => {
-      // This machine, by an address that is not spared the proxy as loopback is.
+test("--proxy-url always applies; proxy variables apply only with --envproxy", async () => {
+  const respondWith = (name: string) => () => Response.json({ status: "success", data: [name] });
+  await withFakeLoki(respondWith("server"), async ([, server = ""]) => {
+    await withFakeLoki(respondWith("proxy"), async ([, proxy = ""], requests) => {
+      // 0.0.0.0 reaches this machine but, unlike loopback, does not bypass the proxy.
       const host = `0.0.0.0:${new URL(server).port}`;
-      const whoAnswers = async (direct: string, ...flags: string[]) => {
-        const env = { HTTP_PROXY: proxy, NO_PROXY: direct, no_proxy: "" };
+      const getResponder = async (noProxy: string, ...flags: string[]) => {
+        const env = { HTTP_PROXY: proxy, NO_PROXY: noProxy, no_proxy: "" };
         return (await lokits(["labels", "--addr", `http://${host}`, "-q", ...flags], { env }))
           .stdout;
       };
-      assert.equal(await whoAnswers(""), "server\n");
-      assert.equal(await whoAnswers("", "--envproxy"), "proxy\n");
-      assert.equal(asked[0]!.headers.get("host"), host);
-      assert.equal(await whoAnswers("other,0.0.0.0", "--envproxy"), "server\n");
-      assert.equal(await whoAnswers("other,0.0.0.0", "--proxy-url", proxy), "proxy\n");
-      assert.equal(asked.length, 2);
+      assert.equal(await getResponder(""), "server\n");
+      assert.equal(await getResponder("", "--envproxy"), "proxy\n");
+      assert.equal(requests[0]!.headers.get("host"), host);
+      assert.equal(await getResponder("other,0.0.0.0", "--envproxy"), "server\n");
+      assert.equal(await getResponder("other,0.0.0.0", "--proxy-url", proxy), "proxy\n");
+      assert.equal(requests.length, 2);
     });
   });
 });
 
-test("a query of 100 kB and a line of 5 MB", async () => {
+test("query handles a 100 kB query and a 5 MB line", async () => {
   const line = "ä".repeat(2_500_000);
-  await fakeLoki(
+  await withFakeLoki(
     () => streamsJson([{ a: "b" }, [1n, line]]),
-    async (addr, asked) => {
+    async (addr, requests) => {
       const query = `{a="${"x".repeat(100_000)}"}`;
       const run = await lokits(["query", query, ...addr, "-q", "-o", "raw"]);
       assert.equal(run.code, 0, run.stderr);
       assert.ok(run.stdout === `${line}\n`);
-      const { method, search, params } = asked.at(-1)!;
-      // What no proxy takes in an address goes as a form.
+      const { method, search, params } = requests.at(-1)!;
+      // A query that is too long for a URL is sent as a form.
       assert.deepEqual([method, search, params.get("query") === query], ["POST", "", true]);
     },
   );

@@ -2,23 +2,23 @@
 
 import type { Transport } from "../../core/remote/transport.ts";
 import { type Flags, UsageError } from "../common/flags.ts";
-import { fetchBy } from "../common/network.ts";
+import { fetchWithTransport } from "../common/network.ts";
 import { logToStderr } from "../common/stderr-log.ts";
-import { headersOf } from "./headers.ts";
-import { connectionFailure, responseJson } from "./response.ts";
-import { transportOf } from "./transport.ts";
+import { buildHeaders } from "./headers.ts";
+import { describeConnectionError, readResponseJson } from "./response.ts";
+import { createTransport } from "./transport.ts";
 
 const DEFAULT_ADDR = "http://localhost:3100";
-/** Characters of a refusal that are shown. */
-const REFUSAL_MAX = 4096;
+/** Maximum characters of an error response to show. */
+const ERROR_BODY_MAX = 4096;
 
-/** nginx reads 8 KiB of it. */
-const TARGET_MAX = 7000;
+/** nginx limits the request line to 8 KiB. */
+const URL_LENGTH_MAX = 7000;
 
-/** What logcli says when it gives up, by what was asked. */
-export type Failure = "Query failed" | "Error doing request";
+/** The prefix of logcli's final error message, which depends on the command. */
+export type FailurePrefix = "Query failed" | "Error doing request";
 
-/** A path with parameters in the order of Go's. */
+/** Appends the parameters to the path, sorted by name as in Go. */
 export function withParams(path: string, params: URLSearchParams): string {
   const sorted = new URLSearchParams(params);
   sorted.sort();
@@ -30,28 +30,28 @@ export class Client {
   readonly transport: Transport;
   readonly retries: number;
   readonly #flags: Flags;
-  readonly #failure: Failure;
+  readonly #failurePrefix: FailurePrefix;
   /** Cancels every request of this client. */
   readonly #signal: AbortSignal | undefined;
   readonly #backoffMs: { readonly min: number; readonly max: number };
 
-  /** Throws UsageError when the options do not go together or name files that cannot be read. */
-  constructor(flags: Flags, failure: Failure = "Error doing request", signal?: AbortSignal) {
-    this.base = baseOf(flags.text("addr") ?? DEFAULT_ADDR);
-    this.transport = transportOf(flags);
+  /** Throws UsageError if flags conflict or name unreadable files. */
+  constructor(flags: Flags, failure: FailurePrefix = "Error doing request", signal?: AbortSignal) {
+    this.base = parseBaseUrl(flags.text("addr") ?? DEFAULT_ADDR);
+    this.transport = createTransport(flags);
     this.retries = flags.count("retries") ?? 0;
     const seconds = (name: string) => flags.count(name) ?? 0;
     const min = Math.max(0.5, seconds("min-backoff"));
     this.#backoffMs = { min: 1000 * min, max: 1000 * Math.max(min, seconds("max-backoff")) };
     this.#flags = flags;
-    this.#failure = failure;
+    this.#failurePrefix = failure;
     this.#signal = signal;
-    headersOf(flags);
+    buildHeaders(flags);
   }
 
-  /** Read anew each time: a file with a token may have another by now. */
+  /** Headers are rebuilt for each request, because the token file may have changed. */
   get headers(): Readonly<Record<string, string>> {
-    return headersOf(this.#flags);
+    return buildHeaders(this.#flags);
   }
 
   /** Logs the URL as logcli does, for scripts. On a terminal it would bury the result. */
@@ -59,40 +59,40 @@ export class Client {
     if (!process.stderr.isTTY) logToStderr(this.base + withParams(path, params));
   }
 
-  /** The answer's body. Throws with the server's own words when it refuses. */
+  /** Returns the parsed JSON body. An error response throws with the server's message. */
   async get(path: string, params: URLSearchParams, init: RequestInit = {}): Promise<unknown> {
     const target = withParams(path, params);
     const response = await this.send(target, init);
     try {
-      return await responseJson(response);
+      return await readResponseJson(response);
     } catch (error) {
-      if (isBroken(error)) throw connectionError("GET", this.base + target, error);
+      if (isConnectionError(error)) throw connectionError("GET", this.base + target, error);
       throw error;
     }
   }
 
   async send(path: string, init: RequestInit): Promise<Response> {
-    for (let tries = 0; ; tries++) {
-      const left = this.retries - tries;
-      const failed = await this.#try(path, init, left);
-      if (failed instanceof Response) return failed;
+    for (let attempt = 0; ; attempt++) {
+      const retriesLeft = this.retries - attempt;
+      const outcome = await this.#attempt(path, init, retriesLeft);
+      if (outcome instanceof Response) return outcome;
       this.#signal?.throwIfAborted();
-      if (left <= 0 || failed.final) throw failed.error;
-      logToStderr(failed.error.message);
+      if (retriesLeft <= 0 || outcome.final) throw outcome.error;
+      logToStderr(outcome.error.message);
       const { min, max } = this.#backoffMs;
-      const waitMs = Math.min(max, min * 2 ** tries);
+      const waitMs = Math.min(max, min * 2 ** attempt);
       await new Promise((resolve) => setTimeout(resolve, waitMs));
     }
   }
 
-  async #try(
+  async #attempt(
     path: string,
     init: RequestInit,
-    left: number,
+    retriesLeft: number,
   ): Promise<Response | { readonly error: Error; readonly final: boolean }> {
     const headers = { ...this.headers, ...(init.headers as Record<string, string> | undefined) };
     try {
-      const [target, form] = asForm(path, init);
+      const [target, form] = toFormIfLong(path, init);
       const request = {
         signal: this.#signal ?? null,
         ...init,
@@ -100,62 +100,71 @@ export class Client {
         ...this.transport,
         headers: { ...headers, ...form?.headers },
       };
-      const response = await fetchBy(this.base + target, request);
+      const response = await fetchWithTransport(this.base + target, request);
       if (response.ok) return response;
       const { status } = response;
-      const body = (await response.text()).trim().slice(0, REFUSAL_MAX);
-      // A refusal stays a refusal: only what may pass is tried again.
+      const body = (await response.text()).trim().slice(0, ERROR_BODY_MAX);
+      // Only transient failures are retried.
       const final = status < 500 && status !== 429;
-      const refusal = `Error response from server: ${body} (${status})`;
+      const message = `Error response from server: ${body} (${status})`;
       // Scripts get logcli's wording. On a terminal, attempts matter only if there are retries.
       if (process.stderr.isTTY && (final || this.retries === 0))
-        return { error: new Error(refusal), final };
-      const text = `${refusal} attempts remaining: ${final ? 0 : left}`;
-      if (left > 0 && !final) return { error: new Error(text), final };
-      const end = `${this.#failure}: run out of attempts while querying the server`;
+        return { error: new Error(message), final };
+      const text = `${message} attempts remaining: ${final ? 0 : retriesLeft}`;
+      if (retriesLeft > 0 && !final) return { error: new Error(text), final };
+      const end = `${this.#failurePrefix}: run out of attempts while querying the server`;
       return { error: new Error(`${text}\n${end}`), final };
     } catch (error) {
-      const final = !isBroken(error);
+      const final = !isConnectionError(error);
       return { error: connectionError(init.method ?? "GET", this.base + path, error), final };
     }
   }
 }
 
-/** Loki takes parameters as a form too, and a long line of an address stops at most proxies and servers. */
-function asForm(path: string, { method = "GET" }: RequestInit) {
-  const cut = path.indexOf("?");
-  if (method !== "GET" || path.length <= TARGET_MAX || cut < 0) return [path, undefined] as const;
+/** Turns a long GET into a form POST, because most proxies and servers reject long URLs. */
+function toFormIfLong(path: string, { method = "GET" }: RequestInit) {
+  const queryStart = path.indexOf("?");
+  if (method !== "GET" || path.length <= URL_LENGTH_MAX || queryStart < 0)
+    return [path, undefined] as const;
   const headers = { "Content-Type": "application/x-www-form-urlencoded" };
-  return [path.slice(0, cut), { method: "POST", body: path.slice(cut + 1), headers }] as const;
+  return [
+    path.slice(0, queryStart),
+    { method: "POST", body: path.slice(queryStart + 1), headers },
+  ] as const;
 }
 
-/** Throws UsageError unless it is an address of HTTP. User and password in it are for a header, not for messages. */
-function baseOf(addr: string): string {
+/**
+ * Throws UsageError unless `addr` is an HTTP URL. Strips credentials to keep them out of messages.
+ */
+function parseBaseUrl(addr: string): string {
   const base = addr.replace(/\/+$/, "");
   if (!/^https?:\/\//.test(base) || !URL.canParse(base))
-    throw new UsageError(`--addr is "${withoutUser(base)}", want http://… or https://…`);
-  return withoutUser(base);
+    throw new UsageError(`--addr is "${stripCredentials(base)}", want http://… or https://…`);
+  return stripCredentials(base);
 }
 
-function withoutUser(base: string): string {
+function stripCredentials(base: string): string {
   return base.replace(/^(\w+:\/\/)[^/?#]*@/, "$1");
 }
 
-/** Errors of the connection have a code; a request that cannot be made at all has none. */
-function isBroken(error: unknown): boolean {
+/** Connection errors have a code; an invalid request has none. */
+function isConnectionError(error: unknown): boolean {
   return error instanceof Error && "code" in error;
 }
 
-const NOBODY_THERE: ReadonlySet<string> = new Set([
+const UNREACHABLE_CODES: ReadonlySet<string> = new Set([
   ...["ECONNREFUSED", "ConnectionRefused", "ENOTFOUND", "EHOSTUNREACH", "FailedToOpenSocket"],
 ]);
 
 function connectionError(method: string, url: string, error: unknown): Error {
   const verb = method.slice(0, 1) + method.slice(1).toLowerCase();
   const { code } = error as NodeJS.ErrnoException;
-  const cure = NOBODY_THERE.has(code ?? "") ? " (--addr or LOKI_ADDR names the server)" : "";
-  // What happened comes first and the address last: it may take lines.
-  return new Error(`${connectionFailure(error)}${cure}: error sending request ${verb} "${url}"`, {
-    cause: error,
-  });
+  const hint = UNREACHABLE_CODES.has(code ?? "") ? " (--addr or LOKI_ADDR names the server)" : "";
+  // The cause comes first, because the URL may span several lines.
+  return new Error(
+    `${describeConnectionError(error)}${hint}: error sending request ${verb} "${url}"`,
+    {
+      cause: error,
+    },
+  );
 }

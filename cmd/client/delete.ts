@@ -3,11 +3,11 @@ import { type ArgsDef, type CommandDef, defineCommand } from "citty";
 import { printSeconds } from "../../core/model/time.ts";
 import { type Flags, UsageError } from "../common/flags.ts";
 import { print } from "../common/output.ts";
-import { lastHour, windowOf } from "../common/times.ts";
+import { defaultToLastHour, parseWindow } from "../common/time-flags.ts";
 import { runtime } from "../wire/runtime.ts";
 import { Client, withParams } from "./client.ts";
-import { API_ARGS, apiFlags } from "./loki-api.ts";
-import { listIn, responseJson } from "./response.ts";
+import { API_ARGS, parseApiFlags } from "./loki-api.ts";
+import { getListField, readResponseJson } from "./response.ts";
 
 const args: ArgsDef = {
   action: {
@@ -43,7 +43,7 @@ Examples:
 const PATH = "/loki/api/v1/delete";
 
 async function run(rawArgs: readonly string[]): Promise<number> {
-  const flags = apiFlags(rawArgs, { args });
+  const flags = parseApiFlags(rawArgs, { args });
   if (flags.text("store") !== undefined)
     throw new UsageError("lokits delete needs a server; it does not take --store");
   const [action] = flags.positionals;
@@ -63,7 +63,7 @@ async function create(flags: Flags): Promise<number> {
   const [, query] = flags.positionals;
   if (query === undefined) throw new UsageError("a query is wanted: what it finds is deleted");
   const now = runtime.clock.now();
-  const { start, end } = lastHour(windowOf(flags, now), now);
+  const { start, end } = defaultToLastHour(parseWindow(flags, now), now);
   const seconds = (time: bigint) => String(time / 1_000_000_000n);
   const params = new URLSearchParams({
     query,
@@ -75,11 +75,11 @@ async function create(flags: Flags): Promise<number> {
   // Also with --quiet: times without a zone are local, and a wrong range deletes other lines.
   console.error(`Deleting from ${printSeconds(start)} to ${printSeconds(end)}`);
   await send(flags, "POST", params);
-  await say(flags, "Delete request created successfully", { query, status: "created" });
+  await printOutcome(flags, "Delete request created successfully", { query, status: "created" });
   return 0;
 }
 
-interface Request {
+interface DeleteRequestJson {
   readonly request_id: string;
   readonly query: string;
   /** Unix seconds. */
@@ -90,8 +90,11 @@ interface Request {
 
 async function list(flags: Flags): Promise<number> {
   const response = await send(flags, "GET", new URLSearchParams());
-  // A server without requests may say null.
-  const requests = listIn<Request>({ requests: await responseJson(response) }, "requests");
+  // A server with no delete requests may return null.
+  const requests = getListField<DeleteRequestJson>(
+    { requests: await readResponseJson(response) },
+    "requests",
+  );
   if (flags.text("output") === "jsonl") {
     await print(requests.map((request) => JSON.stringify(request)));
     return 0;
@@ -117,14 +120,18 @@ async function cancel(flags: Flags): Promise<number> {
   const params = new URLSearchParams({ request_id: id });
   if (flags.on("force")) params.set("force", "true");
   await send(flags, "DELETE", params);
-  await say(flags, `Delete request ${id} cancelled successfully`, {
+  await printOutcome(flags, `Delete request ${id} cancelled successfully`, {
     request_id: id,
     status: "cancelled",
   });
   return 0;
 }
 
-async function say(flags: Flags, text: string, object: Record<string, string>): Promise<void> {
+async function printOutcome(
+  flags: Flags,
+  text: string,
+  object: Record<string, string>,
+): Promise<void> {
   await print([flags.text("output") === "jsonl" ? JSON.stringify(object) : text]);
 }
 

@@ -2,9 +2,9 @@
 import { type ArgsDef, defineCommand } from "citty";
 import { UsageError } from "../common/flags.ts";
 import { print, wantsColour } from "../common/output.ts";
-import { parseDuration } from "../common/times.ts";
-import { API_ARGS, apiFlags, openApi, printWarnings } from "./loki-api.ts";
-import { listIn } from "./response.ts";
+import { parseDuration } from "../common/time-flags.ts";
+import { API_ARGS, openApi, parseApiFlags, printWarnings } from "./loki-api.ts";
+import { getListField } from "./response.ts";
 
 const args: ArgsDef = {
   query: { type: "positional", description: "Log query", required: true },
@@ -51,7 +51,7 @@ interface Field {
 }
 
 async function detectedFields(rawArgs: readonly string[]): Promise<number> {
-  const flags = apiFlags(rawArgs, { args });
+  const flags = parseApiFlags(rawArgs, { args });
   const [query, field] = flags.positionals;
   if (query === undefined) throw new UsageError("a query is wanted");
   const api = await openApi(flags);
@@ -66,21 +66,25 @@ async function detectedFields(rawArgs: readonly string[]): Promise<number> {
       : `/loki/api/v1/detected_field/${encodeURIComponent(field)}/values`;
   const body = await api.get(path, params);
   const mode = flags.text("output");
-  await print(mode === "raw" ? [JSON.stringify(body)] : linesOf(body, field, mode === "jsonl"));
+  await print(
+    mode === "raw" ? [JSON.stringify(body)] : formatFields(body, field, mode === "jsonl"),
+  );
   printWarnings(body);
   return 0;
 }
 
-function linesOf(body: unknown, field: string | undefined, isJson: boolean): string[] {
+function formatFields(body: unknown, field: string | undefined, isJson: boolean): string[] {
   if (field !== undefined) {
-    const values = listIn<string>(body, "values");
+    const values = getListField<string>(body, "values");
     return values.map((value) => (isJson ? JSON.stringify({ label: field, value }) : value));
   }
   const bold = (value: string | number) => (wantsColour() ? `\x1b[1m${value}\x1b[0m` : value);
-  const fields = [...listIn<Field>(body, "fields")].sort((a, b) => (a.label < b.label ? -1 : 1));
-  return fields.map((each) => {
-    if (isJson) return JSON.stringify(each);
-    const { label, type, cardinality } = each;
+  const fields = [...getListField<Field>(body, "fields")].sort((a, b) =>
+    a.label < b.label ? -1 : 1,
+  );
+  return fields.map((detected) => {
+    if (isJson) return JSON.stringify(detected);
+    const { label, type, cardinality } = detected;
     return `label: ${bold(label)}\t\ttype: ${bold(type)}\t\tcardinality: ${bold(cardinality)}`;
   });
 }

@@ -1,16 +1,16 @@
-/** `lokits fmt`: the query of standard input, laid out for people. */
+/** `lokits fmt`: pretty-prints a query from standard input. */
 
 import { type ArgsDef, defineCommand } from "citty";
 import { parseQuery } from "../../core/logql/syntax/parse.ts";
 import { prettyExpr } from "../../core/logql/syntax/pretty.ts";
-import { withBraces } from "../common/angle-selectors.ts";
-import { parseFlags, refuseMore } from "../common/flags.ts";
+import { expandAngleSelectors } from "../common/angle-selectors.ts";
+import { parseFlags, rejectExtraArgs } from "../common/flags.ts";
 import { print } from "../common/output.ts";
-import { withAdvice } from "../query/advice.ts";
 import { OUTPUT_ARG } from "../query/query-flags.ts";
+import { withSyntaxHint } from "../query/syntax-hints.ts";
 import { CLIENT_ARGS, CLIENT_REPEATABLE, GLOBAL_ARGS } from "./client-flags.ts";
 
-/** No server is asked, but what logcli takes for every command is taken. */
+/** The command contacts no server, but accepts logcli's global flags. */
 const args: ArgsDef = { output: OUTPUT_ARG, ...CLIENT_ARGS, ...GLOBAL_ARGS };
 
 export const command = defineCommand({
@@ -27,19 +27,19 @@ Examples:
 
 async function fmt(rawArgs: readonly string[]): Promise<number> {
   const flags = parseFlags(rawArgs, { args, repeatable: CLIENT_REPEATABLE });
-  refuseMore(flags, args);
-  const pieces: Buffer[] = [];
-  for await (const piece of process.stdin) pieces.push(piece as Buffer);
-  await print([lineOf(Buffer.concat(pieces).toString().trim(), flags.text("output"))]);
+  rejectExtraArgs(flags, args);
+  const buffers: Buffer[] = [];
+  for await (const buffer of process.stdin) buffers.push(buffer as Buffer);
+  await print([formatQuery(Buffer.concat(buffers).toString().trim(), flags.text("output"))]);
   return 0;
 }
 
-function lineOf(query: string, output: string | undefined): string {
+function formatQuery(query: string, output: string | undefined): string {
   try {
-    const text = prettyExpr(parseQuery(withBraces(query)));
+    const text = prettyExpr(parseQuery(expandAngleSelectors(query)));
     return output === "jsonl" ? JSON.stringify({ query: text }) : text;
   } catch (error) {
     const reason = error instanceof Error ? error.message : error;
-    throw withAdvice(new Error(`unable to format logql: ${reason}`), query);
+    throw withSyntaxHint(new Error(`unable to format logql: ${reason}`), query);
   }
 }

@@ -1,11 +1,11 @@
-/** Headers of every request: tenant, tags, sign-in, user agent, whatever `--header` says. */
+/** Builds request headers: tenant, query tags, authorization, user agent and `--header` values. */
 
 import { type Flags, UsageError } from "../common/flags.ts";
 import { VERSION } from "../common/version.ts";
 import { readOptionFile } from "./option-file.ts";
 
-/** Throws UsageError for what cannot be a header; never with its value, which may be a secret. */
-export function headersOf(flags: Flags): Record<string, string> {
+/** Throws UsageError for an invalid header. The message omits the value, which may be a secret. */
+export function buildHeaders(flags: Flags): Record<string, string> {
   const org = flags.text("org-id");
   const tags = flags.text("query-tags");
   const headers: Record<string, string> = {
@@ -15,11 +15,11 @@ export function headersOf(flags: Flags): Record<string, string> {
     ...(flags.on("nocache") && { "Cache-Control": "no-cache" }),
   };
   for (const header of flags.list("header")) {
-    const cut = header.indexOf(":");
-    if (cut <= 0) throw new UsageError(`--header has no colon, want "Name: value"`);
-    headers[header.slice(0, cut).trim()] = header.slice(cut + 1).trim();
+    const colon = header.indexOf(":");
+    if (colon <= 0) throw new UsageError(`--header has no colon, want "Name: value"`);
+    headers[header.slice(0, colon).trim()] = header.slice(colon + 1).trim();
   }
-  const auth = authOf(flags);
+  const auth = buildAuthorization(flags);
   if (auth !== undefined) headers[flags.text("auth-header") ?? "Authorization"] = auth;
   for (const [name, value] of Object.entries(headers)) assertHeader(name, value);
   return headers;
@@ -32,7 +32,7 @@ function assertHeader(name: string, value: string): void {
     throw new UsageError(`what header ${name} is to say has letters that no header can have`);
 }
 
-function authOf(flags: Flags): string | undefined {
+function buildAuthorization(flags: Flags): string | undefined {
   const [user, password] = [flags.text("username"), flags.text("password")];
   const [token, file] = [flags.text("bearer-token"), flags.text("bearer-token-file")];
   const hasUser = user !== undefined || password !== undefined;
@@ -46,22 +46,22 @@ function authOf(flags: Flags): string | undefined {
       "at most one of the options bearer-token & bearer-token-file is allowed to be configured",
     );
   }
-  // As logcli: half of a pair is none.
-  if (user !== undefined && password !== undefined) return basic(user, password);
+  // As in logcli, basic auth needs both a user and a password.
+  if (user !== undefined && password !== undefined) return encodeBasicAuth(user, password);
   if (token !== undefined) return `Bearer ${token}`;
   if (file !== undefined) return `Bearer ${readOptionFile("bearer-token-file", file).trim()}`;
-  return ofAddress(flags.text("addr"));
+  return readUrlCredentials(flags.text("addr"));
 }
 
-/** `http://user:password@host`, as curl takes it. */
-function ofAddress(addr: string | undefined): string | undefined {
+/** Reads credentials from `http://user:password@host`, as curl does. */
+function readUrlCredentials(addr: string | undefined): string | undefined {
   if (addr === undefined || !URL.canParse(addr)) return undefined;
   const { username, password } = new URL(addr);
   if (username === "" && password === "") return undefined;
-  return basic(decodeURIComponent(username), decodeURIComponent(password));
+  return encodeBasicAuth(decodeURIComponent(username), decodeURIComponent(password));
 }
 
-/** Names and passwords may hold any letters. */
-function basic(user: string, password: string): string {
+/** Encodes as UTF-8, because credentials may contain any character. */
+function encodeBasicAuth(user: string, password: string): string {
   return `Basic ${btoa(String.fromCharCode(...new TextEncoder().encode(`${user}:${password}`)))}`;
 }

@@ -1,8 +1,8 @@
 /** `lokits labels [NAME]`: the names of labels, or the values of one. */
 import { type ArgsDef, defineCommand } from "citty";
 import { print } from "../common/output.ts";
-import { API_ARGS, apiFlags, openApi, printWarnings } from "./loki-api.ts";
-import { listIn } from "./response.ts";
+import { API_ARGS, openApi, parseApiFlags, printWarnings } from "./loki-api.ts";
+import { getListField } from "./response.ts";
 
 const args: ArgsDef = {
   label: { type: "positional", description: "Print the values of this label", required: false },
@@ -30,7 +30,7 @@ Examples:
 });
 
 async function labels(rawArgs: readonly string[]): Promise<number> {
-  const flags = apiFlags(rawArgs, { args });
+  const flags = parseApiFlags(rawArgs, { args });
   const [label, selector] = flags.positionals;
   const api = await openApi(flags);
   const path =
@@ -41,9 +41,9 @@ async function labels(rawArgs: readonly string[]): Promise<number> {
   if (selector !== undefined) params.set("query", selector);
   const body = await api.get(path, params);
   const isJson = flags.text("output") === "jsonl";
-  const lineOf = (value: string) =>
+  const formatValue = (value: string) =>
     isJson ? JSON.stringify(label === undefined ? { label: value } : { label, value }) : value;
-  await print(listIn<string>(body, "data").map(lineOf));
+  await print(getListField<string>(body, "data").map(formatValue));
   printWarnings(body);
   return 0;
 }

@@ -1,6 +1,6 @@
 /**
- * logcli's commands, flags and forms of output. Some examples
- * were printed by logcli 2.9.1 and stand here as they are.
+ * Tests compatibility with logcli's commands, flags and output formats. Some expected outputs were
+ * recorded from logcli 2.9.1.
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -12,29 +12,29 @@ import { inFolder, lokits } from "../testing/process.ts";
 const T0 = 1_795_416_945_000_000_000n; // 2026-11-23T06:55:45Z
 const WINDOW = ["--from", "2026-11-23T06:50:00Z", "--to", "2026-11-23T07:00:00Z"];
 
-interface Asked {
+interface RecordedRequest {
   readonly method: string;
   readonly path: string;
   readonly params: URLSearchParams;
   readonly headers: Headers;
 }
 
-/** A server that gives one answer and keeps what it was asked. */
-async function given<T>(
-  answer: unknown,
-  run: (addr: string[], asked: Asked[]) => Promise<T>,
+/** Runs a server that returns a fixed response and records its requests. */
+async function withStubServer<T>(
+  response: unknown,
+  run: (addr: string[], requests: RecordedRequest[]) => Promise<T>,
 ): Promise<T> {
-  const asked: Asked[] = [];
+  const requests: RecordedRequest[] = [];
   const server = Bun.serve({
     port: 0,
     fetch: (request) => {
       const { pathname: path, searchParams: params } = new URL(request.url);
-      asked.push({ method: request.method, path, params, headers: request.headers });
-      return answer === undefined ? new Response(null, { status: 204 }) : Response.json(answer);
+      requests.push({ method: request.method, path, params, headers: request.headers });
+      return response === undefined ? new Response(null, { status: 204 }) : Response.json(response);
     },
   });
   try {
-    return await run(["--addr", server.url.href.replace(/\/$/, "")], asked);
+    return await run(["--addr", server.url.href.replace(/\/$/, "")], requests);
   } finally {
     await server.stop(true);
   }
@@ -47,12 +47,12 @@ function streams(...list: [Record<string, string>, ...[bigint, string][]][]) {
   return { status: "success", data: { resultType: "streams", result } };
 }
 
-test("lines: common labels once, the others padded; raw; JSON lines with all of them", async () => {
-  const answer = streams(
+test("query prints common labels once and pads the rest; raw omits labels and jsonl keeps all", async () => {
+  const response = streams(
     [{ a: "b", c: "d" }, [T0 + 1n, "hello x=2 "]],
     [{ a: "b", c: "longer" }, [T0, "other"]],
   );
-  await given(answer, async (addr, asked) => {
+  await withStubServer(response, async (addr, requests) => {
     const query = ["query", '{a="b"}', ...addr, ...WINDOW];
     const plain = await lokits([...query, "-z", "UTC", "--limit", "2"]);
     assert.equal(
@@ -61,7 +61,7 @@ test("lines: common labels once, the others padded; raw; JSON lines with all of 
     );
     assert.match(plain.stderr, /^\d{4}\/\d\d\/\d\d \d\d:\d\d:\d\d http:\/\/\S+query_range\?\S+$/m);
     assert.match(plain.stderr, /Common labels: \{a="b"\}$/m);
-    const { params } = asked[0]!;
+    const { params } = requests[0]!;
     assert.deepEqual(
       ["query", "direction", "limit", "start", "end"].map((name) => params.get(name)),
       ['{a="b"}', "BACKWARD", "2", "1795416600000000000", "1795417200000000000"],
@@ -100,7 +100,7 @@ test("lines: common labels once, the others padded; raw; JSON lines with all of 
   });
 });
 
-test("standard input: what logcli 2.9.1 printed", async () => {
+test("--stdin output matches logcli 2.9.1", async () => {
   const run = await lokits(["query", '|= "x"', "--stdin"], { stdin: "l1\nl2 x=2\n" });
   assert.match(run.stdout, /^\S+Z \{\} l2 x=2\n$/);
   assert.match(run.stderr, /Common labels: \{source="logcli"\}$/m);
@@ -110,7 +110,7 @@ test("standard input: what logcli 2.9.1 printed", async () => {
   assert.match(other.stdout, /^\S+Z \{\} l2 x=2\n$/);
 });
 
-test("standard input is printed whole, and what its lines share is said once", async () => {
+test("--stdin prints all lines by default and the common labels once", async () => {
   const stdin = Array.from({ length: 2500 }, (_, index) => `line ${index}\n`).join("");
   const [all, some] = await Promise.all([
     lokits(["query", '|= "line"', "--stdin", "--forward"], { stdin }),
@@ -121,16 +121,19 @@ test("standard input is printed whole, and what its lines share is said once", a
   assert.equal(some.stdout.split("\n").length, 8);
 });
 
-test("numbers are indented JSON without a newline at the end", async () => {
+test("metric results are indented JSON without a trailing newline", async () => {
   const result = [{ metric: { a: "b" }, values: [[1795416960, "1"]] }];
-  await given({ status: "success", data: { resultType: "matrix", result } }, async (addr) => {
-    const { stdout } = await lokits(["query", 'rate({a="b"}[1m])', ...addr, ...WINDOW, "-q"]);
-    assert.equal(stdout, JSON.stringify(result, null, 2));
-  });
+  await withStubServer(
+    { status: "success", data: { resultType: "matrix", result } },
+    async (addr) => {
+      const { stdout } = await lokits(["query", 'rate({a="b"}[1m])', ...addr, ...WINDOW, "-q"]);
+      assert.equal(stdout, JSON.stringify(result, null, 2));
+    },
+  );
   const vector = [{ metric: {}, value: [1795416960.5, "+Inf"] }];
-  await given(
+  await withStubServer(
     { status: "success", data: { resultType: "vector", result: vector } },
-    async (addr, asked) => {
+    async (addr, requests) => {
       const now = ["--now", "2026-11-23T06:55:45Z"];
       const { stdout } = await lokits([
         "instant-query",
@@ -140,13 +143,13 @@ test("numbers are indented JSON without a newline at the end", async () => {
         "-q",
       ]);
       assert.equal(stdout, JSON.stringify(vector, null, 2));
-      assert.equal(asked[0]!.path, "/loki/api/v1/query");
-      assert.equal(asked[0]!.params.get("time"), String(T0));
+      assert.equal(requests[0]!.path, "/loki/api/v1/query");
+      assert.equal(requests[0]!.params.get("time"), String(T0));
     },
   );
 });
 
-test("--stats prints what the answer says of the work, by logcli's names", async () => {
+test("--stats prints the response's statistics under logcli's names", async () => {
   const chunk = { headChunkBytes: 0, decompressedBytes: 1234, postFilterLines: 7 };
   const store = {
     totalChunksRef: 3,
@@ -160,10 +163,10 @@ test("--stats prints what the answer says of the work, by logcli's names", async
     ingester: { totalReached: 1, store },
     cache: { chunk: { requests: 4 } },
   };
-  const answer = { status: "success", data: { resultType: "streams", result: [], stats } };
-  await given(answer, async (addr) => {
+  const response = { status: "success", data: { resultType: "streams", result: [], stats } };
+  await withStubServer(response, async (addr) => {
     const { stderr } = await lokits(["query", '{a="b"}', ...addr, "-q", "--stats"]);
-    const said = new Map(
+    const printed = new Map(
       stderr.split("\n").map((line) => line.split(/\s*\t\s*/) as [string, string]),
     );
     const expected = {
@@ -177,33 +180,33 @@ test("--stats prints what the answer says of the work, by logcli's names", async
       "Summary.TotalLinesProcessed": "9",
       "Summary.ExecTime": "2.5ms",
     };
-    for (const [key, value] of Object.entries(expected)) assert.equal(said.get(key), value, key);
+    for (const [key, value] of Object.entries(expected)) assert.equal(printed.get(key), value, key);
   });
-  const own = await lokits(["query", '|= "x"', "--stdin", "-q", "--stats"], { stdin: "x\ny\n" });
-  assert.match(own.stderr, /^Summary.TotalLinesProcessed\s+2$/m);
+  const local = await lokits(["query", '|= "x"', "--stdin", "-q", "--stats"], { stdin: "x\ny\n" });
+  assert.match(local.stderr, /^Summary.TotalLinesProcessed\s+2$/m);
 });
 
-test("labels, series, stats, volume and detected-fields ask and print as logcli does", async () => {
-  await given({ status: "success", data: ["a", "c"] }, async (addr, asked) => {
+test("labels, series, stats, volume and detected-fields match logcli's requests and output", async () => {
+  await withStubServer({ status: "success", data: ["a", "c"] }, async (addr, requests) => {
     assert.equal((await lokits([...addr, "-q", "labels", ...WINDOW])).stdout, "a\nc\n");
     assert.equal(
       (await lokits(["labels", "c", ...addr, "-o", "jsonl"])).stdout.split("\n")[0],
       '{"label":"c","value":"a"}',
     );
     assert.deepEqual(
-      asked.map(({ path }) => path),
+      requests.map(({ path }) => path),
       ["/loki/api/v1/labels", "/loki/api/v1/label/c/values"],
     );
-    assert.equal(asked[0]!.params.get("start"), "1795416600000000000");
+    assert.equal(requests[0]!.params.get("start"), "1795416600000000000");
   });
-  await given({ status: "success" }, async (addr) => {
+  await withStubServer({ status: "success" }, async (addr) => {
     assert.equal((await lokits(["labels", ...addr])).stdout, "");
   });
   const sets = [{ a: "b", c: "d" }, { c: "e" }, { c: "e", b: 'q"' }];
-  await given({ status: "success", data: sets }, async (addr, asked) => {
+  await withStubServer({ status: "success", data: sets }, async (addr, requests) => {
     const { stdout } = await lokits(["series", '{c=~".+"}', ...addr]);
     assert.equal(stdout, '{a="b", c="d"}\n{c="e"}\n{b="q\\"", c="e"}\n');
-    assert.equal(asked[0]!.params.get("match"), '{c=~".+"}');
+    assert.equal(requests[0]!.params.get("match"), '{c=~".+"}');
     const analyzed = await lokits(["series", "{}", "--analyze-labels", ...addr]);
     assert.equal(
       analyzed.stdout,
@@ -217,31 +220,31 @@ b           1              1
 `,
     );
   });
-  await given({ streams: 2, chunks: 3, bytes: 1_234_567, entries: 40 }, async (addr) => {
+  await withStubServer({ streams: 2, chunks: 3, bytes: 1_234_567, entries: 40 }, async (addr) => {
     const { stdout } = await lokits(["stats", '{a="b"}', ...addr]);
     assert.equal(stdout, "{\n  bytes: 1.2MB\n  chunks: 3\n  streams: 2\n  entries: 40\n}\n");
   });
   const result = [{ metric: { a: "b" }, value: [1795416960, "77"] }];
-  await given(
+  await withStubServer(
     { status: "success", data: { resultType: "vector", result } },
-    async (addr, asked) => {
+    async (addr, requests) => {
       const flags = ["--targetLabels", "a", "--targetLabels", "c", "--aggregateByLabels"];
       const { stdout } = await lokits(["volume", '{a="b"}', ...flags, ...addr]);
       assert.equal(stdout, JSON.stringify(result, null, 2));
-      const { params } = asked[0]!;
+      const { params } = requests[0]!;
       assert.deepEqual(
         ["targetLabels", "aggregateBy", "limit"].map((name) => params.get(name)),
         ["a,c", "labels", "30"],
       );
       await lokits(["volume_range", '{a="b"}', ...addr]);
-      assert.equal(asked[1]!.params.get("step"), "3600");
+      assert.equal(requests[1]!.params.get("step"), "3600");
     },
   );
   const fields = [
     { label: "status", type: "int", cardinality: 3 },
     { label: "level", type: "string", cardinality: 2 },
   ];
-  await given({ fields, limit: 100 }, async (addr) => {
+  await withStubServer({ fields, limit: 100 }, async (addr) => {
     const { stdout } = await lokits(["detected-fields", '{a="b"}', ...addr]);
     assert.equal(
       stdout,
@@ -251,18 +254,18 @@ b           1              1
 });
 
 test("delete creates, lists and cancels", async () => {
-  await given(undefined, async (addr, asked) => {
-    const made = await lokits(["delete", "create", '{a="b"}', ...WINDOW, ...addr]);
-    assert.equal(made.stdout, "Delete request created successfully\n");
-    assert.match(made.stderr, /^Deleting from 2026-11-23T06:50:00Z to 2026-11-23T07:00:00Z$/m);
-    const { method, params } = asked[0]!;
+  await withStubServer(undefined, async (addr, requests) => {
+    const created = await lokits(["delete", "create", '{a="b"}', ...WINDOW, ...addr]);
+    assert.equal(created.stdout, "Delete request created successfully\n");
+    assert.match(created.stderr, /^Deleting from 2026-11-23T06:50:00Z to 2026-11-23T07:00:00Z$/m);
+    const { method, params } = requests[0]!;
     assert.deepEqual(
       [method, params.get("start"), params.get("end")],
       ["POST", "1795416600", "1795417200"],
     );
     const cancelled = await lokits(["delete", "cancel", "--request-id", "79eefd34", ...addr]);
     assert.equal(cancelled.stdout, "Delete request 79eefd34 cancelled successfully\n");
-    assert.equal(asked[1]!.method, "DELETE");
+    assert.equal(requests[1]!.method, "DELETE");
     assert.equal((await lokits(["delete", "cancel", ...addr])).code, 2);
     assert.equal((await lokits(["delete", "drop", ...addr])).code, 2);
   });
@@ -273,7 +276,7 @@ test("delete creates, lists and cancels", async () => {
     query: '{a="b"}',
     status: "received",
   };
-  await given([request], async (addr) => {
+  await withStubServer([request], async (addr) => {
     assert.equal(
       (await lokits(["delete", "list", ...addr])).stdout,
       `Found 1 delete requests:
@@ -288,7 +291,7 @@ Status: received
   });
 });
 
-test("a refusal ends in logcli's words, and what is for every command is taken by every command", async () => {
+test("errors use logcli's wording, and commands accept the global flags", async () => {
   const server = Bun.serve({ port: 0, fetch: () => new Response("parse error", { status: 400 }) });
   try {
     const addr = ["--addr", server.url.href.replace(/\/$/, "")];
@@ -302,14 +305,14 @@ test("a refusal ends in logcli's words, and what is for every command is taken b
   } finally {
     await server.stop(true);
   }
-  await given({ status: "success", data: ["a"] }, async (addr) => {
+  await withStubServer({ status: "success", data: ["a"] }, async (addr) => {
     const flags = ["--stats", "-z", "UTC", "--compress", "--cpuprofile", "x", "--log.level=error"];
     assert.equal((await lokits([...flags, ...addr, "labels"])).stdout, "a\n");
     assert.equal((await lokits(["labels", ...flags, ...addr])).stdout, "a\n");
     assert.equal((await lokits(["labels", "--stdin", ...addr])).code, 2);
   });
   const empty = [{ metric: { pod: "" }, value: [1795416960, "77"] }];
-  await given(
+  await withStubServer(
     { status: "success", data: { resultType: "vector", result: empty } },
     async (addr) => {
       const flags = ["--targetLabels", "pod", "--aggregateByLabels", "-q"];
@@ -319,15 +322,15 @@ test("a refusal ends in logcli's words, and what is for every command is taken b
   );
 });
 
-test("headers: tenant, tags, tokens from files, a header of another name", async () => {
+test("flags set the tenant, tags, token and custom headers", async () => {
   await inFolder(async (cwd) => {
     await Bun.write(join(cwd, "token"), "s3cret\n");
-    await given({ status: "success" }, async (addr, asked) => {
+    await withStubServer({ status: "success" }, async (addr, requests) => {
       const flags = ["--org-id", "t1", "--query-tags", "Source=ci", "--header", "X-Own: yes"];
       const auth = ["--bearer-token-file", "token", "--auth-header", "X-Auth"];
       const run = await lokits(["labels", ...flags, ...auth, ...addr], { cwd });
       assert.equal(run.code, 0, run.stderr);
-      const { headers } = asked[0]!;
+      const { headers } = requests[0]!;
       assert.deepEqual(
         ["x-scope-orgid", "x-query-tags", "x-own", "x-auth", "authorization"].map((name) =>
           headers.get(name),
@@ -350,7 +353,7 @@ test("headers: tenant, tags, tokens from files, a header of another name", async
   });
 });
 
-test("a bucket answers labels, series, stats and volume without a server", async () => {
+test("labels, series, stats and volume read a bucket without a server", async () => {
   const store = ["--store", `file://${join(GOLDEN, "buckets/v13-zstd")}`];
   const names = (await lokits(["labels", ...store])).stdout.trimEnd().split("\n");
   assert.ok(names.includes("app"), names.join());
@@ -367,7 +370,7 @@ test("a bucket answers labels, series, stats and volume without a server", async
   assert.equal(volume.stdout.trimEnd().split("\n").length, apps.length, volume.stderr);
 });
 
-test("fmt, completion and man come from the definitions", async () => {
+test("fmt formats queries; completion and man are generated from the command definitions", async () => {
   const formatted = await lokits(["fmt"], { stdin: '{a="b"}|="c"\n' });
   assert.equal(formatted.stdout, '{a="b"} |= "c"\n');
   const bad = await lokits(["fmt"], { stdin: "{a=" });

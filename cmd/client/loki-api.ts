@@ -1,6 +1,6 @@
 /**
- * What the commands on names, series and sizes ask: a server over HTTP, or a bucket through the same
- * routes in this process.
+ * The backend of the metadata commands (labels, series, stats, volume): a server over HTTP, or a
+ * bucket served by the same routes in this process.
  */
 
 import type { ArgsDef } from "citty";
@@ -13,18 +13,18 @@ import { TENANT_HEADER } from "../../core/http/tenant.ts";
 import { SILENT } from "../../core/ports/journal.ts";
 import { Querier } from "../../core/query/service.ts";
 import { Metrics } from "../../core/telemetry/metrics.ts";
-import { withBraces } from "../common/angle-selectors.ts";
+import { expandAngleSelectors } from "../common/angle-selectors.ts";
 import {
   type Flags,
   type FlagsOptions,
   parseFlags,
-  refuseMore,
+  rejectExtraArgs,
   UsageError,
 } from "../common/flags.ts";
-import { lastHour, windowOf } from "../common/times.ts";
-import { withAdvice } from "../query/advice.ts";
-import { onlyTenant } from "../query/bucket.ts";
+import { defaultToLastHour, parseWindow } from "../common/time-flags.ts";
+import { resolveBucketTenant } from "../query/bucket.ts";
 import { OUTPUT_ARG, STORE_ARGS, WINDOW_ARGS } from "../query/query-flags.ts";
+import { withSyntaxHint } from "../query/syntax-hints.ts";
 import { withoutDeletedLines } from "../wire/compactor/bucket-deletes.ts";
 import { COMMAND_LIMITS } from "../wire/query/command-limits.ts";
 import { runtime } from "../wire/runtime.ts";
@@ -34,13 +34,13 @@ import { Client } from "./client.ts";
 import { CLIENT_ARGS, CLIENT_ENVIRONMENT, CLIENT_REPEATABLE, GLOBAL_ARGS } from "./client-flags.ts";
 
 export interface LokiApi {
-  /** The JSON of an answer. Throws with the words of a refusal. */
+  /** Returns the parsed JSON body. An error response throws with its message. */
   get(path: string, params: URLSearchParams): Promise<unknown>;
-  /** The bounds that the flags set, as parameters. */
+  /** Returns the time range of the flags as request parameters. */
   window(): URLSearchParams;
 }
 
-/** Options of every such command beside its own. */
+/** Flags shared by the metadata commands. */
 export const API_ARGS: ArgsDef = {
   ...CLIENT_ARGS,
   ...STORE_ARGS,
@@ -49,14 +49,14 @@ export const API_ARGS: ArgsDef = {
   ...GLOBAL_ARGS,
 };
 
-export function apiFlags(
+export function parseApiFlags(
   rawArgs: readonly string[],
   { args, repeatable = [] }: Omit<FlagsOptions, "environment">,
 ): Flags {
   const all = [...repeatable, ...CLIENT_REPEATABLE];
   const flags = parseFlags(rawArgs, { args, repeatable: all, environment: CLIENT_ENVIRONMENT });
-  refuseMore(flags, args);
-  return { ...flags, positionals: flags.positionals.map(withBraces) };
+  rejectExtraArgs(flags, args);
+  return { ...flags, positionals: flags.positionals.map(expandAngleSelectors) };
 }
 
 export async function openApi(flags: Flags, signal?: AbortSignal): Promise<LokiApi> {
@@ -64,20 +64,20 @@ export async function openApi(flags: Flags, signal?: AbortSignal): Promise<LokiA
   const [store, config] = [flags.text("store"), flags.text("config.file")];
   const isLocal = store !== undefined || config !== undefined;
   const api = isLocal
-    ? await bucketApi(flags, { store, config }, signal)
-    : serverApi(flags, signal);
+    ? await openBucketApi(flags, { store, config }, signal)
+    : createServerApi(flags, signal);
   const get: LokiApi["get"] = async (path, params) => {
     try {
       return await api.get(path, params);
     } catch (error) {
-      const asked = ["query", "match", "match[]"].flatMap((name) => params.getAll(name));
-      throw withAdvice(error, ...asked);
+      const queries = ["query", "match", "match[]"].flatMap((name) => params.getAll(name));
+      throw withSyntaxHint(error, ...queries);
     }
   };
   return { ...api, get };
 }
 
-function serverApi(flags: Flags, signal?: AbortSignal): LokiApi {
+function createServerApi(flags: Flags, signal?: AbortSignal): LokiApi {
   const client = new Client(flags, "Error doing request", signal);
   return {
     get: async (path, params) => {
@@ -86,28 +86,32 @@ function serverApi(flags: Flags, signal?: AbortSignal): LokiApi {
     },
     window: () => {
       const now = runtime.clock.now();
-      const { start, end } = lastHour(windowOf(flags, now), now);
+      const { start, end } = defaultToLastHour(parseWindow(flags, now), now);
       return params(start, end);
     },
   };
 }
 
-interface BucketPlace {
+interface BucketLocation {
   readonly store: string | undefined;
   readonly config: string | undefined;
 }
 
-export async function bucketQuerier(flags: Flags, place: BucketPlace) {
-  const readConfig = await configReader(flags, place);
-  const buckets = await openBuckets({ ...place, readConfig, journal: SILENT, mustExist: true });
-  const tenant = await onlyTenant(buckets, flags.text("org-id"));
+export async function openBucketQuerier(flags: Flags, location: BucketLocation) {
+  const readConfig = await configReader(flags, location);
+  const buckets = await openBuckets({ ...location, readConfig, journal: SILENT, mustExist: true });
+  const tenant = await resolveBucketTenant(buckets, flags.text("org-id"));
   const limits = { of: () => ({ ...COMMAND_LIMITS.of(tenant), volumeEnabled: true }) };
   const query = new Querier({ sources: [withoutDeletedLines(buckets)], limits, ...runtime });
   return { query, buckets, tenant, limits };
 }
 
-async function bucketApi(flags: Flags, place: BucketPlace, signal?: AbortSignal): Promise<LokiApi> {
-  const { query, buckets, tenant, limits } = await bucketQuerier(flags, place);
+async function openBucketApi(
+  flags: Flags,
+  location: BucketLocation,
+  signal?: AbortSignal,
+): Promise<LokiApi> {
+  const { query, buckets, tenant, limits } = await openBucketQuerier(flags, location);
   const services = { limits, clock: runtime.clock, metrics: new Metrics() };
   const context = { query, services, settings: DEFAULT_HTTP_SETTINGS };
   const routes = [...labelRoutes(context), ...indexRoutes(context), ...detectedRoutes(context)];
@@ -124,7 +128,7 @@ async function bucketApi(flags: Flags, place: BucketPlace, signal?: AbortSignal)
       return await response.json();
     },
     window: () => {
-      const { start, end } = windowOf(flags, runtime.clock.now());
+      const { start, end } = parseWindow(flags, runtime.clock.now());
       const [first, last] = [BigInt(bounds.fromMs), BigInt(bounds.throughMs + 1)];
       return params(start ?? first * 1_000_000n, end ?? last * 1_000_000n);
     },
@@ -135,7 +139,7 @@ function params(start: bigint, end: bigint): URLSearchParams {
   return new URLSearchParams({ start: String(start), end: String(end) });
 }
 
-/** Warnings of an answer: lines or names may be missing. */
+/** Prints the warnings of a response, which mean that results may be incomplete. */
 export function printWarnings(body: unknown): void {
   for (const warning of (body as { warnings?: string[] }).warnings ?? [])
     console.error(`warning: ${warning}`);

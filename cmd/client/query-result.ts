@@ -23,7 +23,7 @@ interface WireSeries {
 /** Unix seconds until the year 5138; as milliseconds this is in 1973. */
 const SECONDS_MAX = 1e11;
 
-/** Throws when it is not what Loki's API answers. */
+/** Throws if the body is not a Loki query response. */
 export function parseQueryResult(body: unknown): QueryResult {
   const data = ((body ?? {}) as { data?: { resultType?: unknown; result?: unknown } }).data;
   const result = data?.result ?? [];
@@ -34,13 +34,13 @@ export function parseQueryResult(body: unknown): QueryResult {
       return {
         kind: "streams",
         streams: (result as WireStream[]).map(({ stream, values }) => ({
-          labels: labelsAsSent(stream),
+          labels: parseResponseLabels(stream),
           entries: values.map(([time, line, categories]) => ({
             time: BigInt(time),
             line,
             ...(categories && {
-              metadata: labelsAsSent(categories.structuredMetadata ?? {}),
-              parsed: labelsAsSent(categories.parsed ?? {}),
+              metadata: parseResponseLabels(categories.structuredMetadata ?? {}),
+              parsed: parseResponseLabels(categories.parsed ?? {}),
             }),
           })),
         })),
@@ -49,37 +49,40 @@ export function parseQueryResult(body: unknown): QueryResult {
       return {
         kind: "matrix",
         series: (result as WireSeries[]).map(({ metric, values = [] }) => ({
-          labels: labelsAsSent(metric),
+          labels: parseResponseLabels(metric),
           times: values.map(([time]) => time * 1000),
-          values: values.map(([, value]) => numberOf(value)),
+          values: values.map(([, value]) => parseSampleValue(value)),
         })),
       };
     case "vector":
       return {
         kind: "vector",
         samples: (result as WireSeries[]).map(({ metric, value }) => ({
-          labels: labelsAsSent(metric),
+          labels: parseResponseLabels(metric),
           timeMs: value![0] * 1000,
-          value: numberOf(value![1]),
+          value: parseSampleValue(value![1]),
         })),
       };
     case "scalar": {
       const [time, value] = result as [number, string];
-      // Loki has milliseconds here, and only here; whoever sends seconds is understood too.
+      // Loki sends milliseconds for scalars only. Seconds are accepted too.
       const timeMs = time < SECONDS_MAX ? time * 1000 : time;
-      return { kind: "scalar", timeMs, value: numberOf(value) };
+      return { kind: "scalar", timeMs, value: parseSampleValue(value) };
     }
     default:
       throw new Error(`the server answered with the result type ${data.resultType}`);
   }
 }
 
-/** With the empty ones: `logfmt x="y"` gives them to lines without `y`, a volume by label names to all. */
-export function labelsAsSent(object: Record<string, string>): Labels {
+/**
+ * Keeps empty values: `logfmt x="y"` produces them for lines without `y`, and so does a volume by
+ * label name.
+ */
+export function parseResponseLabels(object: Record<string, string>): Labels {
   return Object.entries(object).sort(byName);
 }
 
-function numberOf(text: string): number {
+function parseSampleValue(text: string): number {
   if (text === "+Inf") return Number.POSITIVE_INFINITY;
   if (text === "-Inf") return Number.NEGATIVE_INFINITY;
   return Number(text);

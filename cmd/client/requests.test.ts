@@ -1,7 +1,7 @@
-/** What logcli's commands ask a server, and how often. */
+/** Tests the requests that the logcli commands send, including pagination. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Asked, fakeLoki, streamsJson } from "../testing/fake-loki.ts";
+import { type RecordedRequest, streamsJson, withFakeLoki } from "../testing/fake-loki.ts";
 import { lokits } from "../testing/process.ts";
 
 const T0 = 1_795_416_945_000_000_000n; // 2026-11-23T06:55:45Z
@@ -11,9 +11,9 @@ const BOUNDS = { start: "1795416600000000000", end: "1795417200000000000" };
 const vector = () =>
   Response.json({ status: "success", data: { resultType: "vector", result: [] } });
 
-test("each command asks with logcli's parameters, in Go's order", async () => {
+test("each command sends logcli's parameters, sorted as in Go", async () => {
   const matrix = { status: "success", data: { resultType: "matrix", result: [] } };
-  await fakeLoki(
+  await withFakeLoki(
     ({ path, params }) => {
       if (path.endsWith("query_range") && !params.get("query")!.startsWith("{"))
         return Response.json(matrix);
@@ -22,12 +22,16 @@ test("each command asks with logcli's parameters, in Go's order", async () => {
         return Response.json({ bytes: 0, chunks: 0, streams: 0, entries: 0 });
       return path.endsWith("query") || path.includes("index") ? vector() : Response.json({});
     },
-    async (addr, asked) => {
-      const f = async (line: string[], path: string, params: Record<string, string>) => {
-        const from = asked.length;
+    async (addr, received) => {
+      const assertRequest = async (
+        line: string[],
+        path: string,
+        params: Record<string, string>,
+      ) => {
+        const from = received.length;
         const run = await lokits([...line, ...addr, "-q"]);
         assert.equal(run.code, 0, run.stderr);
-        const [only, ...more] = asked.slice(from) as Asked[];
+        const [only, ...more] = received.slice(from) as RecordedRequest[];
         assert.deepEqual(
           [only!.method, only!.path, more.length],
           ["GET", `/loki/api/v1/${path}`, 0],
@@ -37,8 +41,8 @@ test("each command asks with logcli's parameters, in Go's order", async () => {
       };
       const selector = '{a="b"}';
       const lines = { direction: "BACKWARD", limit: "30", query: selector, ...BOUNDS };
-      await f(["query", selector, ...WINDOW], "query_range", lines);
-      await f(
+      await assertRequest(["query", selector, ...WINDOW], "query_range", lines);
+      await assertRequest(
         [
           "query",
           selector,
@@ -55,91 +59,111 @@ test("each command asks with logcli's parameters, in Go's order", async () => {
         { ...lines, direction: "FORWARD", step: "90", interval: "0.5", limit: "1000" },
       );
       const rate = 'rate({a="b"}[1m])';
-      await f(["query", rate, ...WINDOW, "--step=30s"], "query_range", {
+      await assertRequest(["query", rate, ...WINDOW, "--step=30s"], "query_range", {
         ...lines,
         query: rate,
         step: "30",
       });
-      await f(["instant-query", rate, "--now", "2026-11-23T06:55:45Z", "--limit", "7"], "query", {
-        direction: "BACKWARD",
-        limit: "7",
-        query: rate,
-        time: String(T0),
-      });
-      await f(["instant-query", selector, "--now", String(T0)], "query", {
+      await assertRequest(
+        ["instant-query", rate, "--now", "2026-11-23T06:55:45Z", "--limit", "7"],
+        "query",
+        {
+          direction: "BACKWARD",
+          limit: "7",
+          query: rate,
+          time: String(T0),
+        },
+      );
+      await assertRequest(["instant-query", selector, "--now", String(T0)], "query", {
         direction: "BACKWARD",
         limit: "30",
         query: selector,
         time: String(T0),
       });
-      await f(["labels", ...WINDOW], "labels", BOUNDS);
-      await f(["labels", "ä/b", ...WINDOW], "label/%C3%A4%2Fb/values", BOUNDS);
-      await f(["series", selector, ...WINDOW], "series", { match: selector, ...BOUNDS });
-      await f(["stats", selector, ...WINDOW], "index/stats", { query: selector, ...BOUNDS });
-      await f(["volume", selector, ...WINDOW], "index/volume", {
+      await assertRequest(["labels", ...WINDOW], "labels", BOUNDS);
+      await assertRequest(["labels", "ä/b", ...WINDOW], "label/%C3%A4%2Fb/values", BOUNDS);
+      await assertRequest(["series", selector, ...WINDOW], "series", {
+        match: selector,
+        ...BOUNDS,
+      });
+      await assertRequest(["stats", selector, ...WINDOW], "index/stats", {
+        query: selector,
+        ...BOUNDS,
+      });
+      await assertRequest(["volume", selector, ...WINDOW], "index/volume", {
         limit: "30",
         query: selector,
         ...BOUNDS,
       });
-      await f(["volume_range", selector, ...WINDOW], "index/volume_range", {
+      await assertRequest(["volume_range", selector, ...WINDOW], "index/volume_range", {
         limit: "30",
         query: selector,
         step: "3600",
         ...BOUNDS,
       });
-      await f(["detected-fields", selector, "f", ...WINDOW], "detected_field/f/values", {
-        limit: "100",
-        line_limit: "1000",
-        query: selector,
-        step: "10",
-        ...BOUNDS,
-      });
+      await assertRequest(
+        ["detected-fields", selector, "f", ...WINDOW],
+        "detected_field/f/values",
+        {
+          limit: "100",
+          line_limit: "1000",
+          query: selector,
+          step: "10",
+          ...BOUNDS,
+        },
+      );
     },
   );
 });
 
-/** Lines 0 … of which so many share each time, as pages of a server. */
-function paged(count: number, perTime: number, textOf = (index: number) => `line ${index}`) {
+/**
+ * Returns a handler that serves `count` lines in pages, with `perTime` lines for each timestamp.
+ */
+function createPagedHandler(
+  count: number,
+  perTime: number,
+  formatLine = (index: number) => `line ${index}`,
+) {
   const times = Array.from(
     { length: count },
     (_, index) => T0 + BigInt(Math.floor(index / perTime)),
   );
-  return ({ params }: Asked): Response => {
+  return ({ params }: RecordedRequest): Response => {
     const [start, end] = [BigInt(params.get("start")!), BigInt(params.get("end")!)];
     const found = times
-      .map((time, index): [bigint, string] => [time, textOf(index)])
+      .map((time, index): [bigint, string] => [time, formatLine(index)])
       .filter(([time]) => time >= start && time < end);
     if (params.get("direction") === "BACKWARD") found.reverse();
     return streamsJson([{ a: "b" }, ...found.slice(0, Number(params.get("limit")))]);
   };
 }
 
-test("pages go on at the last time, and lines of one time on both sides come once", async () => {
-  await fakeLoki(paged(20, 3), async (addr, asked) => {
+test("pagination resumes at the last timestamp without repeating lines", async () => {
+  await withFakeLoki(createPagedHandler(20, 3), async (addr, received) => {
     for (const direction of [[], ["--forward"]]) {
       const flags = ["--batch", "5", "--limit", "13", "-o", "raw", ...direction];
       const run = await lokits(["query", '{a="b"}', ...addr, ...WINDOW, ...flags]);
       const expected = Array.from({ length: 13 }, (_, at) => (direction.length > 0 ? at : 19 - at));
       assert.deepEqual(
         run.stdout.trimEnd().split("\n"),
-        expected.map((each) => `line ${each}`),
+        expected.map((index) => `line ${index}`),
       );
       assert.equal(
         run.stderr.match(/query_range\?/g)?.length,
-        asked.length,
+        received.length,
         "every request is told",
       );
-      // Never more than a batch, and of the last page no more than is missing.
-      assert.ok(asked.every(({ params }) => Number(params.get("limit")) <= 5));
-      (asked as Asked[]).length = 0;
+      // No request exceeds the batch size.
+      assert.ok(received.every(({ params }) => Number(params.get("limit")) <= 5));
+      (received as RecordedRequest[]).length = 0;
     }
   });
 });
 
-test("lines that look alike are several, on both sides of a page too", async () => {
-  // As after `| drop pid`: of one moment, of one text.
-  await fakeLoki(
-    paged(20, 4, () => "started"),
+test("identical lines are all printed, also across a page boundary", async () => {
+  // Lines share timestamp and text, as after `| drop pid`.
+  await withFakeLoki(
+    createPagedHandler(20, 4, () => "started"),
     async (addr) => {
       for (const direction of [[], ["--forward"]]) {
         const flags = ["-q", "--batch", "6", "--limit", "17", "-o", "raw", ...direction];
@@ -150,11 +174,11 @@ test("lines that look alike are several, on both sides of a page too", async () 
   );
 });
 
-test("a batch of lines that all share a time ends in logcli's words, after what was found", async () => {
-  await fakeLoki(paged(9, 9), async (addr, asked) => {
+test("a full batch with a single timestamp is printed and then fails with logcli's error", async () => {
+  await withFakeLoki(createPagedHandler(9, 9), async (addr, received) => {
     const query = ["query", '{a="b"}', ...addr, ...WINDOW, "-q", "-o", "raw"];
     const stuck = await lokits([...query, "--batch", "4", "--limit", "7"]);
-    assert.deepEqual([stuck.code, asked.length], [1, 1]);
+    assert.deepEqual([stuck.code, received.length], [1, 1]);
     assert.equal(stuck.stdout, "line 8\nline 7\nline 6\nline 5\n");
     assert.match(
       stuck.stderr,
@@ -164,11 +188,13 @@ test("a batch of lines that all share a time ends in logcli's words, after what 
   });
 });
 
-test("errors end what is printed, and what came before them is printed", async () => {
-  const pages = paged(10, 1);
-  await fakeLoki(
-    (asked) =>
-      asked.params.get("end") === BOUNDS.end ? pages(asked) : new Response("gone", { status: 400 }),
+test("pages received before an error are still printed", async () => {
+  const pages = createPagedHandler(10, 1);
+  await withFakeLoki(
+    (received) =>
+      received.params.get("end") === BOUNDS.end
+        ? pages(received)
+        : new Response("gone", { status: 400 }),
     async (addr) => {
       for (const mode of ["default", "raw", "jsonl"]) {
         const flags = ["--batch", "4", "--limit", "9", "-q", "-o", mode];
@@ -183,24 +209,24 @@ test("errors end what is printed, and what came before them is printed", async (
   );
 });
 
-test("what a server knows and we do not it may answer with numbers, or with pages of lines", async () => {
+test("a query that only the server can parse may return metrics or paginated lines", async () => {
   const series = [{ metric: { a: "b" }, values: [[1795416945, "1"]] }];
   const matrix = { status: "success", data: { resultType: "matrix", result: series } };
-  await fakeLoki(
+  await withFakeLoki(
     () => Response.json(matrix),
-    async (addr, asked) => {
+    async (addr, received) => {
       const run = await lokits(["query", 'new_rate({a="b"}[1m])', ...addr, ...WINDOW, "-q"]);
       assert.deepEqual(
-        [run.stdout, asked.length],
+        [run.stdout, received.length],
         [JSON.stringify(series, null, 2), 1],
         run.stderr,
       );
     },
   );
-  await fakeLoki(paged(9, 1), async (addr, asked) => {
+  await withFakeLoki(createPagedHandler(9, 1), async (addr, received) => {
     const flags = ["-q", "-o", "raw", "--batch", "4", "--limit", "6"];
     const run = await lokits(["query", '{a="b"} | new_stage', ...addr, ...WINDOW, ...flags]);
     const expected = [8, 7, 6, 5, 4, 3].map((index) => `line ${index}\n`).join("");
-    assert.deepEqual([run.stdout, asked.length], [expected, 2], run.stderr);
+    assert.deepEqual([run.stdout, received.length], [expected, 2], run.stderr);
   });
 });

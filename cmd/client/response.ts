@@ -1,10 +1,12 @@
-/** Reads and checks a server's JSON responses: a wrong --addr ends at a proxy's page as often as at a server. */
+/**
+ * Reads and validates JSON responses. A wrong --addr often reaches a proxy's page instead of Loki.
+ */
 
-/** Most of a page or text that is not what was wanted and is shown. */
-const SHOWN_MAX = 200;
+/** Maximum characters of an unexpected response to show. */
+const EXCERPT_MAX = 200;
 
-/** The JSON of an answer. Throws when it is none, with its beginning. */
-export async function responseJson(response: Response): Promise<unknown> {
+/** Parses the body. Throws with an excerpt if it is not JSON. */
+export async function readResponseJson(response: Response): Promise<unknown> {
   const text = await response.text();
   try {
     return JSON.parse(text);
@@ -16,51 +18,52 @@ export async function responseJson(response: Response): Promise<unknown> {
   }
 }
 
-/** The list of that name; a Go server says null for an empty one, or leaves it out. */
-export function listIn<T>(body: unknown, name: string): readonly T[] {
-  const value = fieldOf(body, name) ?? [];
+/** A Go server sends null for an empty list, or omits the field. */
+export function getListField<T>(body: unknown, name: string): readonly T[] {
+  const value = getField(body, name) ?? [];
   if (!Array.isArray(value)) throw unexpectedResponse(`a list "${name}"`, body);
   return value as T[];
 }
 
-export function numberIn(body: unknown, name: string): number {
-  const value = fieldOf(body, name);
+export function getNumberField(body: unknown, name: string): number {
+  const value = getField(body, name);
   if (typeof value !== "number") throw unexpectedResponse(`a number "${name}"`, body);
   return value;
 }
 
 /** The error for JSON that lacks what Loki's API always has. */
-export function unexpectedResponse(wanted: string, body: unknown): Error {
+export function unexpectedResponse(expected: string, body: unknown): Error {
   const text = excerpt(JSON.stringify(body) ?? "nothing");
-  return new Error(`the answer has not ${wanted} as Loki's has: ${text}; is --addr right?`);
+  return new Error(`the answer has not ${expected} as Loki's has: ${text}; is --addr right?`);
 }
 
 /** The beginning of a long text, in one line. */
 export function excerpt(text: string): string {
   const line = text.replaceAll(/\s+/g, " ").trim();
-  return line.length <= SHOWN_MAX ? line : `${line.slice(0, SHOWN_MAX)}…`;
+  return line.length <= EXCERPT_MAX ? line : `${line.slice(0, EXCERPT_MAX)}…`;
 }
 
-function fieldOf(body: unknown, name: string): unknown {
+function getField(body: unknown, name: string): unknown {
   if (typeof body !== "object" || body === null)
     throw unexpectedResponse(`an object with "${name}"`, body);
   return (body as Record<string, unknown>)[name];
 }
 
-/** What Bun adds for those who write programs. */
+/** Matches the advice for programmers that Bun appends to network errors. */
 const ADVICE =
   /( Is the computer able to access the url\?| For more information, pass .*| fetching ".*"\.?)$/;
 
-/** Why a request got no response, in words for people who typed a command. */
-export function connectionFailure(error: unknown): string {
-  const said = (error instanceof Error ? error.message : String(error)).replace(ADVICE, "");
-  // Bun begins with the system's code. Node has it apart, and its parser's for what is no HTTP.
+/** Explains to a command-line user why a request got no response. */
+export function describeConnectionError(error: unknown): string {
+  const message = (error instanceof Error ? error.message : String(error)).replace(ADVICE, "");
+  // Bun starts the message with the system error code. Node has it in `code`, with HPE_* for
+  // invalid HTTP.
   const code = String((error as { code?: unknown } | undefined)?.code).replace(
     /^HPE_.*/,
     "ECONNRESET",
   );
-  const lacksCode = /^E[A-Z]+$/.test(code) && !said.startsWith(code);
-  const text = lacksCode ? `${code}: ${said.replace(` ${code}`, "")}` : said;
-  const isTrust = /certificate|_CERT_/i.test(text);
-  return excerpt(text) + (isTrust ? " (--ca-cert names a certificate to trust)" : "");
+  const lacksCode = /^E[A-Z]+$/.test(code) && !message.startsWith(code);
+  const text = lacksCode ? `${code}: ${message.replace(` ${code}`, "")}` : message;
+  const isCertificateError = /certificate|_CERT_/i.test(text);
+  return excerpt(text) + (isCertificateError ? " (--ca-cert names a certificate to trust)" : "");
 }

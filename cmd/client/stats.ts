@@ -1,10 +1,10 @@
-/** `lokits stats QUERY`: what the index says of a selection's size. */
+/** `lokits stats QUERY`: prints index statistics for a selector. */
 import { type ArgsDef, defineCommand } from "citty";
 import { printByteSize } from "../../core/golang/bytes-size.ts";
 import { UsageError } from "../common/flags.ts";
 import { print, wantsColour } from "../common/output.ts";
-import { API_ARGS, apiFlags, type LokiApi, openApi } from "./loki-api.ts";
-import { listIn, numberIn } from "./response.ts";
+import { API_ARGS, type LokiApi, openApi, parseApiFlags } from "./loki-api.ts";
+import { getListField, getNumberField } from "./response.ts";
 
 const args: ArgsDef = {
   query: { type: "positional", description: "Selector", required: true },
@@ -25,7 +25,7 @@ Examples:
 });
 
 async function stats(rawArgs: readonly string[]): Promise<number> {
-  const flags = apiFlags(rawArgs, { args });
+  const flags = parseApiFlags(rawArgs, { args });
   const [query] = flags.positionals;
   if (query === undefined) throw new UsageError("a query is wanted");
   const api = await openApi(flags);
@@ -33,7 +33,7 @@ async function stats(rawArgs: readonly string[]): Promise<number> {
   params.set("query", query);
   const body = await api.get("/loki/api/v1/index/stats", params);
   const [bytes, chunks, streamDays, entries] = ["bytes", "chunks", "streams", "entries"].map(
-    (name) => numberIn(body, name),
+    (name) => getNumberField(body, name),
   );
   // Like Loki, the route counts a stream once per day. A server's answer is printed as it is, as logcli does.
   const isBucket = flags.text("store") !== undefined || flags.text("config.file") !== undefined;
@@ -57,5 +57,5 @@ async function stats(rawArgs: readonly string[]): Promise<number> {
 async function countStreams(api: LokiApi, selector: string): Promise<number> {
   const params = api.window();
   params.set("match[]", selector);
-  return listIn(await api.get("/loki/api/v1/series", params), "data").length;
+  return getListField(await api.get("/loki/api/v1/series", params), "data").length;
 }

@@ -1,4 +1,7 @@
-/** logcli's `--store-config` and `--remote-schema`: a question to the bucket of a configuration, whatever LOKI_ADDR says. */
+/**
+ * Tests logcli's `--store-config` and `--remote-schema`, which query a configured bucket regardless
+ * of LOKI_ADDR.
+ */
 import assert from "node:assert/strict";
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -14,7 +17,7 @@ const period = (prefix: string) => `configs:
     index: {prefix: ${prefix}, period: 24h}
 `;
 
-test("--store-config is not overruled by LOKI_ADDR; --remote-schema has the schema that lies in the bucket", async () => {
+test("--store-config overrides LOKI_ADDR, and --remote-schema reads the schema from the bucket", async () => {
   await inFolder(async (cwd) => {
     const storage = `storage_config: {filesystem: {directory: ${join(cwd, "bucket")}}}\n`;
     const config = async (name: string, schema: string) =>
@@ -27,7 +30,7 @@ test("--store-config is not overruled by LOKI_ADDR; --remote-schema has the sche
     const sent = await run("ingest", "--label", "app=a", ...store);
     assert.equal(sent.code, 0, sent.stderr);
 
-    const { LOKI_ADDR: outer } = process.env;
+    const { LOKI_ADDR: savedAddr } = process.env;
     process.env["LOKI_ADDR"] = "http://127.0.0.1:1";
     try {
       const lines = ["query", '{app="a"}', "-q", "-o", "raw"];
@@ -41,32 +44,32 @@ test("--store-config is not overruled by LOKI_ADDR; --remote-schema has the sche
       await writeFile(join(cwd, "bucket/schemaconfig.yaml"), period("right_"));
       assert.equal((await run(...lines, ...stale)).stdout, "one\n");
       assert.equal((await run("labels", "app", ...stale)).stdout, "a\n");
-      // That of the tenant goes before that of all.
+      // The tenant's schema takes precedence over the global one.
       await writeFile(join(cwd, "bucket/fake-schemaconfig.yaml"), "configs: 3\n");
       const wrong = await run(...lines, ...stale);
       assert.deepEqual([wrong.code, /configs/.test(wrong.stderr)], [1, true], wrong.stderr);
       assert.equal((await run(...lines, ...stale, "--org-id", "../x")).code, 1);
     } finally {
-      if (outer === undefined) delete process.env["LOKI_ADDR"];
-      else process.env["LOKI_ADDR"] = outer;
+      if (savedAddr === undefined) delete process.env["LOKI_ADDR"];
+      else process.env["LOKI_ADDR"] = savedAddr;
     }
   });
 });
 
-test("replaceSchemaConfig() replaces a block wherever it stands", () => {
-  const f = (config: string, schema: string, expected: string) =>
+test("replaceSchemaConfig() replaces the block at any position", () => {
+  const check = (config: string, schema: string, expected: string) =>
     assert.equal(replaceSchemaConfig(config, schema), expected);
-  f(
+  check(
     "a: 1\nschema_config:\n  configs:\n  # x\n\n  - b\nc: 2\n",
     "configs: []",
     "a: 1\nc: 2\nschema_config:\n  configs: []\n",
   );
-  f(
+  check(
     "schema_config:\n  configs: [a]",
     "schema_config:\n  configs: []\n",
     "\nschema_config:\n  configs: []\n\n",
   );
-  f(
+  check(
     "a: {schema_config: 1}",
     "configs: []",
     "a: {schema_config: 1}\nschema_config:\n  configs: []\n",

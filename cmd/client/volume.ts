@@ -1,12 +1,12 @@
 /** `lokits volume` and `volume_range`: bytes by series or label, the largest first. */
 import { type ArgsDef, defineCommand } from "citty";
 import { UsageError } from "../common/flags.ts";
-import { printMetricJson, printMetricLines } from "../common/metric-format.ts";
-import { printMetricTable, tableWidth } from "../common/metric-table.ts";
+import { formatMetricJson, formatMetricLines } from "../common/metric-format.ts";
+import { formatMetricTable, tableWidth } from "../common/metric-table.ts";
 import { print, writeStdout } from "../common/output.ts";
-import { parseDuration } from "../common/times.ts";
-import { zoneOf } from "../common/zones.ts";
-import { API_ARGS, apiFlags, openApi, printWarnings } from "./loki-api.ts";
+import { parseDuration } from "../common/time-flags.ts";
+import { resolveTimezone } from "../common/timezone.ts";
+import { API_ARGS, openApi, parseApiFlags, printWarnings } from "./loki-api.ts";
 import { parseQueryResult } from "./query-result.ts";
 
 const args: ArgsDef = {
@@ -58,7 +58,7 @@ Examples:
 });
 
 async function volume(rawArgs: readonly string[], args: ArgsDef, ranged: boolean): Promise<number> {
-  const flags = apiFlags(rawArgs, { args, repeatable: ["targetLabels"] });
+  const flags = parseApiFlags(rawArgs, { args, repeatable: ["targetLabels"] });
   const [query] = flags.positionals;
   if (query === undefined) throw new UsageError("a query is wanted");
   const api = await openApi(flags);
@@ -74,10 +74,10 @@ async function volume(rawArgs: readonly string[], args: ArgsDef, ranged: boolean
   const body = await api.get(path, params);
   const result = parseQueryResult(body);
   if (result.kind === "streams") throw new Error("the server answered with lines");
-  if (flags.text("output") === "jsonl") await print(printMetricLines(result));
+  if (flags.text("output") === "jsonl") await print(formatMetricLines(result));
   else if (flags.on("table") || process.stdout.isTTY === true)
-    await print(printMetricTable(result, { zone: zoneOf(flags), width: tableWidth() }));
-  else await writeStdout(printMetricJson(result));
+    await print(formatMetricTable(result, { zone: resolveTimezone(flags), width: tableWidth() }));
+  else await writeStdout(formatMetricJson(result));
   printWarnings(body);
   return 0;
 }

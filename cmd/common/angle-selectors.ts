@@ -7,7 +7,7 @@ const SELECTOR = new RegExp(
   "g",
 );
 
-export function withBraces(query: string): string {
+export function expandAngleSelectors(query: string): string {
   return query.replace(SELECTOR, (all, matchers?: string) =>
     matchers === undefined ? all : `{${matchers}}`,
   );

@@ -1,4 +1,4 @@
-/** Credentials of AWS and Azure as this process finds them, for object stores and remote write alike. */
+/** Resolves AWS and Azure credentials for object stores and remote write. */
 
 import { readFile } from "node:fs/promises";
 import { systemClock as clock } from "../../adapters/bun/clock.ts";
@@ -8,19 +8,19 @@ import type { AwsIdentity } from "../../adapters/s3/credentials.ts";
 import { type AwsCredentials, staticCredentials } from "../../core/remote/s3-credentials.ts";
 import type { StaticKeys } from "../../core/remote/s3-url.ts";
 import type { Transport } from "../../core/remote/transport.ts";
-import { trustSystemAuthorities } from "./authorities.ts";
-import { fetchBy, systemFetch } from "./network.ts";
-import { proxyOf } from "./proxy.ts";
+import { trustSystemAuthorities } from "./ca-certificates.ts";
+import { fetchWithTransport, systemFetch } from "./network.ts";
+import { resolveProxy } from "./proxy.ts";
 
 type Env = Readonly<Record<string, string | undefined>>;
 
-/** `tls` is for STS. The SDK is loaded only when static keys do not do. */
+/** `tls` applies to STS. The SDK is loaded only when static keys are not enough. */
 export async function awsCredentials(
   identity: AwsIdentity,
   env: Env,
   tls: Transport["tls"] = {},
 ): Promise<AwsCredentials> {
-  const keys = identity.keys ?? (identity.profile ? undefined : environmentKeys(env));
+  const keys = identity.keys ?? (identity.profile ? undefined : readEnvironmentKeys(env));
   if (keys !== undefined && !identity.roleArn) return staticCredentials(keys);
   const { chainCredentials } = await import("../../adapters/s3/credentials.ts");
   const sts =
@@ -29,12 +29,12 @@ export async function awsCredentials(
     env["AWS_ENDPOINT_URL"] ||
     `https://sts.${identity.region}.amazonaws.com`;
   await trustSystemAuthorities(sts);
-  const proxy = proxyOf(new URL(sts), env);
+  const proxy = resolveProxy(new URL(sts), env);
   return chainCredentials({ ...identity, keys }, { tls, ...(proxy && { proxy }) }, clock);
 }
 
 /** As in the Go SDK, these come first, even with AWS_PROFILE. */
-function environmentKeys(env: Env): StaticKeys | undefined {
+function readEnvironmentKeys(env: Env): StaticKeys | undefined {
   const id = env["AWS_ACCESS_KEY_ID"] || env["AWS_ACCESS_KEY"];
   const secret = env["AWS_SECRET_ACCESS_KEY"] || env["AWS_SECRET_KEY"];
   const token = env["AWS_SESSION_TOKEN"];
@@ -49,16 +49,16 @@ export function azureCredentials(
   resource?: string,
 ): TokenSource {
   const host = env["AZURE_POD_IDENTITY_AUTHORITY_HOST"] || "http://169.254.169.254";
-  const world = {
+  const deps = {
     clock,
     env,
     fetch: systemFetch,
-    metadataFetch: fetchBy,
+    metadataFetch: fetchWithTransport,
     runCli: (args: readonly string[]) => runAzureCli(args, env),
     readFile: (path: string) => readFile(path, "utf8"),
     metadataUrl: host.replace(/\/$/, ""),
   };
-  return azureTokens(identity, world, resource);
+  return azureTokens(identity, deps, resource);
 }
 
 async function runAzureCli(args: readonly string[], env: Env): Promise<string> {

@@ -1,4 +1,4 @@
-/** Command lines as kingpin's, which logcli has, and what is refused in its words. */
+/** Tests that flag parsing and its errors match kingpin, the parser that logcli uses. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ArgsDef } from "citty";
@@ -16,34 +16,34 @@ const args: ArgsDef = {
   "config.file": { type: "string", alias: "store-config" },
 };
 
-const given = (...line: string[]) =>
-  parseFlags(line, { args, repeatable: ["header"], environment: { quiet: "TEST_LOKI_QUIET" } });
+const parse = (...argv: string[]) =>
+  parseFlags(argv, { args, repeatable: ["header"], environment: { quiet: "TEST_LOKI_QUIET" } });
 
-test("parseFlags() takes what kingpin takes", () => {
-  assert.equal(given("-ojsonl", "{}").text("output"), "jsonl");
-  assert.equal(given("-qo", "raw").text("output"), "raw");
-  assert.equal(given("--output=raw").text("output"), "raw");
-  assert.deepEqual(given("a", "--limit", "5", "b").positionals, ["a", "b"]);
-  assert.equal(given("--limit", "5", "--limit=6").count("limit"), 6);
-  assert.deepEqual(given("--header", "a: 1", "--header=b: 2").list("header"), ["a: 1", "b: 2"]);
-  assert.equal(given("--store-config", "x").text("config.file"), "x");
-  assert.deepEqual(given("--", "--quiet").positionals, ["--quiet"]);
-  assert.equal(given("--limit=-5").text("limit"), "-5");
+test("parseFlags() accepts kingpin's syntax", () => {
+  assert.equal(parse("-ojsonl", "{}").text("output"), "jsonl");
+  assert.equal(parse("-qo", "raw").text("output"), "raw");
+  assert.equal(parse("--output=raw").text("output"), "raw");
+  assert.deepEqual(parse("a", "--limit", "5", "b").positionals, ["a", "b"]);
+  assert.equal(parse("--limit", "5", "--limit=6").count("limit"), 6);
+  assert.deepEqual(parse("--header", "a: 1", "--header=b: 2").list("header"), ["a: 1", "b: 2"]);
+  assert.equal(parse("--store-config", "x").text("config.file"), "x");
+  assert.deepEqual(parse("--", "--quiet").positionals, ["--quiet"]);
+  assert.equal(parse("--limit=-5").text("limit"), "-5");
 });
 
-test("parseFlags() has a --no- for each switch; the last one holds, before the variable", () => {
-  assert.equal(given("--no-quiet").on("quiet"), false);
-  assert.equal(given("-q", "--no-quiet").on("quiet"), false);
-  assert.equal(given("--no-quiet", "-q").on("quiet"), true);
-  assert.equal(given("--quiet=false").on("quiet"), false);
-  assert.equal(given("--no-labels").on("no-labels"), true);
-  assert.equal(given("--no-no-labels").on("no-labels"), false);
+test("parseFlags() negates booleans with --no-; the last flag wins and overrides the variable", () => {
+  assert.equal(parse("--no-quiet").on("quiet"), false);
+  assert.equal(parse("-q", "--no-quiet").on("quiet"), false);
+  assert.equal(parse("--no-quiet", "-q").on("quiet"), true);
+  assert.equal(parse("--quiet=false").on("quiet"), false);
+  assert.equal(parse("--no-labels").on("no-labels"), true);
+  assert.equal(parse("--no-no-labels").on("no-labels"), false);
   process.env["TEST_LOKI_QUIET"] = "t";
   try {
-    assert.equal(given().on("quiet"), true);
-    assert.equal(given("--no-quiet").on("quiet"), false);
+    assert.equal(parse().on("quiet"), true);
+    assert.equal(parse("--no-quiet").on("quiet"), false);
     process.env["TEST_LOKI_QUIET"] = "maybe";
-    assert.throws(() => given().on("quiet"), {
+    assert.throws(() => parse().on("quiet"), {
       message: 'TEST_LOKI_QUIET is "maybe", want true or false',
     });
   } finally {
@@ -51,38 +51,38 @@ test("parseFlags() has a --no- for each switch; the last one holds, before the v
   }
 });
 
-test("parseFlags() refuses in kingpin's words, with the nearest name", () => {
-  const refused = (message: string, ...line: string[]) =>
+test("parseFlags() reports kingpin's errors and suggests the nearest flag", () => {
+  const assertRejected = (message: string, ...argv: string[]) =>
     assert.throws(
-      () => given(...line).text("output"),
+      () => parse(...argv).text("output"),
       { name: "UsageError", message },
-      line.join(" "),
+      argv.join(" "),
     );
-  refused("unknown long flag '--nope'", "--nope");
-  refused("unknown long flag '--limti', did you mean --limit", "--limti=3");
-  refused("unknown short flag '-x'", "-x");
-  refused("unknown short flag '-l'", "-ql", "5");
-  refused("expected argument for flag '--limit'", "--limit");
-  refused("expected argument for flag '--limit'", "--limit", "--quiet");
-  refused("unknown long flag '--no-limit'", "--no-limit");
-  refused("unknown long flag '--no-quiet'", "--no-quiet=true");
-  refused("flag '--quiet' is \"x\", want true or false", "--quiet=x");
-  refused("--output: enum value must be one of default,raw,jsonl, got 'foo'", "-o", "foo");
+  assertRejected("unknown long flag '--nope'", "--nope");
+  assertRejected("unknown long flag '--limti', did you mean --limit", "--limti=3");
+  assertRejected("unknown short flag '-x'", "-x");
+  assertRejected("unknown short flag '-l'", "-ql", "5");
+  assertRejected("expected argument for flag '--limit'", "--limit");
+  assertRejected("expected argument for flag '--limit'", "--limit", "--quiet");
+  assertRejected("unknown long flag '--no-limit'", "--no-limit");
+  assertRejected("unknown long flag '--no-quiet'", "--no-quiet=true");
+  assertRejected("flag '--quiet' is \"x\", want true or false", "--quiet=x");
+  assertRejected("--output: enum value must be one of default,raw,jsonl, got 'foo'", "-o", "foo");
 });
 
 test("commandFirst() moves options behind the command", () => {
-  const moved = (...line: string[]) => commandFirst(line).join(" ");
-  assert.equal(moved("--addr", "u", "-q", "labels", "app"), "labels --addr u -q app");
-  assert.equal(moved("-ojsonl", "labels"), "labels -ojsonl");
-  assert.equal(moved("-qo", "raw", "query", "x"), "query -qo raw x");
-  assert.equal(moved("--no-quiet", "--addr=u", "stats", "x"), "stats --no-quiet --addr=u x");
-  assert.equal(moved("--store-config", "f", "labels"), "labels --store-config f");
-  assert.equal(moved("--completion-script-zsh"), "completion zsh");
-  for (const line of [["--nope", "labels"], ["-q"], ["-x", "labels"], ["-q", "nope"]])
-    assert.deepEqual(commandFirst(line), line);
+  const reorder = (...argv: string[]) => commandFirst(argv).join(" ");
+  assert.equal(reorder("--addr", "u", "-q", "labels", "app"), "labels --addr u -q app");
+  assert.equal(reorder("-ojsonl", "labels"), "labels -ojsonl");
+  assert.equal(reorder("-qo", "raw", "query", "x"), "query -qo raw x");
+  assert.equal(reorder("--no-quiet", "--addr=u", "stats", "x"), "stats --no-quiet --addr=u x");
+  assert.equal(reorder("--store-config", "f", "labels"), "labels --store-config f");
+  assert.equal(reorder("--completion-script-zsh"), "completion zsh");
+  for (const argv of [["--nope", "labels"], ["-q"], ["-x", "labels"], ["-q", "nope"]])
+    assert.deepEqual(commandFirst(argv), argv);
 });
 
-test("help for one command and for all", async () => {
+test("help describes one command and --help-long describes all", async () => {
   const [one, all, unknown] = await Promise.all([
     lokits(["help", "series"]),
     lokits(["--help-long"]),

@@ -1,13 +1,13 @@
 /**
- * Options of subcommands. citty prints them; node:util cuts the line into words, and here they are held
- * against what is known: unknown names are refused, repeated ones collected, and refusals are in the
- * words of logcli, which scripts and people know.
+ * Parses subcommand flags. node:util tokenizes the command line, and this file checks it against
+ * the citty definitions: unknown flags are rejected and repeated ones collected. Errors use
+ * logcli's wording, which scripts rely on.
  */
 import { parseArgs } from "node:util";
 import type { ArgsDef } from "citty";
 import { nearest } from "../../core/config/nearest.ts";
 
-/** What the user typed makes no sense; exit code 2. */
+/** An invalid command line. The exit code is 2. */
 export class UsageError extends Error {
   override readonly name = "UsageError";
 }
@@ -18,14 +18,14 @@ export interface Flags {
   /** Every value of an option that may be repeated. */
   list(name: string): readonly string[];
   on(name: string): boolean;
-  /** Whether the line itself has it. */
+  /** Whether the flag appears on the command line itself. */
   given(name: string): boolean;
-  /** A whole number at least `least`. */
-  count(name: string, least?: number): number | undefined;
+  /** Parses an integer of at least `min`. */
+  count(name: string, min?: number): number | undefined;
   readonly positionals: readonly string[];
 }
 
-/** Options as citty knows them, and which may come more than once or from the environment. */
+/** The citty definitions, the repeatable flags, and each flag's environment variable. */
 export interface FlagsOptions {
   readonly args: ArgsDef;
   readonly repeatable?: readonly string[];
@@ -36,27 +36,30 @@ export function parseFlags(
   rawArgs: readonly string[],
   { args, repeatable = [], environment = {} }: FlagsOptions,
 ): Flags {
-  const { values, lists, positionals } = parse(spelledOut(rawArgs, args), optionsOf(args));
+  const { values, lists, positionals } = parse(
+    resolveAliases(rawArgs, args),
+    toParserOptions(args),
+  );
   const text = (name: string): string | undefined => {
     const value = values.get(name) ?? (environment[name] && process.env[environment[name]]);
     const chosen = typeof value === "string" && value !== "" ? value : undefined;
     checkChoice(name, chosen, args[name]);
-    return chosen ?? defaultOf(args[name]);
+    return chosen ?? getDefault(args[name]);
   };
   return {
     text,
     list: (name) => (repeatable.includes(name) ? (lists.get(name) ?? []) : []),
     on: (name) => {
       const value = values.get(name);
-      return typeof value === "boolean" ? value : isTrue(environment[name]);
+      return typeof value === "boolean" ? value : readBooleanVariable(environment[name]);
     },
     given: (name) => values.has(name),
-    count: (name, least = 0) => {
+    count: (name, min = 0) => {
       const value = text(name);
       if (value === undefined) return undefined;
       const number = Number(value);
-      if (!Number.isInteger(number) || number < least) {
-        throw new UsageError(`--${name} is "${value}", want a whole number of at least ${least}`);
+      if (!Number.isInteger(number) || number < min) {
+        throw new UsageError(`--${name} is "${value}", want a whole number of at least ${min}`);
       }
       return number;
     },
@@ -64,14 +67,17 @@ export function parseFlags(
   };
 }
 
-/** Throws UsageError for arguments that nobody would look at: the result would be that of another query. */
-export function refuseMore({ positionals }: Flags, args: ArgsDef): void {
-  const wanted = Object.values(args).filter(({ type }) => type === "positional").length;
-  if (positionals.length > wanted) throw new UsageError(`unexpected ${positionals[wanted]}`);
+/**
+ * Throws UsageError for extra arguments, because ignoring them would run a different query than
+ * intended.
+ */
+export function rejectExtraArgs({ positionals }: Flags, args: ArgsDef): void {
+  const expected = Object.values(args).filter(({ type }) => type === "positional").length;
+  if (positionals.length > expected) throw new UsageError(`unexpected ${positionals[expected]}`);
 }
 
-/** Other long names of options by the names they are known under. */
-function spelledOut(rawArgs: readonly string[], args: ArgsDef): string[] {
+/** Replaces long aliases with their canonical flag names. */
+function resolveAliases(rawArgs: readonly string[], args: ArgsDef): string[] {
   const names = new Map<string, string>();
   for (const [name, def] of Object.entries(args)) {
     const aliases = "alias" in def ? [def.alias ?? []].flat() : [];
@@ -80,15 +86,15 @@ function spelledOut(rawArgs: readonly string[], args: ArgsDef): string[] {
   const end = rawArgs.indexOf("--");
   return rawArgs.map((arg, index) => {
     if (end >= 0 && index >= end) return arg;
-    const cut = arg.indexOf("=");
-    const name = cut < 0 ? arg : arg.slice(0, cut);
-    return (names.get(name) ?? name) + (cut < 0 ? "" : arg.slice(cut));
+    const equalsIndex = arg.indexOf("=");
+    const name = equalsIndex < 0 ? arg : arg.slice(0, equalsIndex);
+    return (names.get(name) ?? name) + (equalsIndex < 0 ? "" : arg.slice(equalsIndex));
   });
 }
 
 type Options = Record<string, { type: "string" | "boolean"; short?: string }>;
 
-function optionsOf(args: ArgsDef): Options {
+function toParserOptions(args: ArgsDef): Options {
   const options: Options = {};
   for (const [name, { type, ...def }] of Object.entries(args)) {
     if (type === "positional") continue;
@@ -102,11 +108,11 @@ function optionsOf(args: ArgsDef): Options {
   return options;
 }
 
-/** `-3h`, which is a time. */
-const LENGTH_BACK = /^-\d+(ms|[smhdwy])/;
+/** Matches a relative time such as `-3h`, which is a value and not a flag. */
+const RELATIVE_TIME = /^-\d+(ms|[smhdwy])/;
 
 interface Parsed {
-  /** Of an option that came more than once the last. */
+  /** The last value of each flag. */
   readonly values: ReadonlyMap<string, string | boolean>;
   readonly lists: ReadonlyMap<string, readonly string[]>;
   readonly positionals: readonly string[];
@@ -130,15 +136,16 @@ function parse(rawArgs: readonly string[], options: Options): Parsed {
     if (option === undefined || (!rawName.startsWith("--") && option.short !== rawName.slice(1))) {
       const positive = name.replace(/^no-/, "");
       if (options[positive]?.type !== "boolean" || positive === name || value !== undefined)
-        throw unknown(rawName, options);
+        throw unknownFlagError(rawName, options);
       values.set(positive, false);
     } else if (option.type === "boolean") {
       if (value !== undefined && value !== "true" && value !== "false")
         throw new UsageError(`flag '${rawName}' is "${value}", want true or false`);
       values.set(name, value !== "false");
     } else {
-      // What looks like a flag is one, unless it is joined by "=".
-      const isFlag = inlineValue === false && /^-./.test(value ?? "") && !LENGTH_BACK.test(value!);
+      // A value that looks like a flag counts as one, unless it is attached with "=".
+      const isFlag =
+        inlineValue === false && /^-./.test(value ?? "") && !RELATIVE_TIME.test(value!);
       if (value === undefined || isFlag)
         throw new UsageError(`expected argument for flag '${rawName}'`);
       values.set(name, value);
@@ -148,18 +155,18 @@ function parse(rawArgs: readonly string[], options: Options): Parsed {
   return { values, lists, positionals };
 }
 
-function unknown(rawName: string, options: Options): UsageError {
+function unknownFlagError(rawName: string, options: Options): UsageError {
   if (!rawName.startsWith("--")) return new UsageError(`unknown short flag '${rawName}'`);
-  const meant = nearest(rawName.slice(2), Object.keys(options));
-  const hint = meant === undefined ? "" : `, did you mean --${meant}`;
+  const suggestion = nearest(rawName.slice(2), Object.keys(options));
+  const hint = suggestion === undefined ? "" : `, did you mean --${suggestion}`;
   return new UsageError(`unknown long flag '${rawName}'${hint}`);
 }
 
 const TRUE = ["1", "t", "true", "yes"];
 const FALSE = ["", "0", "f", "false", "no"];
 
-/** Throws UsageError for what is neither: a typo must not turn the checking of certificates on or off. */
-function isTrue(variable: string | undefined): boolean {
+/** Throws UsageError for a non-boolean value: a typo must not toggle certificate verification. */
+function readBooleanVariable(variable: string | undefined): boolean {
   if (variable === undefined) return false;
   const text = process.env[variable] ?? "";
   const value = text.toLowerCase();
@@ -174,7 +181,7 @@ function checkChoice(
   def: ArgsDef[string] | undefined,
 ): void {
   if (value === undefined || def?.type !== "enum" || def.options === undefined) return;
-  // One with a hint takes other values too, which whoever reads them judges.
+  // An enum with a value hint accepts other values too; the caller validates them.
   if (def.valueHint !== undefined) return;
   if (!def.options.includes(value)) {
     throw new UsageError(
@@ -183,7 +190,7 @@ function checkChoice(
   }
 }
 
-function defaultOf(def: ArgsDef[string] | undefined): string | undefined {
+function getDefault(def: ArgsDef[string] | undefined): string | undefined {
   return def !== undefined && "default" in def && typeof def.default === "string"
     ? def.default
     : undefined;

@@ -1,4 +1,4 @@
-/** Lines as grep prints them: `app.log:12:the line`, and `app.log-13-its neighbour`. */
+/** Formats lines as grep does: `app.log:12:a match` and `app.log-13-a context line`. */
 import { labelValue } from "../../core/labels/labels.ts";
 import type { Highlighter } from "./highlight.ts";
 import type { OutputEntry } from "./output.ts";
@@ -11,21 +11,21 @@ export interface GrepLineOptions {
   readonly highlighter?: Highlighter | undefined;
 }
 
-export function grepLine(
+export function formatGrepLine(
   entry: OutputEntry,
   { several = false, colour, noLabels, highlighter }: GrepLineOptions,
 ): string {
   const { labels, number, match } = entry;
   const line = colour === "none" ? entry.line : (highlighter?.paint(entry) ?? entry.line);
-  const mark = match === false ? "-" : ":";
+  const separator = match === false ? "-" : ":";
   const paint = (code: number, text: string) =>
     colour === "none" ? text : `\x1b[${code}m${text}\x1b[0m`;
-  const front = [
+  const prefixes = [
     ...(several && !noLabels ? [paint(MAGENTA, labelValue(labels, "filename"))] : []),
     ...(number === undefined ? [] : [paint(GREEN, String(number))]),
   ];
-  return front.map((text) => text + paint(CYAN, mark)).join("") + line;
+  return prefixes.map((text) => text + paint(CYAN, separator)).join("") + line;
 }
 
-/** As grep and ripgrep have them. */
+/** The colours that grep and ripgrep use. */
 const [MAGENTA, GREEN, CYAN] = [35, 32, 36];

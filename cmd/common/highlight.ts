@@ -1,4 +1,4 @@
-/** Marks in a line what a query has found, and shows its level by colour. */
+/** Highlights a query's matches in a line and colours the line by level. */
 import { labelValue } from "../../core/labels/labels.ts";
 import type { LogExpr } from "../../core/logql/syntax/ast.ts";
 import { DETECTED_LEVEL } from "../../core/model/levels.ts";
@@ -17,38 +17,38 @@ const COLOURS: Readonly<Record<string, number>> = {
 export class Highlighter {
   readonly #patterns: readonly Regex[];
 
-  /** Texts to mark, as regular expressions. */
+  /** `patterns` are the regular expressions to highlight. */
   constructor(patterns: readonly string[]) {
     this.#patterns = patterns.map((pattern) => compileRegex(pattern));
   }
 
-  /** The line as a terminal is to show it. One that has colours of its own keeps them. */
+  /** Adds ANSI colours to the line, unless it already contains escape sequences. */
   paint({ line, labels, match }: OutputEntry): string {
     if (line.length > LINE_MAX || line.includes("\x1b")) return line;
-    const marked = match === false ? line : this.#marked(line);
+    const marked = match === false ? line : this.#highlightMatches(line);
     const level = labelValue(labels, DETECTED_LEVEL) || labelValue(labels, "level");
     const colour = COLOURS[level.toLowerCase()];
     return colour === undefined ? marked : `\x1b[${colour}m${marked}\x1b[39m`;
   }
 
-  #marked(line: string): string {
-    const found = this.#patterns
+  #highlightMatches(line: string): string {
+    const matches = this.#patterns
       .flatMap((pattern) => [...pattern.matchAll(line)])
       .filter(({ start, end }) => end > start)
       .sort((a, b) => a.start - b.start);
-    let [out, at] = ["", 0];
-    for (const { start, end } of found) {
-      if (end <= at) continue;
-      const from = Math.max(start, at);
-      out += `${line.slice(at, from)}\x1b[1;7m${line.slice(from, end)}\x1b[22;27m`;
-      at = end;
+    let [out, offset] = ["", 0];
+    for (const { start, end } of matches) {
+      if (end <= offset) continue;
+      const from = Math.max(start, offset);
+      out += `${line.slice(offset, from)}\x1b[1;7m${line.slice(from, end)}\x1b[22;27m`;
+      offset = end;
     }
-    return out + line.slice(at);
+    return out + line.slice(offset);
   }
 }
 
-/** What the line filters of a query look for. */
-export function patternsOf({ stages }: LogExpr): string[] {
+/** Returns a regular expression for each positive line filter of the query. */
+export function getHighlightPatterns({ stages }: LogExpr): string[] {
   return stages.flatMap((stage) => {
     if (stage.kind !== "line-filter" || stage.ip) return [];
     const texts = [stage.match, ...stage.or.map(({ match }) => match)].filter(

@@ -1,4 +1,7 @@
-/** Requests as Prometheus' `http_config` wants them: sign-in, certificates, proxy. Files of secrets are read anew each time. */
+/**
+ * An HTTP client configured by Prometheus' `http_config`: authentication, TLS and proxy. Secret
+ * files are reread for each request.
+ */
 
 import { readFileSync } from "node:fs";
 import { unescape as decoded } from "node:querystring";
@@ -10,16 +13,16 @@ import { decodeTextFile } from "../../core/config/decode-text-file.ts";
 import type { Item } from "../../core/config/value.ts";
 import { type Issued, Renewed } from "../../core/remote/renewed.ts";
 import type { Transport } from "../../core/remote/transport.ts";
-import { fetchBy } from "./network.ts";
-import { proxyOf } from "./proxy.ts";
+import { fetchWithTransport } from "./network.ts";
+import { resolveProxy } from "./proxy.ts";
 
-/** What stands at a key, or in the file that its `_file` names. */
-export function secretOf(settings: Item, key: string): string {
-  const [own, file] = [asString(settings[key]), asString(settings[`${key}_file`])];
-  return own !== "" || file === "" ? own : decodeTextFile(file, readFileSync(file)).trim();
+/** Returns the setting `key`, or else the content of the file named by `<key>_file`. */
+export function readSecret(settings: Item, key: string): string {
+  const [inline, file] = [asString(settings[key]), asString(settings[`${key}_file`])];
+  return inline !== "" || file === "" ? inline : decodeTextFile(file, readFileSync(file)).trim();
 }
 
-function basic(user: string, password: string): string {
+function encodeBasicAuth(user: string, password: string): string {
   return `Basic ${Buffer.from(`${user}:${password}`).toString("base64")}`;
 }
 
@@ -30,15 +33,18 @@ export class HttpClient {
   /** Whether the token service wants the secret in the form and not in the header. */
   #isSecretInForm = false;
 
-  /** `prefix` stands before the keys, such as `oauth2.` for whoever gives out tokens. Throws when files are not there. */
+  /**
+   * `prefix` is prepended to setting keys, such as `oauth2.` for the token endpoint. Throws if a
+   * file is missing.
+   */
   constructor(http: Item, prefix = "") {
     this.#http = http;
     this.#prefix = prefix;
     const { cert, key } = this.tls();
     if ((cert === undefined) !== (key === undefined))
       throw new Error("tls_config needs both cert_file and key_file");
-    const given = ["basic_auth.username", "basic_auth.username_file", "authorization.type"];
-    const isBasic = given.slice(0, 2).some((key) => this.#text(key) !== "");
+    const authKeys = ["basic_auth.username", "basic_auth.username_file", "authorization.type"];
+    const isBasic = authKeys.slice(0, 2).some((key) => this.#text(key) !== "");
     const isBearer = this.#secret("bearer_token") !== "" || this.#text("authorization.type") !== "";
     const isOauth = this.#text("oauth2.client_id") !== "";
     if ([isBasic, isBearer, isOauth].filter(Boolean).length > 1) {
@@ -48,17 +54,19 @@ export class HttpClient {
     }
   }
 
-  /** Rejects when nobody answers. Redirects are the caller's. */
+  /** Rejects on a network error. The caller must follow redirects. */
   async fetch(address: string, init: RequestInit): Promise<Response> {
-    const bare = new URL(address);
-    const own = bare.username ? basic(decoded(bare.username), decoded(bare.password)) : undefined;
-    [bare.username, bare.password] = ["", ""];
-    const url = bare.href;
-    const authorization = (await this.authorization(init.signal ?? null)) ?? own;
+    const parsed = new URL(address);
+    const urlAuth = parsed.username
+      ? encodeBasicAuth(decoded(parsed.username), decoded(parsed.password))
+      : undefined;
+    [parsed.username, parsed.password] = ["", ""];
+    const url = parsed.href;
+    const authorization = (await this.authorization(init.signal ?? null)) ?? urlAuth;
     const headers = new Headers(init.headers);
     if (authorization !== undefined) headers.set("Authorization", authorization);
     const request = { redirect: "manual" as const, ...init, ...this.#transport(url), headers };
-    const response = await fetchBy(url, request);
+    const response = await fetchWithTransport(url, request);
     if (response.status === 401 && authorization !== undefined) this.#token.expired(authorization);
     return response;
   }
@@ -78,12 +86,13 @@ export class HttpClient {
   }
 
   #transport(url: string): Transport {
-    const [tls, own, direct] = [this.tls(), this.#text("proxy_url"), this.#text("no_proxy")];
-    const isOfEnvironment = this.#http[`${this.#prefix}proxy_from_environment`] === true;
-    const named = isOfEnvironment
+    const [tls, proxyUrl, noProxy] = [this.tls(), this.#text("proxy_url"), this.#text("no_proxy")];
+    const usesEnvironment = this.#http[`${this.#prefix}proxy_from_environment`] === true;
+    const proxyEnv = usesEnvironment
       ? process.env
-      : { HTTP_PROXY: own, HTTPS_PROXY: own, NO_PROXY: direct };
-    const proxy = own !== "" && direct === "" ? own : proxyOf(new URL(url), named);
+      : { HTTP_PROXY: proxyUrl, HTTPS_PROXY: proxyUrl, NO_PROXY: noProxy };
+    const proxy =
+      proxyUrl !== "" && noProxy === "" ? proxyUrl : resolveProxy(new URL(url), proxyEnv);
     return {
       ...(Object.keys(tls).length > 0 && { tls }),
       ...(proxy !== undefined && { proxy }),
@@ -92,7 +101,7 @@ export class HttpClient {
 
   async authorization(signal: AbortSignal | null): Promise<string | undefined> {
     const user = this.#secret("basic_auth.username");
-    if (user !== "") return basic(user, this.#secret("basic_auth.password"));
+    if (user !== "") return encodeBasicAuth(user, this.#secret("basic_auth.password"));
     const credentials = this.#secret("authorization.credentials");
     if (credentials !== "") return `${this.#text("authorization.type") || "Bearer"} ${credentials}`;
     const bearer = this.#secret("bearer_token");
@@ -103,19 +112,22 @@ export class HttpClient {
     return token;
   }
 
-  /** Client credentials, RFC 6749 §4.4. Both ways to send the secret are tried, the one that worked last first. */
+  /**
+   * Runs the client credentials grant (RFC 6749 §4.4). Tries the secret in the header and in the
+   * form, starting with whichever worked last.
+   */
   async #issueToken(): Promise<Issued<string>> {
-    let answer = await this.#requestToken(this.#isSecretInForm);
-    if (!answer.ok) {
-      await answer.body?.cancel();
-      answer = await this.#requestToken(!this.#isSecretInForm);
-      if (answer.ok) this.#isSecretInForm = !this.#isSecretInForm;
+    let response = await this.#requestToken(this.#isSecretInForm);
+    if (!response.ok) {
+      await response.body?.cancel();
+      response = await this.#requestToken(!this.#isSecretInForm);
+      if (response.ok) this.#isSecretInForm = !this.#isSecretInForm;
     }
-    if (!answer.ok)
+    if (!response.ok)
       throw new Error(
-        `oauth2: cannot fetch token: ${answer.status} from ${this.#text("oauth2.token_url")}`,
+        `oauth2: cannot fetch token: ${response.status} from ${this.#text("oauth2.token_url")}`,
       );
-    const { token, lifeMs } = tokenOf((await answer.json()) as Record<string, unknown>);
+    const { token, lifeMs } = tokenOf((await response.json()) as Record<string, unknown>);
     return { value: `Bearer ${token}`, lifeMs };
   }
 
@@ -124,11 +136,11 @@ export class HttpClient {
     const secret = this.#secret("oauth2.client_secret");
     const url = this.#text("oauth2.token_url");
     const scopes = this.#http["oauth2.scopes"];
-    const more = this.#http["oauth2.endpoint_params"];
+    const endpointParams = this.#http["oauth2.endpoint_params"];
     const form = new URLSearchParams({
       grant_type: "client_credentials",
       ...(Array.isArray(scopes) && { scope: scopes.join(" ") }),
-      ...(typeof more === "object" && (more as Record<string, string>)),
+      ...(typeof endpointParams === "object" && (endpointParams as Record<string, string>)),
       ...(isSecretInForm && { client_id: id, client_secret: secret }),
     });
     return await new HttpClient(this.#http, "oauth2.").fetch(url, {
@@ -137,7 +149,7 @@ export class HttpClient {
       signal: AbortSignal.timeout(TOKEN_TIMEOUT_MS),
       headers: isSecretInForm
         ? {}
-        : { Authorization: basic(encodeURIComponent(id), encodeURIComponent(secret)) },
+        : { Authorization: encodeBasicAuth(encodeURIComponent(id), encodeURIComponent(secret)) },
     });
   }
 
@@ -147,7 +159,7 @@ export class HttpClient {
   }
 
   #secret(key: string): string {
-    return secretOf(this.#http, this.#prefix + key);
+    return readSecret(this.#http, this.#prefix + key);
   }
 
   #text(key: string): string {

@@ -1,7 +1,7 @@
 /**
- * Formats log lines for printing: what labels all lines of a batch share is left out of each
- * and said once, the rest is padded to one width. Raw and JSON lines are for programs: these have a
- * line's labels whole, whatever lines stand beside it.
+ * Formats log lines for printing. In the default mode, labels common to a batch are printed once
+ * and the rest are padded to one width. Machine-readable modes never depend on the other lines of
+ * the batch.
  */
 
 import { escapeHtmlInJson } from "../../core/golang/json-text.ts";
@@ -12,27 +12,27 @@ import { streamToken } from "../../core/labels/fingerprint.ts";
 import { printLabels } from "../../core/labels/labels.ts";
 import type { Labels } from "../../core/model/labels.ts";
 import { printNanos } from "../../core/model/time.ts";
-import { annotation } from "./github-annotation.ts";
-import { grepLine } from "./grep-line.ts";
+import { formatAnnotation } from "./github-annotation.ts";
+import { formatGrepLine } from "./grep-line.ts";
 import type { Highlighter } from "./highlight.ts";
 import type { OutputEntry, OutputMode } from "./output.ts";
-import { prettyLine } from "./pretty-line.ts";
+import { formatPrettyLine } from "./pretty-line.ts";
 
 export interface LineOptions {
   readonly mode: OutputMode;
   readonly noLabels: boolean;
   /** Print labels that all lines of a batch share with each of them. */
   readonly commonLabels: boolean;
-  /** Names to leave out; and, when there are any, the only names to print. */
+  /** `exclude` lists labels to omit. If `include` is not empty, only its labels are printed. */
   readonly exclude: readonly string[];
   readonly include: readonly string[];
-  /** Least width of the labels. */
+  /** Minimum width of the label column. */
   readonly labelsLength: number;
   readonly colour: "none" | "plain" | "by labels";
   readonly zone: Zone;
-  /** Lines come from several files, so that each must say from which. */
+  /** Lines come from several files, so each shows its file name. */
   readonly several?: boolean;
-  /** Where colours go out: marks what was found. */
+  /** Highlights matches when colour is enabled. */
   readonly highlighter?: Highlighter | undefined;
   readonly timestamps: TimestampFormat;
 }
@@ -58,7 +58,7 @@ export class LineFormat {
     this.#options = options;
   }
 
-  /** The labels that are said once for a batch; none where each line has its own. */
+  /** Returns the labels to print once for the batch; empty if every line prints its own. */
   common(entries: readonly OutputEntry[]): Labels {
     const { mode, noLabels, commonLabels, include } = this.#options;
     const [first] = entries;
@@ -77,18 +77,21 @@ export class LineFormat {
 
   /** The lines of a batch as text, without newlines at their ends. */
   print(entries: readonly OutputEntry[], common: Labels): string[] {
-    if (this.#options.mode !== "default") return entries.map((entry) => this.#forPrograms(entry));
+    if (this.#options.mode !== "default")
+      return entries.map((entry) => this.#formatOtherMode(entry));
     const shared = new Set(common.map(([name]) => name));
     const texts = new Map<Labels, string>();
     for (const { labels } of entries) {
-      if (!texts.has(labels)) texts.set(labels, printLabels(this.#shown(labels, shared)));
+      if (!texts.has(labels)) texts.set(labels, printLabels(this.#visibleLabels(labels, shared)));
     }
     let width = this.#options.labelsLength;
     for (const text of texts.values()) width = Math.max(width, text.length);
-    return entries.map((entry) => this.#forPeople(entry, texts.get(entry.labels)!.padEnd(width)));
+    return entries.map((entry) =>
+      this.#formatDefault(entry, texts.get(entry.labels)!.padEnd(width)),
+    );
   }
 
-  #shown(labels: Labels, common: ReadonlySet<string>): Labels {
+  #visibleLabels(labels: Labels, common: ReadonlySet<string>): Labels {
     const { include, exclude } = this.#options;
     return labels.filter(([name]) => {
       if (common.has(name) || exclude.includes(name)) return false;
@@ -96,36 +99,36 @@ export class LineFormat {
     });
   }
 
-  #forPeople(entry: OutputEntry, labels: string): string {
+  #formatDefault(entry: OutputEntry, labels: string): string {
     const { time, line, match } = entry;
     const { noLabels, colour, timestamps, zone, highlighter } = this.#options;
     const stamp = formatTime(time, TIMESTAMP_FORMATS[timestamps], zone);
     const text = trimSpace(line);
     if (colour === "none") return noLabels ? `${stamp} ${text}` : `${stamp} ${labels} ${text}`;
-    const set = noLabels ? "" : `${paint(colourOf(labels, colour), labels)} `;
+    const set = noLabels ? "" : `${paint(pickLabelColour(labels, colour), labels)} `;
     if (match === false)
       return paint(DIM, noLabels ? `${stamp} ${text}` : `${stamp} ${labels} ${text}`);
     const shown = highlighter?.paint({ ...entry, line: text }) ?? text;
     return `${paint(BLUE, stamp)} ${set}${shown}`;
   }
 
-  #forPrograms(found: OutputEntry): string {
+  #formatOtherMode(source: OutputEntry): string {
     const { mode, noLabels } = this.#options;
-    const { time, labels, line, group, match, number } = found;
-    if (mode === "lines") return grepLine(found, this.#options);
+    const { time, labels, line, group, match, number } = source;
+    if (mode === "lines") return formatGrepLine(source, this.#options);
     if (mode === "pretty") {
       const { timestamps, zone } = this.#options;
-      return prettyLine(
-        found,
+      return formatPrettyLine(
+        source,
         formatTime(time, TIMESTAMP_FORMATS[timestamps], zone),
         this.#options,
       );
     }
-    if (mode === "github") return annotation(found);
+    if (mode === "github") return formatAnnotation(source);
     if (mode === "raw") return line.endsWith("\n") ? line.slice(0, -1) : line;
-    const metadata = noLabels ? [] : this.#shown(found.metadata ?? [], NOTHING);
+    const metadata = noLabels ? [] : this.#visibleLabels(source.metadata ?? [], NO_NAMES);
     const entry = {
-      ...(noLabels ? {} : { labels: Object.fromEntries(this.#shown(labels, NOTHING)) }),
+      ...(noLabels ? {} : { labels: Object.fromEntries(this.#visibleLabels(labels, NO_NAMES)) }),
       line: line.toWellFormed(),
       ...(number === undefined ? {} : { number }),
       ...(metadata.length === 0 ? {} : { structuredMetadata: Object.fromEntries(metadata) }),
@@ -136,7 +139,7 @@ export class LineFormat {
   }
 }
 
-const NOTHING: ReadonlySet<string> = new Set();
+const NO_NAMES: ReadonlySet<string> = new Set();
 
 const [DIM, BLUE, RED] = [2, 34, 31];
 /** Bright and plain cyan, green, magenta, yellow and red. */
@@ -146,8 +149,8 @@ function paint(code: number, text: string): string {
   return `\x1b[${code}m${text}\x1b[0m`;
 }
 
-function colourOf(labels: string, kind: LineOptions["colour"]): number {
+function pickLabelColour(labels: string, kind: LineOptions["colour"]): number {
   if (kind !== "by labels") return RED;
-  // The ring's hash is FNV-1 too.
+  // The colour is chosen by FNV-1, which the ring's token function implements.
   return LABEL_COLOURS[streamToken("", labels.trimEnd()) % LABEL_COLOURS.length]!;
 }

@@ -6,12 +6,12 @@ import type { MatrixResult, QueryResult, VectorResult } from "../../core/model/r
 
 export type MetricResult = Exclude<QueryResult, { kind: "streams" }>;
 
-/** The answer as logcli prints it: indented JSON without a newline at its end. */
-export function printMetricJson(result: MetricResult): string {
-  return escapeHtmlInJson(JSON.stringify(wireOf(result), null, 2));
+/** Formats the result as logcli does: indented JSON without a trailing newline. */
+export function formatMetricJson(result: MetricResult): string {
+  return escapeHtmlInJson(JSON.stringify(toResponseJson(result), null, 2));
 }
 
-function wireOf(result: MetricResult): unknown {
+function toResponseJson(result: MetricResult): unknown {
   const metric = (labels: Labels) => Object.fromEntries(labels);
   const point = (timeMs: number, value: number) => [timeMs / 1000, formatFloat(value)];
   switch (result.kind) {
@@ -29,8 +29,8 @@ function wireOf(result: MetricResult): unknown {
   }
 }
 
-/** One JSON object a line, a series or a sample each. */
-export function* printMetricLines(result: MetricResult): Generator<string> {
+/** Yields one JSON line for each series or sample. */
+export function* formatMetricLines(result: MetricResult): Generator<string> {
   if (result.kind === "scalar") {
     yield JSON.stringify({
       timestamp: result.timeMs / 1000,

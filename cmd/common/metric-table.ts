@@ -1,4 +1,7 @@
-/** Numbers as a table for people, with their time axis: a column a step, or where these are many a curve. */
+/**
+ * Formats metric results as a table, with one column per step, or sparklines if there are many
+ * steps.
+ */
 import { formatFloat } from "../../core/golang/float.ts";
 import { formatTime } from "../../core/golang/time-layout.ts";
 import type { Zone } from "../../core/golang/zone.ts";
@@ -6,7 +9,7 @@ import { printLabels } from "../../core/labels/labels.ts";
 import type { MatrixResult } from "../../core/model/result.ts";
 import { nsOf } from "../../core/model/time.ts";
 import type { MetricResult } from "./metric-format.ts";
-import { textTable } from "./text-table.ts";
+import { formatTextTable } from "./text-table.ts";
 
 export interface TableOptions {
   readonly zone: Zone;
@@ -14,81 +17,90 @@ export interface TableOptions {
   readonly width: number;
 }
 
-export function* printMetricTable(result: MetricResult, options: TableOptions): Generator<string> {
+export function* formatMetricTable(result: MetricResult, options: TableOptions): Generator<string> {
   if (result.kind === "scalar") yield formatFloat(result.value);
   else if (result.kind === "vector") {
     const rows = result.samples.map(({ labels, value }) => [
       printLabels(labels),
       formatFloat(value),
     ]);
-    yield* textTable(["series", "value"], rows);
+    yield* formatTextTable(["series", "value"], rows);
   } else {
-    yield* steps(result, options) ?? curves(result, options);
+    yield* formatStepTable(result, options) ?? formatSparklineTable(result, options);
   }
 }
 
-/** More would be a riddle of numbers. */
+/** More columns would be unreadable. */
 const STEPS_MAX = 12;
 
-/** Undefined when there is no room for all steps. */
-function steps({ series }: MatrixResult, { zone, width }: TableOptions): string[] | undefined {
-  const times = timesOf(series);
+/** Returns undefined if the steps do not fit. */
+function formatStepTable(
+  { series }: MatrixResult,
+  { zone, width }: TableOptions,
+): string[] | undefined {
+  const times = collectTimestamps(series);
   if (times.length > STEPS_MAX) return undefined;
-  const rows = series.map(({ labels, times: own, values }) => {
-    const byTime = new Map(own.map((time, index) => [time, values[index]!]));
-    const cells = times.map((time) => (byTime.has(time) ? shortNumber(byTime.get(time)!) : "·"));
+  const rows = series.map(({ labels, times: seriesTimes, values }) => {
+    const byTime = new Map(seriesTimes.map((time, index) => [time, values[index]!]));
+    const cells = times.map((time) =>
+      byTime.has(time) ? formatShortNumber(byTime.get(time)!) : "·",
+    );
     return [printLabels(labels), ...cells];
   });
-  const titles = titlesOf(times, zone).map((title) => ` ${title}`);
-  const lines = textTable(["series", ...titles], rows);
+  const titles = formatTimeHeaders(times, zone).map((title) => ` ${title}`);
+  const lines = formatTextTable(["series", ...titles], rows);
   return lines.every((line) => line.length <= width) ? lines : undefined;
 }
 
 const BARS = "▁▂▃▄▅▆▇█";
-const CURVE_WIDTH = 60;
+const SPARKLINE_WIDTH = 60;
 
-/** The curves of all series stand below the same axis: what is above each other was at the same time. */
-function curves({ series }: MatrixResult, { zone }: TableOptions): string[] {
-  const times = timesOf(series);
+/** Draws one sparkline per series on a shared time axis. */
+function formatSparklineTable({ series }: MatrixResult, { zone }: TableOptions): string[] {
+  const times = collectTimestamps(series);
   const [from = 0, to = 0] = [times[0], times.at(-1)];
-  const places = Math.min(CURVE_WIDTH, times.length);
-  const placeOf = (time: number) =>
-    to === from ? 0 : Math.min(places - 1, Math.floor((places * (time - from)) / (to - from)));
-  const rows = series.map(({ labels, times: own, values }) => {
-    const highest = new Array<number>(places).fill(Number.NaN);
-    for (const [index, time] of own.entries()) {
-      const place = placeOf(time);
-      const known = highest[place]!;
-      highest[place] = Number.isNaN(known) ? values[index]! : Math.max(known, values[index]!);
+  const columns = Math.min(SPARKLINE_WIDTH, times.length);
+  const toColumn = (time: number) =>
+    to === from ? 0 : Math.min(columns - 1, Math.floor((columns * (time - from)) / (to - from)));
+  const rows = series.map(({ labels, times: seriesTimes, values }) => {
+    const highest = new Array<number>(columns).fill(Number.NaN);
+    for (const [index, time] of seriesTimes.entries()) {
+      const column = toColumn(time);
+      const previous = highest[column]!;
+      highest[column] = Number.isNaN(previous)
+        ? values[index]!
+        : Math.max(previous, values[index]!);
     }
-    const ends = [Math.min(...values), Math.max(...values), values.at(-1)!].map(shortNumber);
-    return [printLabels(labels), curve(highest), ...ends];
+    const summary = [Math.min(...values), Math.max(...values), values.at(-1)!].map(
+      formatShortNumber,
+    );
+    return [printLabels(labels), drawSparkline(highest), ...summary];
   });
-  const [first, last] = titlesOf([from, to], zone) as [string, string];
-  const axis = `${first}${" ".repeat(Math.max(1, places - first.length - last.length))}${last}`;
-  return textTable(["series", axis, " min", " max", " last"], rows);
+  const [first, last] = formatTimeHeaders([from, to], zone) as [string, string];
+  const axis = `${first}${" ".repeat(Math.max(1, columns - first.length - last.length))}${last}`;
+  return formatTextTable(["series", axis, " min", " max", " last"], rows);
 }
 
-/** All moments that any series has, in order. */
-function timesOf(series: MatrixResult["series"]): number[] {
+/** Returns the sorted union of all timestamps. */
+function collectTimestamps(series: MatrixResult["series"]): number[] {
   return [...new Set(series.flatMap(({ times }) => times))].sort((a, b) => a - b);
 }
 
-/** Clock times; with the day where they are of several, with seconds where steps are short. */
-function titlesOf(times: readonly number[], zone: Zone): string[] {
-  const as = (layout: string) =>
+/** Includes the date only if the times span several days, and seconds only if needed. */
+function formatTimeHeaders(times: readonly number[], zone: Zone): string[] {
+  const formatAll = (layout: string) =>
     times.map((time) => formatTime(nsOf(Math.floor(time)), layout, zone));
-  const isOneDay = new Set(as("2006-01-02")).size <= 1;
-  const hasSeconds = as("05").some((text) => text !== "00");
+  const isOneDay = new Set(formatAll("2006-01-02")).size <= 1;
+  const hasSeconds = formatAll("05").some((text) => text !== "00");
   const clock = hasSeconds ? "15:04:05" : "15:04";
-  const isMidnight = as("15:04:05").every((text) => text === "00:00:00");
-  return as(isOneDay ? clock : isMidnight ? "2006-01-02" : `01-02 ${clock}`);
+  const isMidnight = formatAll("15:04:05").every((text) => text === "00:00:00");
+  return formatAll(isOneDay ? clock : isMidnight ? "2006-01-02" : `01-02 ${clock}`);
 }
 
-/** Places without a value stay blank. */
-function curve(values: readonly number[]): string {
-  const known = values.filter((value) => !Number.isNaN(value));
-  const [low, high] = [Math.min(...known), Math.max(...known)];
+/** Columns without a value stay blank. */
+function drawSparkline(values: readonly number[]): string {
+  const present = values.filter((value) => !Number.isNaN(value));
+  const [low, high] = [Math.min(...present), Math.max(...present)];
   if (!Number.isFinite(low) || !Number.isFinite(high)) return "";
   return values
     .map((value) =>
@@ -99,13 +111,13 @@ function curve(values: readonly number[]): string {
     .join("");
 }
 
-function shortNumber(value: number): string {
+function formatShortNumber(value: number): string {
   return Number.isInteger(value) || !Number.isFinite(value)
     ? formatFloat(value)
     : value.toPrecision(4);
 }
 
-/** The terminal's, or what most have. */
+/** Returns the terminal width, or 80 if it is unknown. */
 export function tableWidth(): number {
   return process.stdout.columns ?? 80;
 }

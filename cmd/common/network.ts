@@ -1,10 +1,13 @@
-/** Requests and WebSockets with certificates, headers and a proxy, on every runtime. Bun's own take these as they are. */
+/**
+ * Provides `fetch` and WebSockets with TLS options, headers and a proxy on every runtime. Only Bun
+ * supports these natively.
+ */
 
 import type { FetchOptions } from "../../adapters/node/fetch.ts";
 import type { SocketOptions } from "../../adapters/node/web-socket.ts";
 import type { Fetch, Transport } from "../../core/remote/transport.ts";
-import { trustSystemAuthorities } from "./authorities.ts";
-import { proxyOf } from "./proxy.ts";
+import { trustSystemAuthorities } from "./ca-certificates.ts";
+import { resolveProxy } from "./proxy.ts";
 
 /**
  * Bun queues every `fetch` of a process beyond 256, whatever its destination, and a running program cannot raise that limit.
@@ -16,7 +19,7 @@ const NATIVE_REQUESTS_MAX = 160;
 let nativeRequests = 0;
 
 /** `fetch`, whose errors have a `code` when the connection failed. It uses no proxy but that of the options. */
-export async function fetchBy(url: string, options: FetchOptions): Promise<Response> {
+export async function fetchWithTransport(url: string, options: FetchOptions): Promise<Response> {
   if (!("Bun" in globalThis)) return await unlimitedFetch(url, options);
   const init = { ...(await withAuthorities(url, options)), proxy: bunProxy(options) };
   return await withOverflow(
@@ -34,8 +37,8 @@ export async function unlimitedFetch(url: string, options: FetchOptions): Promis
 
 /** `fetch` that follows the proxy variables. */
 export async function systemFetch(url: string, init: RequestInit): Promise<Response> {
-  const proxy = proxyOf(new URL(url), process.env);
-  return await fetchBy(url, { ...init, ...(proxy && { proxy }) });
+  const proxy = resolveProxy(new URL(url), process.env);
+  return await fetchWithTransport(url, { ...init, ...(proxy && { proxy }) });
 }
 
 /** On Bun only: `fetch` with a connection pool of its own, which does not decompress bodies. */
@@ -70,10 +73,13 @@ function bunProxy({ proxy }: Transport): Bun.FetchProxyOption {
   return proxy === undefined ? false : { url: proxy, respectNoProxy: false };
 }
 
-/** One that is still connecting: handlers that are set at once miss no event. */
+/**
+ * Returns the socket while it is still connecting, so handlers that are set immediately miss no
+ * event.
+ */
 export async function openWebSocket(url: string, options: SocketOptions): Promise<WebSocket> {
-  const trusting = await withAuthorities(url, options);
-  if ("Bun" in globalThis) return new WebSocket(url, trusting as unknown as string[]);
+  const optionsWithCa = await withAuthorities(url, options);
+  if ("Bun" in globalThis) return new WebSocket(url, optionsWithCa as unknown as string[]);
   return await (await import("../../adapters/node/web-socket.ts")).nodeWebSocket(url, options);
 }
 

@@ -1,35 +1,38 @@
-/** Writes data to stdout in large pieces; everything else goes to stderr. */
+/** Buffers data for stdout. Diagnostics go to stderr instead. */
 import { rawBytes } from "../../core/bytes/raw-text.ts";
 import type { Labels } from "../../core/model/labels.ts";
-import { terminalText } from "./terminal-text.ts";
+import { escapeForTerminal } from "./terminal-escape.ts";
 
-/** `lines` is as grep prints them, `github` as annotations of GitHub Actions. */
+/** `lines` is grep's format, and `github` prints GitHub Actions annotations. */
 export type OutputMode = "default" | "raw" | "jsonl" | "lines" | "github" | "pretty";
 
 export interface OutputEntry {
   readonly time: bigint;
   readonly labels: Labels;
   readonly line: string;
-  /** Those of `labels` that are structured metadata, where the source tells. */
+  /** The subset of `labels` that is structured metadata, if the source reports it. */
   readonly metadata?: Labels;
-  /** Lines of one number follow each other in their stream; only with lines of context. */
+  /** Set only with context lines. Entries of one group are consecutive in their stream. */
   readonly group?: number;
   /** False for a line of context. */
   readonly match?: boolean;
-  /** Of a line of a file, from 1, where it was asked for. */
+  /** The 1-based line number in the file, if requested. */
   readonly number?: number;
-  /** Printed with the page before; here it only counts for which labels are shared, and how wide they are. */
+  /**
+   * The previous page printed this entry. Here it only affects the common labels and the label
+   * width.
+   */
   readonly isPrinted?: true;
 }
 
-/** Whether colours go out: to a terminal that has them, or wherever FORCE_COLOR says so. */
+/** Colour is enabled on a colour terminal, or as FORCE_COLOR specifies. */
 export function wantsColour(): boolean {
   const { NO_COLOR, FORCE_COLOR, TERM } = process.env;
   if (FORCE_COLOR !== undefined && FORCE_COLOR !== "") return FORCE_COLOR !== "0";
   return process.stdout.isTTY === true && NO_COLOR === undefined && TERM !== "dumb";
 }
 
-/** Collects text and writes it in large pieces, waiting for the reader when it is slow. */
+/** Buffers text and writes it in large batches, with backpressure. */
 export class Output {
   #pending: string[] = [];
   #size = 0;
@@ -64,28 +67,31 @@ export async function print(lines: Iterable<string>): Promise<void> {
   await output.flush();
 }
 
-/** How the process ends when its reader has gone. A gate that has printed a match must not pass. */
+/**
+ * The exit code when the reader closes the pipe. A CI check that has printed a match must still
+ * fail.
+ */
 export const closedPipe = { exitCode: 0 };
 
-let listened = false;
+let hasErrorListener = false;
 
-/** Raw lines stay as they came, on a terminal too. */
-export function writerOf(mode: OutputMode): (text: string) => Promise<void> {
-  return mode === "raw" ? writeAsIs : writeStdout;
+/** Raw output is not escaped, even on a terminal. */
+export function getWriter(mode: OutputMode): (text: string) => Promise<void> {
+  return mode === "raw" ? writeUnescaped : writeStdout;
 }
 
 export async function writeStdout(text: string): Promise<void> {
-  await writeAsIs(process.stdout.isTTY === true ? terminalText(text) : text);
+  await writeUnescaped(process.stdout.isTTY === true ? escapeForTerminal(text) : text);
 }
 
-async function writeAsIs(text: string): Promise<void> {
-  // A failed write is told twice, to its callback and as an event that would end the process.
-  if (!listened) process.stdout.on("error", () => {});
-  listened = true;
+async function writeUnescaped(text: string): Promise<void> {
+  // A failed write is reported to its callback and also as an event, which would crash the process.
+  if (!hasErrorListener) process.stdout.on("error", () => {});
+  hasErrorListener = true;
   await new Promise<void>((resolve, reject) => {
-    // Lines of files may hold bytes that are no UTF-8: they go out as they came.
+    // Lines from files may contain invalid UTF-8, which is written unchanged.
     process.stdout.write(text.isWellFormed() ? text : rawBytes(text), (error) => {
-      // A reader that has seen enough (head, less) is no failure.
+      // A reader that closes the pipe early (head, less) is not a failure.
       if (error && (error as NodeJS.ErrnoException).code === "EPIPE")
         process.exit(closedPipe.exitCode);
       else if (error) reject(new Error(`stdout cannot be written: ${error.message}`));

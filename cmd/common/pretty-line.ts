@@ -7,7 +7,7 @@ import { stripColours, unwrap } from "../../core/logfile/unwrap.ts";
 import { DETECTED_LEVEL } from "../../core/model/levels.ts";
 import type { GrepLineOptions } from "./grep-line.ts";
 import type { OutputEntry } from "./output.ts";
-import { terminalText } from "./terminal-text.ts";
+import { escapeForTerminal } from "./terminal-escape.ts";
 
 const DIM = 2;
 const CYAN = 36;
@@ -19,7 +19,7 @@ const LEVEL_COLOURS: Readonly<Record<string, number>> = {
   fatal: 31,
 };
 
-export function prettyLine(
+export function formatPrettyLine(
   entry: OutputEntry,
   stamp: string,
   { colour, several, noLabels, highlighter }: GrepLineOptions,
@@ -42,30 +42,30 @@ export function prettyLine(
     ...(entry.number === undefined ? [] : [entry.number]),
     ...(noLabels ? [] : labels.map(([, value]) => value)),
   ];
-  const shown = indented(message);
+  const shown = indent(message);
   const head = [
     paint(DIM, stamp),
     paint(
       LEVEL_COLOURS[level] ?? DIM,
       (level === "critical" ? "crit" : level || "-").toUpperCase().padEnd(5),
     ),
-    paint(DIM, origin.length === 0 ? "" : `[${indented(origin.join(" "))}]`),
+    paint(DIM, origin.length === 0 ? "" : `[${indent(origin.join(" "))}]`),
     highlighter?.paint({ ...entry, line: shown }) ?? shown,
     ...rest
       .filter(([, value]) => !value.includes("\n"))
-      .map(([name, value]) => `${paint(CYAN, quoted(name))}=${quoted(value)}`),
+      .map(([name, value]) => `${paint(CYAN, quoteIfNeeded(name))}=${quoteIfNeeded(value)}`),
   ];
   const blocks = rest
     .filter(([, value]) => value.includes("\n"))
-    .map(([name, value]) => `  ${paint(CYAN, quoted(name))}: ${indented(value)}`);
+    .map(([name, value]) => `  ${paint(CYAN, quoteIfNeeded(name))}: ${indent(value)}`);
   return [head.filter((part) => part !== "").join(" "), ...blocks].join("\n");
 }
 
 /** Decoded text may hold newlines and control characters that the file had escaped. */
-function indented(text: string): string {
-  return terminalText(stripColours(text).trimEnd()).replace(/\r?\n/g, "\n  | ");
+function indent(text: string): string {
+  return escapeForTerminal(stripColours(text).trimEnd()).replace(/\r?\n/g, "\n  | ");
 }
 
-function quoted(value: string): string {
-  return terminalText(/^[^\s=\p{Cc}]+$/u.test(value) ? value : JSON.stringify(value));
+function quoteIfNeeded(value: string): string {
+  return escapeForTerminal(/^[^\s=\p{Cc}]+$/u.test(value) ? value : JSON.stringify(value));
 }

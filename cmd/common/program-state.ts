@@ -1,2 +1,5 @@
-/** Whether this process is the program lokits, or one that took it in as a library. */
+/**
+ * Records whether this process is the lokits CLI, or an application that imports lokits as a
+ * library.
+ */
 export const programState = { isProgram: false };

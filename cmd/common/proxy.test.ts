@@ -1,21 +1,25 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { proxyOf } from "./proxy.ts";
+import { resolveProxy } from "./proxy.ts";
 
 const PROXY = "http://proxy:3128";
 const isProxied = (noProxy: string, url: string) =>
-  proxyOf(new URL(url), { HTTP_PROXY: PROXY, HTTPS_PROXY: PROXY, NO_PROXY: noProxy }) !== undefined;
+  resolveProxy(new URL(url), { HTTP_PROXY: PROXY, HTTPS_PROXY: PROXY, NO_PROXY: noProxy }) !==
+  undefined;
 
-test("proxyOf() takes the proxy of the scheme, in upper case first", () => {
+test("resolveProxy() picks the variable by scheme and prefers upper case", () => {
   const env = { HTTP_PROXY: "http://a", https_proxy: "b:1", http_proxy: "http://c" };
-  assert.equal(proxyOf(new URL("http://host"), env), "http://a");
-  assert.equal(proxyOf(new URL("https://host"), env), "http://b:1");
-  assert.equal(proxyOf(new URL("wss://host"), env), "http://b:1");
-  assert.equal(proxyOf(new URL("https://host"), { HTTP_PROXY: "http://a" }), undefined);
-  assert.equal(proxyOf(new URL("http://host"), { HTTP_PROXY: "", http_proxy: "c" }), "http://c");
+  assert.equal(resolveProxy(new URL("http://host"), env), "http://a");
+  assert.equal(resolveProxy(new URL("https://host"), env), "http://b:1");
+  assert.equal(resolveProxy(new URL("wss://host"), env), "http://b:1");
+  assert.equal(resolveProxy(new URL("https://host"), { HTTP_PROXY: "http://a" }), undefined);
+  assert.equal(
+    resolveProxy(new URL("http://host"), { HTTP_PROXY: "", http_proxy: "c" }),
+    "http://c",
+  );
 });
 
-test("proxyOf() reads NO_PROXY as Go does", () => {
+test("resolveProxy() reads NO_PROXY as Go does", () => {
   const direct: [noProxy: string, url: string][] = [
     ["*", "http://far.example"],
     ["example.com", "http://example.com"],

@@ -15,14 +15,14 @@ import { BlockList, isIP } from "node:net";
 type Env = Readonly<Record<string, string | undefined>>;
 
 /** Undefined for a direct connection. */
-export function proxyOf(url: URL, env: Env): string | undefined {
+export function resolveProxy(url: URL, env: Env): string | undefined {
   const name = /^(https|wss):$/.test(url.protocol) ? "HTTPS_PROXY" : "HTTP_PROXY";
-  const proxy = variable(env, name);
-  if (proxy === "" || isDirect(url, variable(env, "NO_PROXY"))) return undefined;
+  const proxy = readVariable(env, name);
+  if (proxy === "" || isDirect(url, readVariable(env, "NO_PROXY"))) return undefined;
   return /^[a-z0-9]+:\/\//i.test(proxy) ? proxy : `http://${proxy}`;
 }
 
-function variable(env: Env, name: string): string {
+function readVariable(env: Env, name: string): string {
   return env[name] || env[name.toLowerCase()] || "";
 }
 
@@ -30,21 +30,21 @@ function isDirect({ hostname, port, protocol }: URL, noProxy: string): boolean {
   const host = hostname.replace(/^\[|\]$|\.$/g, "").toLowerCase();
   if (host === "localhost" || (isIP(host) !== 0 && isWithin(host, "127.0.0.0/8", "::1")))
     return true;
-  const wantedPort = port || (/^(https|wss):$/.test(protocol) ? "443" : "80");
+  const targetPort = port || (/^(https|wss):$/.test(protocol) ? "443" : "80");
   return noProxy.split(",").some((item) => {
     const text = item.trim().toLowerCase();
     if (text === "*") return true;
     if (text === "") return false;
-    const [, bracketed, bare, ownPort] = text.match(/^(?:\[(.*)\]|([^:]*))(?::(\d+))?$/) ?? [];
+    const [, bracketed, bare, entryPort] = text.match(/^(?:\[(.*)\]|([^:]*))(?::(\d+))?$/) ?? [];
     const name = bracketed ?? bare ?? text;
-    if (ownPort !== undefined && ownPort !== wantedPort) return false;
+    if (entryPort !== undefined && entryPort !== targetPort) return false;
     if (isIP(host) !== 0) return isWithin(host, name);
-    const below = name.replace(/^\*?\.?/, ".");
-    return host.endsWith(below) || (!/^\*?\./.test(name) && host === name);
+    const suffix = name.replace(/^\*?\.?/, ".");
+    return host.endsWith(suffix) || (!/^\*?\./.test(name) && host === name);
   });
 }
 
-/** Whether an address is one of these, or lies in one of these networks. */
+/** Whether the address equals one of the addresses or is in one of the networks. */
 function isWithin(address: string, ...networks: readonly string[]): boolean {
   const list = new BlockList();
   for (const network of networks) {

@@ -1,45 +1,49 @@
 /**
- * Handles SIGINT and SIGTERM. One Ctrl-C comes several times: from the terminal, and again from everybody who started
- * us and hands it on. So what comes within a second is one wish, for an end in order; what comes later means "now".
+ * Handles SIGINT and SIGTERM. One Ctrl-C arrives several times, from the terminal and from each
+ * parent that forwards it. Signals within one second therefore count as one graceful shutdown
+ * request; a later signal exits immediately.
  */
 export type StopSignal = "SIGHUP" | "SIGINT" | "SIGTERM";
 
-const NUMBERS: Readonly<Record<StopSignal, number>> = { SIGHUP: 1, SIGINT: 2, SIGTERM: 15 };
-const ONE_WISH_MS = 1000;
-const LOOK_MS = 250;
+const SIGNAL_NUMBERS: Readonly<Record<StopSignal, number>> = { SIGHUP: 1, SIGINT: 2, SIGTERM: 15 };
+const DEBOUNCE_MS = 1000;
+const LAUNCHER_POLL_MS = 250;
 
-/** Exit code of what was ended before it was done. */
+/** The exit code of an interrupted command. */
 export const INTERRUPTED = 130;
 
-/** Calls `stop` at the first of these signals. What it returns gives the signals back to the system. */
+/** Calls `stop` on the first signal. Returns a function that removes the handlers. */
 export function onStop(signals: readonly StopSignal[], stop: () => void): () => void {
-  let [isAsked, isOver] = [false, false];
-  const ask = () => {
-    if (isAsked) return;
-    isAsked = true;
-    // A turn more: what came while the process was busy is handled before.
-    const end = () => setImmediate(() => setImmediate(() => (isOver = true)));
-    setTimeout(end, ONE_WISH_MS).unref();
+  let [isStopping, isDebounceOver] = [false, false];
+  const requestStop = () => {
+    if (isStopping) return;
+    isStopping = true;
+    // Wait one more event loop iteration, so that signals queued while the process was busy are
+    // handled first.
+    const end = () => setImmediate(() => setImmediate(() => (isDebounceOver = true)));
+    setTimeout(end, DEBOUNCE_MS).unref();
     stop();
   };
-  const hear = (signal: NodeJS.Signals) => {
-    if (isOver) process.exit(128 + NUMBERS[signal as StopSignal]);
-    ask();
+  const onSignal = (signal: NodeJS.Signals) => {
+    if (isDebounceOver) process.exit(128 + SIGNAL_NUMBERS[signal as StopSignal]);
+    requestStop();
   };
-  for (const signal of signals) process.on(signal, hear);
-  const watch = watchLauncher(ask);
+  for (const signal of signals) process.on(signal, onSignal);
+  const watch = watchLauncher(requestStop);
   return () => {
-    for (const signal of signals) process.off(signal, hear);
+    for (const signal of signals) process.off(signal, onSignal);
     clearInterval(watch);
   };
 }
 
-/** launch.mjs may be killed before it could hand anything on: whoever ended it meant us. */
-function watchLauncher(gone: () => void): ReturnType<typeof setInterval> | undefined {
+/**
+ * launch.mjs may be killed before it can forward a signal, so its exit counts as a stop request.
+ */
+function watchLauncher(onExit: () => void): ReturnType<typeof setInterval> | undefined {
   const launcher = process.env["LOKITS_LAUNCHER"];
   if (launcher === undefined) return undefined;
-  const look = () => {
-    if (String(process.ppid) !== launcher) gone();
+  const poll = () => {
+    if (String(process.ppid) !== launcher) onExit();
   };
-  return setInterval(look, LOOK_MS).unref();
+  return setInterval(poll, LAUNCHER_POLL_MS).unref();
 }

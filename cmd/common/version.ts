@@ -1,12 +1,12 @@
-/** Version and build of this program, as `serve -version` and `/loki/api/v1/status/buildinfo` tell them. */
+/** The version and build information for `serve -version` and `/loki/api/v1/status/buildinfo`. */
 import type { BuildInfo } from "../../core/http/services.ts";
 import manifest from "../../package.json" with { type: "json" };
 
 export const VERSION: string = manifest.version;
 
 /**
- * What clients of the API are told. Grafana finds out by the version what it may ask for, so it is that
- * of the Loki whose API this is; our own stands where Loki has its commit.
+ * Grafana enables features by `version`, so it is the version of the compatible Loki API. The
+ * lokits version is in `revision`.
  */
 export const BUILD: BuildInfo = {
   version: "2.9.1",
@@ -23,8 +23,8 @@ function runtimeVersion(): string {
   return deno === undefined ? `node${node}` : `deno${deno}`;
 }
 
-/** What `serve -version` prints, laid out as every program of that family does. */
-export function versionPage(): string {
+/** Formats the output of `serve -version` in the layout of Prometheus and Loki. */
+export function formatVersion(): string {
   return [
     `lokits, version ${VERSION} (branch: ${BUILD.branch}, revision: ${BUILD.revision})`,
     `  build user:       ${BUILD.buildUser}`,

@@ -1,6 +1,6 @@
-import { terminalText } from "./terminal-text.ts";
+import { escapeForTerminal } from "./terminal-escape.ts";
 
 /** Printed in spite of --quiet. The text may hold file names, which must not control the terminal. */
 export function warn(text: string): void {
-  console.error(`warning: ${terminalText(text)}`);
+  console.error(`warning: ${escapeForTerminal(text)}`);
 }

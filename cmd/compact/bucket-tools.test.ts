@@ -1,22 +1,34 @@
-/** The tools for buckets from outside, on copies of the recorded buckets of fixtures/golden. */
+/** End-to-end tests of the `compact` subcommands, on copies of the recorded buckets. */
 import assert from "node:assert/strict";
 import { cp, mkdir, readdir, readFile, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { DAY_0, World } from "../../core/compactor/testing/world.ts";
-import { ALL, BUCKETS, corpusEntries, corpusOf, printedEntries } from "../testing/corpus.ts";
+import {
+  BUCKETS,
+  corpusEntries,
+  getCorpusOptions,
+  printedEntries,
+  QUERY_ALL_ARGS,
+} from "../testing/corpus.ts";
 import { inFolder, lokits } from "../testing/process.ts";
 
-function tenantsOf(bucket: string): string[] {
+function listTenants(bucket: string): string[] {
   return bucket.startsWith("multi-tenant") ? ["team-a", "team-b"] : ["fake"];
 }
 
-async function assertCorpus(bucket: string, store: string, tenants = tenantsOf(bucket)) {
-  const wanted = corpusEntries(corpusOf(bucket));
+async function assertCorpus(bucket: string, store: string, tenants = listTenants(bucket)) {
+  const expected = corpusEntries(getCorpusOptions(bucket));
   for (const tenant of tenants) {
-    const { stdout, stderr, code } = await lokits([...ALL, "--store", store, "--org-id", tenant]);
+    const { stdout, stderr, code } = await lokits([
+      ...QUERY_ALL_ARGS,
+      "--store",
+      store,
+      "--org-id",
+      tenant,
+    ]);
     assert.deepEqual([stderr, code], ["", 0], bucket);
-    assert.deepEqual(printedEntries(stdout), wanted, `${bucket} ${tenant}`);
+    assert.deepEqual(printedEntries(stdout), expected, `${bucket} ${tenant}`);
   }
 }
 
@@ -26,7 +38,7 @@ const jsonLines = (text: string) =>
     .split("\n")
     .map((line) => JSON.parse(line) as Record<string, unknown>);
 
-async function filesIn(folder: string): Promise<string[]> {
+async function listFiles(folder: string): Promise<string[]> {
   const items = await readdir(folder, { recursive: true, withFileTypes: true });
   return items
     .filter((item) => item.isFile())
@@ -34,7 +46,7 @@ async function filesIn(folder: string): Promise<string[]> {
     .sort();
 }
 
-test("compact rebuild: after the whole index is gone every line is found again", async () => {
+test("compact rebuild recovers every line after the index is deleted", async () => {
   for (const bucket of ["v11-snappy", "v12-lz4", "s3-v12-snappy", "v13-gzip", "multi-tenant"]) {
     await inFolder(async (folder) => {
       await cp(join(BUCKETS, bucket), folder, { recursive: true });
@@ -51,7 +63,7 @@ test("compact rebuild: after the whole index is gone every line is found again",
   }
 });
 
-test("compact verify: exit code 1 and a line an object when anything is wrong", async () => {
+test("compact verify exits with 1 and prints one line for each faulty object", async () => {
   await inFolder(async (folder) => {
     await cp(join(BUCKETS, "v12-zstd"), folder, { recursive: true });
     const sound = await lokits(["compact", "verify", "--store", folder, "-o", "jsonl"]);
@@ -59,7 +71,7 @@ test("compact verify: exit code 1 and a line an object when anything is wrong", 
     const [report] = jsonLines(sound.stdout);
     assert.deepEqual([report!["read"], report!["lines"], report!["sound"]], [6, 900, true]);
 
-    const [damaged, missing] = await filesIn(join(folder, "fake"));
+    const [damaged, missing] = await listFiles(join(folder, "fake"));
     const bytes = await readFile(damaged!);
     bytes[bytes.length >> 1]! ^= 8;
     await writeFile(damaged!, bytes);
@@ -68,7 +80,7 @@ test("compact verify: exit code 1 and a line an object when anything is wrong", 
     assert.equal(wrong.code, 1);
     const kinds = jsonLines(wrong.stdout).map(({ kind }) => kind);
     assert.deepEqual(kinds, ["damaged", "missing", "report"]);
-    const [index] = await filesIn(join(folder, "index"));
+    const [index] = await listFiles(join(folder, "index"));
     await writeFile(index!, "no index");
     const beside = await lokits(["compact", "rebuild", "--store", folder]);
     assert.match(beside.stderr, /warning: 1 damaged index files .*: --replace removes them\n/);
@@ -84,7 +96,7 @@ test("compact verify: exit code 1 and a line an object when anything is wrong", 
 
 test("compact inspect prints the lines of a chunk and the series of an index file, from files too", async () => {
   const bucket = join(BUCKETS, "v13-snappy");
-  const chunks = await filesIn(join(bucket, "fake"));
+  const chunks = await listFiles(join(bucket, "fake"));
   let lines = 0;
   for (const chunk of chunks) {
     const { stdout, code } = await lokits(["compact", "inspect", chunk, "--lines", "-o", "jsonl"]);
@@ -96,7 +108,7 @@ test("compact inspect prints the lines of a chunk and the series of an index fil
     lines += rest.length;
   }
   assert.equal(lines, 900);
-  const [index] = await filesIn(join(bucket, "index"));
+  const [index] = await listFiles(join(bucket, "index"));
   const key = index!.slice(bucket.length + 1);
   const { stdout } = await lokits([
     "compact",
@@ -141,7 +153,7 @@ test("compact stats counts lines, streams and values by tenant and day", async (
   assert.match(text.stdout, /… 6 labels more/);
 });
 
-test("compact migrate: the same lines in another encoding, schema and tenant", async () => {
+test("compact migrate preserves lines while changing encoding, schema and tenant", async () => {
   await inFolder(async (folder) => {
     const [zstd, resume] = [join(folder, "zstd"), join(folder, "state.json")];
     const bucket = join(BUCKETS, "v11-snappy");
@@ -164,11 +176,11 @@ test("compact migrate: the same lines in another encoding, schema and tenant", a
     await assertCorpus("v11-snappy", zstd, ["new"]);
     for (const inside of [zstd, join(zstd, "deeper"), join(folder, "link")]) {
       await symlink(zstd, join(folder, "link")).catch(() => undefined);
-      const refused = await lokits(["compact", "migrate", "--store", zstd, "--to", inside]);
-      assert.match(refused.stderr, /--to file:\S+ is the bucket file:\S+ itself, or lies in it/);
-      assert.equal(refused.code, 2);
+      const rejected = await lokits(["compact", "migrate", "--store", zstd, "--to", inside]);
+      assert.match(rejected.stderr, /--to file:\S+ is the bucket file:\S+ itself, or lies in it/);
+      assert.equal(rejected.code, 2);
     }
-    const [chunk] = await filesIn(join(zstd, "new"));
+    const [chunk] = await listFiles(join(zstd, "new"));
     assert.match((await lokits(["compact", "inspect", chunk!])).stdout, /format {7}4, zstd/);
     const lossy = await lokits([
       ...["compact", "migrate", "--store", join(BUCKETS, "v13-none"), "--to", join(folder, "b")],
@@ -179,25 +191,37 @@ test("compact migrate: the same lines in another encoding, schema and tenant", a
   });
 });
 
-test("a bucket that Loki wrote gets skip files and smaller chunks, and keeps its lines", async () => {
+test("a bucket written by Loki keeps its lines after indexing and packing", async () => {
   await inFolder(async (store) => {
     await cp(join(BUCKETS, "v13-gzip"), store, { recursive: true });
-    const f = async (...args: string[]) => {
+    const compact = async (...args: string[]) => {
       const { stdout, stderr, code } = await lokits(["compact", ...args, "--store", store]);
       assert.deepEqual([stderr, code], ["", 0], args.join(" "));
       return stdout;
     };
-    assert.match(await f("skip-files", "--dry-run"), /^(\d+) of \1 chunks have no skip file: /);
-    assert.match(await f("skip-files"), /^(\d+) of \1 chunks had no skip file, [^:]+: \1 made\n$/);
-    assert.match(await f("--pack-after", "48h", "--quiet"), /^packing: \d+ of \d+ cold chunks/m);
-    assert.match(await f("verify"), /; \d+ marked for deletion; \d+ skip files; all is well\n$/);
-    assert.match(await f("stats"), /^skip files: \d+, /m);
+    assert.match(
+      await compact("skip-files", "--dry-run"),
+      /^(\d+) of \1 chunks have no skip file: /,
+    );
+    assert.match(
+      await compact("skip-files"),
+      /^(\d+) of \1 chunks had no skip file, [^:]+: \1 made\n$/,
+    );
+    assert.match(
+      await compact("--pack-after", "48h", "--quiet"),
+      /^packing: \d+ of \d+ cold chunks/m,
+    );
+    assert.match(
+      await compact("verify"),
+      /; \d+ marked for deletion; \d+ skip files; all is well\n$/,
+    );
+    assert.match(await compact("stats"), /^skip files: \d+, /m);
     await assertCorpus("v13-gzip", store);
   });
 });
 
-test("compact's tools refuse what makes no sense with exit code 2, and each has a help of its own", async () => {
-  const given: [string[], RegExp][] = [
+test("compact subcommands reject invalid arguments with exit code 2, and each has its own help", async () => {
+  const cases: [string[], RegExp][] = [
     [["verfy", "--store", "."], /there is no tool "verfy", want one of inspect, verify, /],
     [
       ["verify", "--store", ".", "extra", "words"],
@@ -217,7 +241,7 @@ test("compact's tools refuse what makes no sense with exit code 2, and each has 
       /--tenant is "=b", want ID or ID=NEW/,
     ],
   ];
-  for (const [args, message] of given) {
+  for (const [args, message] of cases) {
     const { stderr, code } = await lokits(["compact", ...args]);
     assert.equal(code, 2, args.join(" "));
     assert.match(stderr, message);
@@ -229,7 +253,7 @@ test("compact's tools refuse what makes no sense with exit code 2, and each has 
   }
 });
 
-test("what is no bucket passes for none, and nothing is made there", async () => {
+test("commands reject a path that is not a bucket and create nothing there", async () => {
   await inFolder(async (cwd) => {
     await mkdir(join(cwd, "empty"));
     await writeFile(join(cwd, "file"), "x");
@@ -242,15 +266,15 @@ test("what is no bucket passes for none, and nothing is made there", async () =>
       ["query", "{a=~'.+'}"],
       ["labels"],
     ];
-    const places: [string, RegExp][] = [
+    const paths: [string, RegExp][] = [
       ["nope", /file:\/\/\S+\/nope: no such folder\n/],
       ["file", /\/file: is a file, not a bucket's folder\n/],
       ["empty", /\/empty: holds no index and no chunks\n/],
     ];
     const runs = commands.flatMap((command) =>
-      places.map(async ([place, message]) => {
-        const { stderr, code } = await lokits([...command, "--store", place], { cwd });
-        assert.equal(code, 1, [...command, place].join(" "));
+      paths.map(async ([path, message]) => {
+        const { stderr, code } = await lokits([...command, "--store", path], { cwd });
+        assert.equal(code, 1, [...command, path].join(" "));
         assert.match(stderr, message);
       }),
     );
@@ -261,7 +285,7 @@ test("what is no bucket passes for none, and nothing is made there", async () =>
   });
 });
 
-test("a tenant that the bucket has not is named", async () => {
+test("an unknown --tenant is reported", async () => {
   await inFolder(async (cwd) => {
     const store = ["--store", join(BUCKETS, "v12-zstd"), "--tenant", "nosuch"];
     for (const tool of [["stats"], ["rebuild"], ["migrate", "--to", "target"]]) {
@@ -273,7 +297,7 @@ test("a tenant that the bucket has not is named", async () => {
   });
 });
 
-test("a configuration with two stores has both of them verified, counted and mended", async () => {
+test("verify, stats and rebuild process both stores of a configuration", async () => {
   await inFolder(async (cwd) => {
     for (const store of ["old", "new"])
       await cp(join(BUCKETS, "multi-tenant"), join(cwd, store), { recursive: true });
@@ -288,9 +312,12 @@ schema_config:
   configs:
 ${period("2020-01-01", "filesystem")}${period("2023-10-30", "later")}`,
     );
-    const f = async (...args: string[]) =>
+    const compact = async (...args: string[]) =>
       await lokits(["compact", ...args, "--config.file", "config.yaml"], { cwd });
-    const [verified, counted] = await Promise.all([f("verify", "-o", "jsonl"), f("stats")]);
+    const [verified, counted] = await Promise.all([
+      compact("verify", "-o", "jsonl"),
+      compact("stats"),
+    ]);
     assert.deepEqual([verified.stderr, verified.code, counted.code], ["", 0, 0]);
     const kinds = jsonLines(verified.stdout).map(({ kind, sound }) => [kind, sound]);
     assert.deepEqual(kinds, [
@@ -303,10 +330,10 @@ ${period("2020-01-01", "filesystem")}${period("2023-10-30", "later")}`,
       counted.stdout,
       /^store file:\S+\/old\ntenant [\s\S]*^store file:\S+\/new\ntenant /m,
     );
-    assert.equal((await f("verify", "--resume", "state")).code, 2);
+    assert.equal((await compact("verify", "--resume", "state")).code, 2);
     for (const store of ["old", "new"]) await rm(join(cwd, store, "index"), { recursive: true });
-    const rebuilt = await f("rebuild");
-    assert.deepEqual([rebuilt.stderr, rebuilt.code], ["", 0]);
+    const rebuild = await compact("rebuild");
+    assert.deepEqual([rebuild.stderr, rebuild.code], ["", 0]);
     assert.deepEqual((await readdir(join(cwd, "old/index"))).sort(), [
       "loki_index_19658",
       "loki_index_19659",
@@ -319,13 +346,13 @@ ${period("2020-01-01", "filesystem")}${period("2023-10-30", "later")}`,
 });
 
 test("compact rebuild restores deleted lines only with --ignore-deletes", async () => {
-  const world = new World({ nowMs: DAY_0 });
+  const fixture = new World({ nowMs: DAY_0 });
   const lines = ["secret", "other"].map((line, at) => ({ timeMs: DAY_0 + at, line }));
-  await world.store([{ tenant: "fake", labels: { app: "a" }, lines }]);
+  await fixture.store([{ tenant: "fake", labels: { app: "a" }, lines }]);
   const query = '{app="a"} |= "secret"';
-  await world.delete({ tenant: "fake", id: "00000001", query, startMs: 0, endMs: DAY_0 + 1 });
-  const { tenant, id } = (await world.requests.list())[0]!;
-  await world.requests.process(tenant, id, 0, {
+  await fixture.delete({ tenant: "fake", id: "00000001", query, startMs: 0, endMs: DAY_0 + 1 });
+  const { tenant, id } = (await fixture.requests.list())[0]!;
+  await fixture.requests.process(tenant, id, 0, {
     processedMs: DAY_0,
     linesMatched: 0,
     linesRemoved: 0,
@@ -333,19 +360,19 @@ test("compact rebuild restores deleted lines only with --ignore-deletes", async 
     chunksRewritten: 0,
   });
   await inFolder(async (folder) => {
-    for await (const { key } of world.objects.list("")) {
+    for await (const { key } of fixture.objects.list("")) {
       if (key.startsWith("index/")) continue;
       await mkdir(join(folder, key, ".."), { recursive: true });
-      await writeFile(join(folder, key), (await world.objects.get(key))!);
+      await writeFile(join(folder, key), (await fixture.objects.get(key))!);
     }
-    const rebuilt = async (...flags: string[]) => {
+    const rebuild = async (...flags: string[]) => {
       assert.equal((await lokits(["compact", "rebuild", "--store", folder, ...flags])).code, 0);
       const range = ["--from", "2023-10-27T00:00:00Z", "--to", "2023-10-29T00:00:00Z"];
       return (await lokits(["query", '{app="a"}', ...range, "-o", "raw", "--store", folder]))
         .stdout;
     };
-    assert.equal(await rebuilt(), "other\n");
-    assert.equal(await rebuilt("--replace"), "other\n");
-    assert.equal(await rebuilt("--ignore-deletes"), "other\nsecret\n");
+    assert.equal(await rebuild(), "other\n");
+    assert.equal(await rebuild("--replace"), "other\n");
+    assert.equal(await rebuild("--ignore-deletes"), "other\nsecret\n");
   });
 });

@@ -1,4 +1,6 @@
-/** What `compact verify`, `rebuild`, `migrate` … share: flags, opening the bucket, reports, stopping by Ctrl-C. */
+/**
+ * Helpers shared by the `compact` subcommands: flags, opening buckets, reports and interruption.
+ */
 import type { ArgsDef } from "citty";
 import { toHex } from "../../core/bytes/text.ts";
 import { type Journal, SILENT } from "../../core/ports/journal.ts";
@@ -42,21 +44,24 @@ export const RESUME_ARGS: ArgsDef = {
   },
 };
 
-/** The arguments of a tool: what comes after the word that chose it. */
+/** Drops the subcommand name from the arguments. */
 export function toolArgs(rawArgs: readonly string[]): string[] {
   return rawArgs.slice(1);
 }
 
-/** The flags of a tool that takes no words: one too many may be a mistyped option, or another tool's name. */
-export function toolFlags(rawArgs: readonly string[], options: FlagsOptions): Flags {
+/** Rejects positional arguments, which may be a mistyped flag or subcommand. */
+export function parseToolFlags(rawArgs: readonly string[], options: FlagsOptions): Flags {
   const flags = parseFlags(rawArgs, options);
   const [word] = flags.positionals;
   if (word !== undefined) throw new UsageError(`"${word}" is one word too many`);
   return flags;
 }
 
-/** Writes a tool's findings as text or JSON lines, each at once, past the progress. */
-export function reportWriter(
+/**
+ * Returns a function that clears the progress line and immediately prints a finding as text or
+ * JSON.
+ */
+export function createReportWriter(
   flags: Flags,
   progress: Progress,
 ): (value: object, text: string) => Promise<void> {
@@ -69,7 +74,10 @@ export function reportWriter(
   };
 }
 
-/** Throws when the index has a tenant not: a mistyped one would be a job well done on nothing. */
+/**
+ * Throws if a tenant is not in the index, because a typo would otherwise succeed without doing
+ * anything.
+ */
 export async function assertTenants(
   buckets: readonly Bucket[],
   tenants: readonly string[],
@@ -78,11 +86,11 @@ export async function assertTenants(
   const known = await new Buckets(buckets).tenants();
   const missing = tenants.filter((tenant) => !known.includes(tenant));
   if (missing.length === 0) return;
-  const some = known.slice(0, 5).join(", ") + (known.length > 5 ? ", …" : "");
-  throw new Error(`--tenant: the bucket has no ${missing.join(", ")}, its tenants are ${some}`);
+  const examples = known.slice(0, 5).join(", ") + (known.length > 5 ? ", …" : "");
+  throw new Error(`--tenant: the bucket has no ${missing.join(", ")}, its tenants are ${examples}`);
 }
 
-export async function bucketOf(flags: Flags, journal: Journal): Promise<Bucket> {
+export async function openBucketFromFlags(flags: Flags, journal: Journal): Promise<Bucket> {
   const [store, config] = [flags.text("store"), flags.text("config.file")];
   if (store === undefined && config === undefined)
     throw new UsageError("--store or --config.file is wanted");
@@ -90,16 +98,16 @@ export async function bucketOf(flags: Flags, journal: Journal): Promise<Bucket> 
 }
 
 /**
- * Work on every store of a schema, one after the other; the worst exit code counts. Stores that are one,
- * with the index in different folders, are told apart by nothing but a configuration for each.
+ * Runs `work` on each store of the schema in turn and returns the highest exit code. A store with
+ * several index folders needs a separate configuration for each.
  */
-export async function eachBucket(
+export async function forEachBucket(
   flags: Flags,
   work: (bucket: Bucket) => Promise<number>,
   { tenants = [] }: { tenants?: readonly string[] } = {},
 ): Promise<number> {
-  const place = { store: flags.text("store"), config: flags.text("config.file") };
-  const named = await openNamedBuckets({ ...place, journal: SILENT, mustExist: true });
+  const location = { store: flags.text("store"), config: flags.text("config.file") };
+  const named = await openNamedBuckets({ ...location, journal: SILENT, mustExist: true });
   await assertTenants(
     named.map(({ bucket }) => bucket),
     tenants,
@@ -120,20 +128,23 @@ export async function eachBucket(
   return worst;
 }
 
-/** How long work may take to end in order; a store that hangs does not hold us up for longer. */
-const END_MS_MAX = 5_000;
+/** Bounds a graceful stop, in case the store hangs. */
+const STOP_TIMEOUT_MS = 5_000;
 
-/** Work with a signal that Ctrl-C or SIGTERM sets, so that it ends where it can be taken up again. */
-export async function untilInterrupted(
+/**
+ * Runs `work` with a signal that Ctrl-C or SIGTERM aborts, so that it can stop at a resumable
+ * point.
+ */
+export async function runInterruptible(
   work: (signal: AbortSignal) => Promise<number>,
 ): Promise<number> {
   const controller = new AbortController();
-  const free = onStop(["SIGINT", "SIGTERM"], () => {
+  const removeHandlers = onStop(["SIGINT", "SIGTERM"], () => {
     controller.abort();
     setTimeout(() => {
       console.error("lokits compact: interrupted, while the store did not answer");
       process.exit(INTERRUPTED);
-    }, END_MS_MAX).unref();
+    }, STOP_TIMEOUT_MS).unref();
   });
   try {
     return await work(controller.signal);
@@ -142,7 +153,7 @@ export async function untilInterrupted(
     console.error("lokits compact: interrupted");
     return INTERRUPTED;
   } finally {
-    free();
+    removeHandlers();
   }
 }
 
@@ -157,13 +168,13 @@ export function hex32(value: number): string {
 }
 
 /** `1.5 MB` */
-export function bytesText(bytes: number): string {
+export function formatByteCount(bytes: number): string {
   const units = ["B", "kB", "MB", "GB", "TB", "PB"];
-  let at = 0;
+  let unit = 0;
   let value = bytes;
-  while (value >= 1000 && at < units.length - 1) {
+  while (value >= 1000 && unit < units.length - 1) {
     value /= 1000;
-    at++;
+    unit++;
   }
-  return at === 0 ? `${value} B` : `${value.toFixed(1)} ${units[at]}`;
+  return unit === 0 ? `${value} B` : `${value.toFixed(1)} ${units[unit]}`;
 }

@@ -1,4 +1,4 @@
-/** `lokits compact` from outside: what it says, what it changes, its exit codes. */
+/** End-to-end tests of `lokits compact`: output, effects and exit codes. */
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { readdir, rm, writeFile } from "node:fs/promises";
@@ -19,13 +19,13 @@ compactor: {retention_enabled: true, delete_request_store: filesystem, retention
 `;
 }
 
-test("compact keeps to retention as configured, asks before it keeps less, and says what went", async () => {
+test("compact applies retention, requires --confirm to shorten it, and reports what it removed", async () => {
   await inFolder(async (cwd) => {
     const file = join(cwd, "config.yaml");
     const store = `file://${cwd}/bucket`;
     const compact = (...flags: string[]) =>
       lokits(["compact", "--config.file", file, ...flags], { cwd });
-    const left = async () =>
+    const remainingLines = async () =>
       (
         await lokits(["query", '{app="a"}', "--store", store, "-o", "raw", "--limit", "0"], { cwd })
       ).stdout
@@ -44,34 +44,34 @@ test("compact keeps to retention as configured, asks before it keeps less, and s
       { cwd },
     );
     assert.equal(ingested.code, 0, ingested.stderr);
-    assert.equal((await left()).length, 3);
+    assert.equal((await remainingLines()).length, 3);
 
     await writeFile(file, config(cwd, { period: "72h" }));
-    const would = await compact("--dry-run", "--output", "jsonl");
-    assert.equal(would.code, 0, would.stderr);
-    assert.equal(JSON.parse(would.stdout).retention.losses.total.lines, 1);
-    assert.equal((await left()).length, 3);
-    const went = await compact();
-    assert.equal(went.code, 0, went.stderr);
-    assert.match(went.stdout, /retention: 1 lines, .* went\n {2}tenant fake: 1 lines/);
-    assert.match(went.stderr, /msg="finished compacting table" table-name=index_/);
-    assert.equal((await left()).length, 2);
+    const dryRun = await compact("--dry-run", "--output", "jsonl");
+    assert.equal(dryRun.code, 0, dryRun.stderr);
+    assert.equal(JSON.parse(dryRun.stdout).retention.losses.total.lines, 1);
+    assert.equal((await remainingLines()).length, 3);
+    const applied = await compact();
+    assert.equal(applied.code, 0, applied.stderr);
+    assert.match(applied.stdout, /retention: 1 lines, .* went\n {2}tenant fake: 1 lines/);
+    assert.match(applied.stderr, /msg="finished compacting table" table-name=index_/);
+    assert.equal((await remainingLines()).length, 2);
 
     await writeFile(file, config(cwd, { period: "48h" }));
-    const asked = await compact();
-    assert.equal(asked.code, 4);
+    const unconfirmed = await compact();
+    assert.equal(unconfirmed.code, 4);
     assert.match(
-      asked.stdout,
+      unconfirmed.stdout,
       /tenant fake: 72h becomes 48h\nretention: 1 lines, .* would go with --confirm/,
     );
-    assert.equal((await left()).length, 2);
+    assert.equal((await remainingLines()).length, 2);
     assert.equal((await compact("--confirm")).code, 0);
-    assert.equal((await left()).length, 1);
-    // The delay is none, so the next pass has swept what this one marked.
+    assert.equal((await remainingLines()).length, 1);
+    // The delete delay is zero, so the next pass sweeps the marked chunks.
     await compact("--quiet");
     assert.equal(existsSync(join(cwd, "bucket/lokits/marks")), false);
 
-    // A bucket that retention has emptied is one still.
+    // A bucket that retention has emptied is still valid.
     await writeFile(file, config(cwd, { period: "1h" }));
     const confirmed = await compact("--confirm", "-q");
     assert.equal(confirmed.code, 0);
@@ -80,13 +80,16 @@ test("compact keeps to retention as configured, asks before it keeps less, and s
     assert.deepEqual([emptied.code, emptied.stderr], [0, ""]);
     assert.equal((await compact("-q")).stdout, "", "a quiet pass that changes nothing is silent");
 
-    const odd = await compact("--streams=-3");
-    assert.deepEqual([odd.code, odd.stdout], [2, ""]);
-    assert.match(odd.stderr, /^lokits compact: --streams is "-3", want a whole number[^\n]*\n$/);
+    const invalid = await compact("--streams=-3");
+    assert.deepEqual([invalid.code, invalid.stdout], [2, ""]);
+    assert.match(
+      invalid.stderr,
+      /^lokits compact: --streams is "-3", want a whole number[^\n]*\n$/,
+    );
   });
 });
 
-test("compact wants a bucket, and leaves it to another compactor that is at work", async () => {
+test("compact requires a bucket, and exits with 3 while another compactor holds the lease", async () => {
   await inFolder(async (cwd) => {
     assert.equal((await lokits(["compact"], { cwd })).code, 2);
     const store = `file://${cwd}/bucket`;

@@ -1,4 +1,4 @@
-/** `lokits compact`: one pass of the compactor, or with a word after it one of the tools for buckets. */
+/** `lokits compact`: runs one compactor pass, or dispatches to a subcommand. */
 import { type ArgsDef, type CommandContext, type CommandDef, defineCommand } from "citty";
 import { SILENT } from "../../core/ports/journal.ts";
 import { parseFlags, UsageError } from "../common/flags.ts";
@@ -23,14 +23,18 @@ const summaries: Record<string, string> = {
   "skip-files": "build missing index segments",
 };
 
-/** One pass, once it is sure that it was meant: a mistyped tool would change the bucket it was to look at. */
-async function pass(context: CommandContext): Promise<unknown> {
+/**
+ * Rejects unknown subcommands first, so that a mistyped read-only one does not modify the bucket.
+ */
+async function runCheckedPass(context: CommandContext): Promise<unknown> {
   const { rawArgs } = context;
   const flags = parseFlags(rawArgs, { args: run.args as ArgsDef });
-  const [word] = flags.positionals;
-  if (word !== undefined) {
+  const [subcommand] = flags.positionals;
+  if (subcommand !== undefined) {
     const names = Object.keys(tools).join(", ");
-    throw new UsageError(`there is no tool "${word}", want one of ${names}, or none for one pass`);
+    throw new UsageError(
+      `there is no tool "${subcommand}", want one of ${names}, or none for one pass`,
+    );
   }
   const [store, config] = [flags.text("store"), flags.text("config.file")];
   if (store !== undefined || config !== undefined)
@@ -38,19 +42,19 @@ async function pass(context: CommandContext): Promise<unknown> {
   return await run.run?.(context);
 }
 
-/** The command that these arguments, those after `compact`, are for. */
-export async function commandOf(args: readonly string[]): Promise<CommandDef> {
-  const [word = ""] = args;
-  return (await tools[word]?.()) ?? command;
+/** Selects the command from the arguments after `compact`. */
+export async function resolveCompactCommand(args: readonly string[]): Promise<CommandDef> {
+  const [subcommand = ""] = args;
+  return (await tools[subcommand]?.()) ?? command;
 }
 
 export const command: CommandDef = defineCommand({
   ...run,
-  run: pass,
+  run: runCheckedPass,
   meta: async () => {
     const meta = await (typeof run.meta === "function" ? run.meta() : run.meta);
     const list = Object.entries(summaries).map(
-      ([word, text]) => `  compact ${word.padEnd(11)} ${text}`,
+      ([subcommand, text]) => `  compact ${subcommand.padEnd(11)} ${text}`,
     );
     return { ...meta, description: `${meta?.description}\n\nTools:\n${list.join("\n")}` };
   },

@@ -9,17 +9,17 @@ import { runtime } from "../wire/runtime.ts";
 import { commandSegments } from "../wire/storage/segments.ts";
 import { type IndexBucketOptions, indexBucket } from "./index-bucket.ts";
 
-async function given() {
+async function setUp() {
   const { objects, chunks } = await smallBucket({ form: "plain" });
   const bucket = bucketOver(objects, { segments: commandSegments() });
   const findings: string[] = [];
   const onFinding = ({ kind }: Finding) => void findings.push(kind);
-  const run = (more: Partial<IndexBucketOptions> = {}) =>
+  const run = (overrides: Partial<IndexBucketOptions> = {}) =>
     indexBucket(bucket, {
       dryRun: false,
       signal: new AbortController().signal,
       onFinding,
-      ...more,
+      ...overrides,
     });
   const verify = async () => {
     const options = {
@@ -37,7 +37,7 @@ async function given() {
 }
 
 test("a dry run reports what would be read, and a run indexes it once", async () => {
-  const { objects, chunks, run, keys } = await given();
+  const { objects, chunks, run, keys } = await setUp();
   let bytes = 0;
   for (const key of chunks) bytes += (await objects.get(key))!.length;
   const found = {
@@ -57,7 +57,7 @@ test("a dry run reports what would be read, and a run indexes it once", async ()
 });
 
 test("per-chunk skip files are reported and removed", async () => {
-  const { objects, chunks, run, verify, keys } = await given();
+  const { objects, chunks, run, verify, keys } = await setUp();
   for (const key of [chunks[0], "gone/1/1:2:3"])
     await objects.put(LEGACY_SKIP_PREFIX + key, new Uint8Array(4));
   await run({ dryRun: true });
@@ -67,7 +67,7 @@ test("per-chunk skip files are reported and removed", async () => {
 });
 
 test("an interrupted run resumes", async () => {
-  const { run } = await given();
+  const { run } = await setUp();
   const stop = new AbortController();
   let read = 0;
   const { complete, made } = await run({
@@ -79,13 +79,13 @@ test("an interrupted run resumes", async () => {
 });
 
 test("a damaged chunk is reported and the others are indexed", async () => {
-  const { objects, chunks, run, findings } = await given();
+  const { objects, chunks, run, findings } = await setUp();
   await objects.put(chunks[0]!, (await objects.get(chunks[0]!))!.subarray(0, 40));
   assert.deepEqual([(await run()).made, findings], [4, ["damaged"]]);
 });
 
 test("verify finds a damaged section, and a run repairs it", async () => {
-  const { objects, run, verify, keys, findings } = await given();
+  const { objects, run, verify, keys, findings } = await setUp();
   await run();
   const key = (await keys())[0]!;
   const bytes = (await objects.get(key))!;

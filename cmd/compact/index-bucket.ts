@@ -58,7 +58,7 @@ export async function indexBucket(
     strays: 0,
     outdated: 0,
   };
-  /** With stored bytes in place of KiB. */
+  /** The `kb` column holds stored bytes here. */
   const stored = new RefTable();
   const removeSkipFile = async ({ key }: { readonly key: string }) => {
     const chunk = parseLegacySkipKey(key);

@@ -8,15 +8,15 @@ import { inspectIndex } from "../../core/repair/inspect-index.ts";
 import { type Flags, parseFlags, UsageError } from "../common/flags.ts";
 import { Output } from "../common/output.ts";
 import { runtime } from "../wire/runtime.ts";
-import { BUCKET_ARGS, bucketOf, toolArgs } from "./bucket-tools.ts";
+import { BUCKET_ARGS, openBucketFromFlags, toolArgs } from "./bucket-tools.ts";
 import {
-  blockLines,
-  chunkJson,
-  chunkText,
-  indexJson,
-  indexText,
-  seriesLines,
-} from "./inspect-text.ts";
+  chunkToJson,
+  formatBlockLines,
+  formatChunk,
+  formatIndex,
+  formatSeries,
+  indexToJson,
+} from "./inspect-format.ts";
 
 const args: ArgsDef = {
   keys: {
@@ -48,7 +48,7 @@ async function inspect(rawArgs: readonly string[]): Promise<number> {
   const flags = parseFlags(rawArgs, { args, repeatable: ["key"] });
   const keys = [...flags.list("key"), ...flags.positionals];
   if (keys.length === 0) throw new UsageError("a key or a file is wanted");
-  const read = await readerOf(flags);
+  const read = await createReader(flags);
   const printer = new Printer(flags);
   let failed = false;
   for (const key of keys) {
@@ -64,13 +64,13 @@ async function inspect(rawArgs: readonly string[]): Promise<number> {
   return failed ? 1 : 0;
 }
 
-type Read = (key: string) => Promise<{ name: string; bytes: Uint8Array } | undefined>;
+type ReadObject = (key: string) => Promise<{ name: string; bytes: Uint8Array } | undefined>;
 
-async function readerOf(flags: Flags): Promise<Read> {
+async function createReader(flags: Flags): Promise<ReadObject> {
   if (flags.text("store") === undefined && flags.text("config.file") === undefined) {
     return async (path) => ({ name: path, bytes: new Uint8Array(await readFile(path)) });
   }
-  const { objects } = await bucketOf(flags, SILENT);
+  const { objects } = await openBucketFromFlags(flags, SILENT);
   return async (key) => {
     for (const name of [key, ...namesOf(key)]) {
       const bytes = await objects.get(name);
@@ -80,7 +80,7 @@ async function readerOf(flags: Flags): Promise<Read> {
   };
 }
 
-/** Prints reports; whether anything was wrong is the answer. */
+/** Prints reports. `print` returns true if the object is damaged. */
 class Printer {
   readonly output = new Output();
   readonly #json: boolean;
@@ -99,11 +99,11 @@ class Printer {
 
   async #chunk(name: string, bytes: Uint8Array): Promise<boolean> {
     const report = await inspectChunk(name, bytes, runtime.codecs);
-    if (this.#json) await this.output.line(JSON.stringify(chunkJson(report)));
-    else for (const line of chunkText(report)) await this.output.line(line);
+    if (this.#json) await this.output.line(JSON.stringify(chunkToJson(report)));
+    else for (const line of formatChunk(report)) await this.output.line(line);
     if (this.#lines) {
       await inspectChunk(name, bytes, runtime.codecs, async (block) => {
-        for (const line of blockLines(block, this.#json)) await this.output.line(line);
+        for (const line of formatBlockLines(block, this.#json)) await this.output.line(line);
       });
     }
     return report.problems.length > 0;
@@ -111,11 +111,11 @@ class Printer {
 
   async #index(name: string, bytes: Uint8Array): Promise<boolean> {
     const report = await inspectIndex(name, bytes, runtime.codecs);
-    if (this.#json) await this.output.line(JSON.stringify(indexJson(report)));
-    else for (const line of indexText(report)) await this.output.line(line);
+    if (this.#json) await this.output.line(JSON.stringify(indexToJson(report)));
+    else for (const line of formatIndex(report)) await this.output.line(line);
     if (this.#series) {
       await inspectIndex(name, bytes, runtime.codecs, async (series) => {
-        for (const line of seriesLines(series, this.#json)) await this.output.line(line);
+        for (const line of formatSeries(series, this.#json)) await this.output.line(line);
       });
     }
     return report.problems.length > 0;
@@ -125,7 +125,10 @@ class Printer {
 const GZIP_MAGIC = [0x1f, 0x8b];
 const INDEX_MAGIC = [0xba, 0xaa, 0xd7, 0x00];
 
-/** By its name, or when that says nothing by its first bytes. A chunk begins with a length below 2^24. */
+/**
+ * Detects an index file by name or magic bytes. A chunk cannot match, since it begins with a length
+ * below 2^24.
+ */
 function isIndex(name: string, bytes: Uint8Array): boolean {
   const starts = (magic: readonly number[]) => magic.every((byte, at) => bytes[at] === byte);
   return /\.tsdb(\.gz)?$/.test(name) || starts(GZIP_MAGIC) || starts(INDEX_MAGIC);

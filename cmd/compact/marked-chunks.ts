@@ -5,8 +5,8 @@ import { MARKS } from "../../core/compactor/places.ts";
 import { Corrupt } from "../../core/model/errors.ts";
 import type { ObjectStore } from "../../core/ports/object-store.ts";
 
-/** Whether every mark can be read: only then what no index names and nobody marked is known to be lost. */
-export async function areMarksWhole(store: ObjectStore): Promise<boolean> {
+/** An unindexed, unmarked chunk is known to be lost only if every mark file is readable. */
+export async function areMarksReadable(store: ObjectStore): Promise<boolean> {
   for await (const { key } of store.list(MARKS)) {
     const bytes = await store.get(key);
     try {
@@ -19,7 +19,7 @@ export async function areMarksWhole(store: ObjectStore): Promise<boolean> {
   return true;
 }
 
-export async function* marksOf(store: ObjectStore): AsyncGenerator<ChunkName> {
+export async function* readMarkedChunks(store: ObjectStore): AsyncGenerator<ChunkName> {
   for await (const { key } of store.list(MARKS)) {
     const bytes = await store.get(key);
     if (bytes === undefined) continue;

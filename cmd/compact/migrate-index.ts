@@ -1,4 +1,4 @@
-/** `lokits compact migrate --index tsdb`: Loki's older indexes as tsdb, where they lie. */
+/** `lokits compact migrate --index tsdb`: converts BoltDB indexes to TSDB in place. */
 import { resolve } from "node:path";
 import { DiskObjectStore } from "../../adapters/disk/object-store.ts";
 import type { PassOptions } from "../../core/compactor/pass.ts";
@@ -16,16 +16,23 @@ import { Progress } from "../common/progress.ts";
 import { INTERRUPTED } from "../common/stop-signals.ts";
 import { stderrJournal } from "../wire/telemetry/journal.ts";
 import { readTextFile } from "../wire/text-file.ts";
-import { reportWriter } from "./bucket-tools.ts";
-import { BUSY, leased, passOptions } from "./pass.ts";
+import { createReportWriter } from "./bucket-tools.ts";
+import { BUSY, loadPassOptions, runWithLease } from "./pass.ts";
 
-/** Options of `migrate` that are about a copy. */
-const OF_COPIES = ["to", "to-store", "chunk-encoding", "schema", "index-prefix", "tenant", "from"];
+const COPY_ONLY_FLAGS = [
+  "to",
+  "to-store",
+  "chunk-encoding",
+  "schema",
+  "index-prefix",
+  "tenant",
+  "from",
+];
 
 export async function migrateIndexes(flags: Flags, signal: AbortSignal): Promise<number> {
-  const other = OF_COPIES.find((name) => flags.given(name));
-  if (other !== undefined)
-    throw new UsageError(`--${other} applies to a copy, but --index converts in place`);
+  const conflicting = COPY_ONLY_FLAGS.find((name) => flags.given(name));
+  if (conflicting !== undefined)
+    throw new UsageError(`--${conflicting} applies to a copy, but --index converts in place`);
   const file = flags.text("config.file");
   const config =
     file === undefined
@@ -37,10 +44,10 @@ export async function migrateIndexes(flags: Flags, signal: AbortSignal): Promise
             env: process.env,
           })
         ).config;
-  const options = { ...(await passOptions(flags, stderrJournal("error"))), signal };
-  const work = (own: PassOptions) => migrateAll(own, { flags, config });
-  const done = flags.on("dry-run") ? await work(options) : await leased(options, work);
-  return done ?? BUSY;
+  const options = { ...(await loadPassOptions(flags, stderrJournal("error"))), signal };
+  const work = (guarded: PassOptions) => migrateAll(guarded, { flags, config });
+  const exitCode = flags.on("dry-run") ? await work(options) : await runWithLease(options, work);
+  return exitCode ?? BUSY;
 }
 
 async function migrateAll(
@@ -48,8 +55,8 @@ async function migrateAll(
   { flags, config }: { readonly flags: Flags; readonly config: Config | undefined },
 ): Promise<number> {
   const dryRun = flags.on("dry-run");
-  const progress = new Progress("migrate", { quiet: flags.on("quiet"), things: "chunks" });
-  const say = reportWriter(flags, progress);
+  const progress = new Progress("migrate", { quiet: flags.on("quiet"), unit: "chunks" });
+  const emit = createReportWriter(flags, progress);
   const sum = { tables: 0, chunks: 0, lines: 0, removed: 0, damaged: 0 };
   let complete = true;
   for (const [index, { store, prefix, chunks }] of sites.entries()) {
@@ -61,11 +68,11 @@ async function migrateAll(
       dryRun,
       indexPrefix: prefix,
       ...(signal !== undefined && { signal }),
-      // Its tables go where the oldest period keeps its chunks.
-      local: index === 0 && config !== undefined ? localIndex(config) : undefined,
-      onFinding: (finding) => say(finding, `${finding.kind}  ${finding.key}  ${finding.what}`),
+      // The tables of a local index go to the store of the oldest period.
+      local: index === 0 && config !== undefined ? openLocalIndex(config) : undefined,
+      onFinding: (finding) => emit(finding, `${finding.kind}  ${finding.key}  ${finding.what}`),
       onTable: (table) =>
-        say(
+        emit(
           { kind: "table", ...table },
           `${table.table}: ${table.series} series, ${table.chunks} chunks, ${table.lines} lines`,
         ),
@@ -78,13 +85,13 @@ async function migrateAll(
   progress.done();
   const text = config === undefined ? "" : migratedConfig(config);
   const report = { complete, ...sum };
-  await say({ kind: "report", ...report, config: text }, summary(report, { dryRun, text }));
+  await emit({ kind: "report", ...report, config: text }, formatSummary(report, { dryRun, text }));
   if (!complete) return INTERRUPTED;
   return sum.damaged > 0 ? 1 : 0;
 }
 
-/** Undefined when no period is of `boltdb`. */
-function localIndex(config: Config): LocalIndex | undefined {
+/** Returns undefined if no period uses `boltdb`. */
+function openLocalIndex(config: Config): LocalIndex | undefined {
   const periods = config.items("schema_config.configs").filter(({ store }) => store === "boltdb");
   const folder = config.text("storage_config.boltdb.directory");
   if (periods.length === 0 || folder === "") return undefined;
@@ -95,7 +102,7 @@ function localIndex(config: Config): LocalIndex | undefined {
   return { folder: new DiskObjectStore(resolve(folder)), tables };
 }
 
-function summary(
+function formatSummary(
   { complete, tables, chunks, lines, removed, damaged }: MigratedIndex,
   { dryRun, text }: { readonly dryRun: boolean; readonly text: string },
 ): string {

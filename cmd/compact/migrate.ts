@@ -1,4 +1,4 @@
-/** `lokits compact migrate`: a bucket into another one, in another encoding, schema or tenant. */
+/** `lokits compact migrate`: copies a bucket, optionally changing encoding, schema or tenant. */
 import { type ArgsDef, defineCommand } from "citty";
 import { UTC } from "../../core/golang/zone.ts";
 import type { Schema, SchemaVersion } from "../../core/model/schema.ts";
@@ -10,24 +10,24 @@ import { discoverSchema } from "../../core/store/index/discover.ts";
 import { type Flags, UsageError } from "../common/flags.ts";
 import { Progress } from "../common/progress.ts";
 import { INTERRUPTED } from "../common/stop-signals.ts";
-import { parseTime } from "../common/times.ts";
+import { parseTime } from "../common/time-flags.ts";
 import { runtime } from "../wire/runtime.ts";
 import { openBucket, storesAt } from "../wire/storage/bucket.ts";
 import { isInsideBucket } from "../wire/storage/bucket-inside.ts";
 import {
   assertTenants,
   BUCKET_ARGS,
-  bucketOf,
-  bytesText,
+  createReportWriter,
+  formatByteCount,
+  openBucketFromFlags,
+  parseToolFlags,
   QUIET_ARGS,
   RESUME_ARGS,
-  reportWriter,
+  runInterruptible,
   toolArgs,
-  toolFlags,
-  untilInterrupted,
 } from "./bucket-tools.ts";
-import { ResumeFile } from "./checkpoint.ts";
 import { migrateIndexes } from "./migrate-index.ts";
+import { ResumeFile } from "./resume-file.ts";
 
 const args: ArgsDef = {
   ...BUCKET_ARGS,
@@ -90,40 +90,44 @@ Examples:
   lokits compact migrate --store s3://logs --to file:///copy --tenant team-a=team-b --from 2023-10-01 --to 2023-11-01`,
   },
   args,
-  run: ({ rawArgs }) => untilInterrupted((signal) => migrate(toolArgs(rawArgs), signal)),
+  run: ({ rawArgs }) => runInterruptible((signal) => migrate(toolArgs(rawArgs), signal)),
 });
 
 async function migrate(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
-  const flags = toolFlags(rawArgs, { args, repeatable: ["tenant", "to"] });
+  const flags = parseToolFlags(rawArgs, { args, repeatable: ["tenant", "to"] });
   if (flags.text("index") !== undefined) return await migrateIndexes(flags, signal);
-  const place = placeOf(flags);
-  const tenants = tenantsOf(flags.list("tenant"));
-  const window = { from: flags.text("from"), to: place.end };
-  const near = { zone: UTC, now: runtime.clock.now(), isPast: false };
+  const destination = parseDestination(flags);
+  const tenants = parseTenantMapping(flags.list("tenant"));
+  const window = { from: flags.text("from"), to: destination.end };
+  const timeContext = { zone: UTC, now: runtime.clock.now(), isPast: false };
   const bounds = {
-    from: window.from === undefined ? -(2n ** 62n) : parseTime("from", window.from, near),
-    to: window.to === undefined ? 2n ** 62n : parseTime("to", window.to, near),
+    from: window.from === undefined ? -(2n ** 62n) : parseTime("from", window.from, timeContext),
+    to: window.to === undefined ? 2n ** 62n : parseTime("to", window.to, timeContext),
   };
   if (bounds.from >= bounds.to)
     throw new UsageError(`--from ${window.from} is not before --to ${window.to}`);
-  const source = await bucketOf(flags, SILENT);
-  await assertElsewhere(flags, place.address);
+  const source = await openBucketFromFlags(flags, SILENT);
+  await assertTargetOutsideSource(flags, destination.address);
   await assertTenants([source], [...(tenants?.keys() ?? [])]);
-  const target = await openBucket({ store: place.address, config: undefined, journal: SILENT });
-  const schema = await schemaOf(flags, source, target);
+  const target = await openBucket({
+    store: destination.address,
+    config: undefined,
+    journal: SILENT,
+  });
+  const schema = await resolveSchema(flags, source, target);
   const encoding = flags.text("chunk-encoding") as EncodingName | undefined;
   const resume = new ResumeFile<MigrateState>(flags.text("resume"), {
     tool: "migrate",
     store: flags.text("store"),
     config: flags.text("config.file"),
-    target: place.address,
+    target: destination.address,
     encoding,
     schema: schema.map(({ schema: version }) => version),
     tenants: flags.list("tenant"),
     window,
   });
-  const progress = new Progress("migrate", { quiet: flags.on("quiet"), things: "chunks" });
-  const say = reportWriter(flags, progress);
+  const progress = new Progress("migrate", { quiet: flags.on("quiet"), unit: "chunks" });
+  const emit = createReportWriter(flags, progress);
   let bytesRead = 0;
   const report = await migrateBucket({
     store: source.objects,
@@ -146,19 +150,22 @@ async function migrate(rawArgs: readonly string[], signal: AbortSignal): Promise
       bytesRead += bytes;
       progress.add({ bytes, lines: 1, total });
     },
-    onFinding: (finding) => say(finding, `${finding.kind}  ${finding.key}  ${finding.what}`),
+    onFinding: (finding) => emit(finding, `${finding.kind}  ${finding.key}  ${finding.what}`),
     onTable: (table, tenant, lines) =>
-      say({ kind: "table", table, tenant, lines }, `${table} of ${tenant}: ${lines} lines`),
+      emit({ kind: "table", table, tenant, lines }, `${table} of ${tenant}: ${lines} lines`),
   });
   progress.done();
-  await say({ kind: "report", ...report }, summary(report, bytesRead));
+  await emit({ kind: "report", ...report }, formatSummary(report, bytesRead));
   if (!report.complete) return INTERRUPTED;
   await resume.remove();
   return report.isWhole && report.damaged === 0 ? 0 : 1;
 }
 
-/** Throws when the target lies in the source: chunks get new names, so every line would be there twice. */
-async function assertElsewhere(flags: Flags, address: string): Promise<void> {
+/**
+ * Throws if the target is inside the source: chunks get new names, so every line would be
+ * duplicated.
+ */
+async function assertTargetOutsideSource(flags: Flags, address: string): Promise<void> {
   const [store, config] = [flags.text("store"), flags.text("config.file")];
   const [target] = (await storesAt({ store: address, config: undefined })).stores;
   for (const source of (await storesAt({ store, config })).stores) {
@@ -167,23 +174,23 @@ async function assertElsewhere(flags: Flags, address: string): Promise<void> {
   }
 }
 
-/** `--to` is the target as well as the end of the time: an address is told from a time by its looks. */
-function placeOf(flags: Flags): { address: string; end: string | undefined } {
+/** `--to` is either the target bucket or the end time, depending on its syntax. */
+function parseDestination(flags: Flags): { address: string; end: string | undefined } {
   const isTime = (text: string) => /^(-?\d+|\d{4}-\d\d-\d\d.*)$/.test(text);
-  const given = flags.list("to");
-  const addresses = [flags.text("to-store"), ...given.filter((text) => !isTime(text))].filter(
+  const values = flags.list("to");
+  const addresses = [flags.text("to-store"), ...values.filter((text) => !isTime(text))].filter(
     (text) => text !== undefined,
   );
-  const ends = given.filter(isTime);
+  const ends = values.filter(isTime);
   if (addresses.length !== 1 || ends.length > 1)
     throw new UsageError("one bucket to write is wanted, as --to file:///path or --to s3://bucket");
   return { address: addresses[0]!, end: ends[0] };
 }
 
-function tenantsOf(given: readonly string[]): ReadonlyMap<string, string> | undefined {
-  if (given.length === 0) return undefined;
+function parseTenantMapping(values: readonly string[]): ReadonlyMap<string, string> | undefined {
+  if (values.length === 0) return undefined;
   return new Map(
-    given.map((text) => {
+    values.map((text) => {
       const [tenant = "", name = tenant, ...rest] = text.split("=");
       if (tenant === "" || name === "" || rest.length > 0)
         throw new UsageError(`--tenant is "${text}", want ID or ID=NEW`);
@@ -192,8 +199,8 @@ function tenantsOf(given: readonly string[]): ReadonlyMap<string, string> | unde
   );
 }
 
-/** That of the target when it has tables, else the source's; with what the flags say instead. */
-async function schemaOf(flags: Flags, source: Bucket, target: Bucket): Promise<Schema> {
+/** Uses the target's schema if it has tables, else the source's, and applies the flags on top. */
+async function resolveSchema(flags: Flags, source: Bucket, target: Bucket): Promise<Schema> {
   const isEmpty = (await target.files.tables()).length === 0;
   const schema = isEmpty
     ? (source.schema ?? (await discoverSchema(source)))
@@ -207,10 +214,10 @@ async function schemaOf(flags: Flags, source: Bucket, target: Bucket): Promise<S
   }));
 }
 
-function summary(report: MigrateReport, bytes: number): string {
+function formatSummary(report: MigrateReport, bytes: number): string {
   const { chunks, linesIn, linesOut, linesNamed, damaged, complete, isWhole } = report;
   const parts = [
-    `${chunks} chunks of ${bytesText(bytes)}: ${linesIn} lines in, ${linesOut} lines out`,
+    `${chunks} chunks of ${formatByteCount(bytes)}: ${linesIn} lines in, ${linesOut} lines out`,
     ...(linesIn > linesOut ? [`${linesIn - linesOut} of them came twice in their chunk`] : []),
     ...(isWhole || !complete ? [] : [`the index of the target names ${linesNamed}`]),
     ...(damaged > 0 ? [`${damaged} objects were missing or damaged`] : []),

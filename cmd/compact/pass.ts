@@ -1,4 +1,4 @@
-/** One pass over a bucket, as Loki's compactor makes it: `lokits compact` without a word after it. */
+/** `lokits compact` without a subcommand: runs one compactor pass over a bucket. */
 
 import { readFile } from "node:fs/promises";
 import { type ArgsDef, defineCommand } from "citty";
@@ -10,7 +10,7 @@ import type { Journal } from "../../core/ports/journal.ts";
 import { UNMETERED } from "../../core/ports/meter.ts";
 import { type Flags, parseFlags, UsageError } from "../common/flags.ts";
 import { print } from "../common/output.ts";
-import { parseDuration } from "../common/times.ts";
+import { parseDuration } from "../common/time-flags.ts";
 import {
   compactorSettings,
   DEFAULT_JOINING,
@@ -27,8 +27,8 @@ import { bucketsOf, writableBuckets } from "../wire/storage/bucket.ts";
 import { commandSegments } from "../wire/storage/segments.ts";
 import { storeOfConfig } from "../wire/storage/store-config.ts";
 import { stderrJournal } from "../wire/telemetry/journal.ts";
-import { REPORT_ARGS, untilInterrupted } from "./bucket-tools.ts";
-import { isUneventful, jsonReport, tableFailures, textReport } from "./report.ts";
+import { REPORT_ARGS, runInterruptible } from "./bucket-tools.ts";
+import { formatJsonReport, formatTextReport, isUneventful, tableFailures } from "./report.ts";
 
 const args: ArgsDef = {
   store: { type: "string", description: "Bucket to compact", valueHint: "BUCKET" },
@@ -76,9 +76,9 @@ const args: ArgsDef = {
   ...REPORT_ARGS,
 };
 
-/** Another compactor has the lease: nothing was done, and trying later is enough. */
+/** Exit code: another compactor holds the lease, and nothing was done. */
 export const BUSY = 3;
-/** Rules of retention wait to be confirmed; everything else was done. */
+/** Exit code: shorter retention awaits confirmation, and everything else was done. */
 const UNCONFIRMED = 4;
 
 export const command = defineCommand({
@@ -95,20 +95,20 @@ Examples:
   lokits compact --config.file /etc/loki/config.yaml --dry-run`,
   },
   args,
-  run: ({ rawArgs }) => untilInterrupted((signal) => compact(rawArgs, signal)),
+  run: ({ rawArgs }) => runInterruptible((signal) => compact(rawArgs, signal)),
 });
 
 async function compact(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
   const flags = parseFlags(rawArgs, { args });
   const quiet = flags.on("quiet");
-  // What makes no sense is refused before anything is done.
+  // Validate the flags before changing anything.
   const streams = flags.count("streams") ?? 0;
   const joinAfterMs = durationMs(flags, "join-after");
   const packAfterMs = durationMs(flags, "pack-after");
-  // A terminal sees how far it is; everything else gets the lines that operators know.
-  const isShown = !quiet && process.stderr.isTTY === true;
-  const journal = stderrJournal(quiet ? "error" : isShown ? "warn" : "info");
-  const base = await passOptions(flags, journal);
+  // A terminal gets a progress line instead of the usual log lines.
+  const showsProgress = !quiet && process.stderr.isTTY === true;
+  const journal = stderrJournal(quiet ? "error" : showsProgress ? "warn" : "info");
+  const base = await loadPassOptions(flags, journal);
   const { joining = DEFAULT_JOINING } = base;
   const options: LeasedOptions = {
     ...base,
@@ -117,45 +117,50 @@ async function compact(rawArgs: readonly string[], signal: AbortSignal): Promise
     provesAll: true,
     buildsSegments: !flags.given("skip-files") || flags.on("skip-files"),
     signal,
-    ...(isShown && { onTable: drawTable, onJoined: drawJoined }),
+    ...(showsProgress && { onTable: drawTable, onJoined: drawJoined }),
     ...(packAfterMs !== undefined && { packing: packingAfter(packAfterMs) }),
   };
-  const report = options.dryRun ? await runPass(options) : await leased(options, runPass);
-  if (isShown) process.stderr.write("\r\x1b[K");
+  const report = options.dryRun ? await runPass(options) : await runWithLease(options, runPass);
+  if (showsProgress) process.stderr.write("\r\x1b[K");
   if (report === undefined) return BUSY;
-  const told = flags.text("output") === "jsonl" ? jsonReport : textReport;
+  const formatReport = flags.text("output") === "jsonl" ? formatJsonReport : formatTextReport;
   // cron mails any output.
-  if (quiet && told === textReport && !options.dryRun && isUneventful(report)) return 0;
+  if (quiet && formatReport === formatTextReport && !options.dryRun && isUneventful(report))
+    return 0;
   const { sizeBytes } = options.retention;
-  await print([told(report, { dryRun: flags.on("dry-run"), streams, sizeBytes })]);
+  await print([formatReport(report, { dryRun: flags.on("dry-run"), streams, sizeBytes })]);
   if (tableFailures(report).length > 0) return 1;
   return (report.retention?.shrinkages.length ?? 0) > 0 ? UNCONFIRMED : 0;
 }
 
-/** With how long a lease that cannot be read is somebody's, where a configuration says it. */
+/** Adds how long an unreadable lease counts as held, if a configuration determines it. */
 export type LeasedOptions = PassOptions & { readonly unreadMs?: number };
 
-/** Undefined when another compactor is at work. */
-export async function leased<T>(
+/** Returns undefined if another compactor holds the lease. */
+export async function runWithLease<T>(
   options: LeasedOptions,
   work: (guarded: PassOptions) => Promise<T>,
 ): Promise<T | undefined> {
   let result: T | undefined;
-  const own = { ...options, holder: leaseHolder() };
-  const held = await underLease(own, async (guarded) => {
+  const leaseOptions = { ...options, holder: leaseHolder() };
+  const otherLease = await underLease(leaseOptions, async (guarded) => {
     result = await work(guarded);
-  }).finally(() => leaveLeases(own));
-  if (held !== undefined) {
-    const until = new Date(held.endMs).toISOString();
-    console.error(`lokits compact: another compactor, ${held.holder}, is at work until ${until}`);
+  }).finally(() => leaveLeases(leaseOptions));
+  if (otherLease !== undefined) {
+    const until = new Date(otherLease.endMs).toISOString();
+    console.error(
+      `lokits compact: another compactor, ${otherLease.holder}, is at work until ${until}`,
+    );
   }
   return result;
 }
 
-/** With a configuration everything that it says; with a bucket alone its index files are merged. */
-export async function passOptions(flags: Flags, journal: Journal): Promise<LeasedOptions> {
+/**
+ * With a configuration, all its settings apply. With only a bucket, retention and deletes are off.
+ */
+export async function loadPassOptions(flags: Flags, journal: Journal): Promise<LeasedOptions> {
   const [store, config] = [flags.text("store"), flags.text("config.file")];
-  if (config !== undefined) return await configured(config, store, flags, journal);
+  if (config !== undefined) return await loadConfiguredOptions(config, store, flags, journal);
   if (store === undefined) throw new UsageError("--store or --config.file is wanted");
   if (flags.on("confirm")) throw new UsageError("--confirm is about --config.file");
   const { buckets, schema } = await writableBuckets({ store, config, journal });
@@ -173,14 +178,14 @@ export async function passOptions(flags: Flags, journal: Journal): Promise<Lease
   };
 }
 
-async function configured(
+async function loadConfiguredOptions(
   file: string,
   store: string | undefined,
   flags: Flags,
   journal: Journal,
 ): Promise<LeasedOptions> {
   const loaded = await loadConfig({
-    // The name is one file's: commas in it are no list.
+    // The value is one file name, not a comma-separated list.
     args: ["-config.file", file],
     readFile: (path) => readFile(path, "utf8"),
     env: process.env,

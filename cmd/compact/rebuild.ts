@@ -1,4 +1,4 @@
-/** `lokits compact rebuild`: the index of a bucket again, from its chunks alone. */
+/** `lokits compact rebuild`: rebuilds a bucket's index from its chunks. */
 import { type ArgsDef, defineCommand } from "citty";
 import { rewriteSelected } from "../../core/compactor/rewrite.ts";
 import { loadConfig } from "../../core/config/load.ts";
@@ -20,18 +20,18 @@ import { storesAt } from "../wire/storage/bucket.ts";
 import { readTextFile } from "../wire/text-file.ts";
 import {
   BUCKET_ARGS,
-  eachBucket,
+  createReportWriter,
+  forEachBucket,
+  parseToolFlags,
   QUIET_ARGS,
   RESUME_ARGS,
-  reportWriter,
+  runInterruptible,
   toolArgs,
-  toolFlags,
-  untilInterrupted,
 } from "./bucket-tools.ts";
-import { ResumeFile } from "./checkpoint.ts";
-import { areMarksWhole, marksOf } from "./marked-chunks.ts";
+import { areMarksReadable, readMarkedChunks } from "./marked-chunks.ts";
+import { ResumeFile } from "./resume-file.ts";
 
-/** Loki's documentation names tables so. */
+/** The prefix that Loki's documentation uses. */
 const TABLE_PREFIX = "index_";
 
 const args: ArgsDef = {
@@ -78,14 +78,14 @@ Examples:
   lokits compact rebuild --config.file /etc/loki/config.yaml --replace --resume rebuild.json`,
   },
   args,
-  run: ({ rawArgs }) => untilInterrupted((signal) => rebuild(toolArgs(rawArgs), signal)),
+  run: ({ rawArgs }) => runInterruptible((signal) => rebuild(toolArgs(rawArgs), signal)),
 });
 
 async function rebuild(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
-  const flags = toolFlags(rawArgs, { args, repeatable: ["tenant"] });
+  const flags = parseToolFlags(rawArgs, { args, repeatable: ["tenant"] });
   let chunks = 0;
-  const code = await eachBucket(flags, async (bucket) => {
-    const report = await rebuildOne(bucket, flags, signal);
+  const code = await forEachBucket(flags, async (bucket) => {
+    const report = await rebuildBucket(bucket, flags, signal);
     chunks += report.chunks;
     return report.code;
   });
@@ -95,7 +95,7 @@ async function rebuild(rawArgs: readonly string[], signal: AbortSignal): Promise
   return code;
 }
 
-async function rebuildOne(
+async function rebuildBucket(
   bucket: Bucket,
   flags: Flags,
   signal: AbortSignal,
@@ -112,9 +112,9 @@ async function rebuildOne(
     replace,
     tenants,
   });
-  const progress = new Progress("rebuild", { quiet: flags.on("quiet"), things: "chunks" });
-  const say = reportWriter(flags, progress);
-  const schema = schemaOf(flags);
+  const progress = new Progress("rebuild", { quiet: flags.on("quiet"), unit: "chunks" });
+  const emit = createReportWriter(flags, progress);
+  const schema = parseSchemaFlags(flags);
   const filters = filtersByTenant(
     flags.on("ignore-deletes") || dryRun ? [] : await readDeletes(flags),
   );
@@ -125,19 +125,19 @@ async function rebuildOne(
     codecs: runtime.codecs,
     clock: runtime.clock,
     indexPrefix: bucket.indexPrefix,
-    schema: schema ?? bucket.schema ?? (await olderSchemaOf(bucket)),
+    schema: schema ?? bucket.schema ?? (await discoverBoltSchema(bucket)),
     ...(schema === undefined &&
       bucket.schema !== undefined && { owns: (table: string) => bucket.ownsTable(table) }),
     tablePrefix: flags.text("index-prefix") ?? TABLE_PREFIX,
     tenants: tenants.length > 0 ? tenants : undefined,
     replace,
-    marked: marksOf(bucket.objects),
-    keepsIndexed: !(await areMarksWhole(bucket.objects)),
+    marked: readMarkedChunks(bucket.objects),
+    keepsIndexed: !(await areMarksReadable(bucket.objects)),
     withoutMarked: flags.on("without-marked"),
     withoutDeleted: async (tenant, entry) => {
       const chunk = { ...entry, tenant: tenant as Tenant };
-      const parts = { chunks: bucket.chunks, codecs: runtime.codecs };
-      const rest = await rewriteSelected(chunk, filters.get(chunk.tenant), parts);
+      const deps = { chunks: bucket.chunks, codecs: runtime.codecs };
+      const rest = await rewriteSelected(chunk, filters.get(chunk.tenant), deps);
       if (rest.kind === "same") return entry.ref;
       if (rest.kind === "absent") return undefined;
       for (const count of rest.counts.values()) deletedLines += count;
@@ -152,17 +152,17 @@ async function rebuildOne(
     onObject: (bytes, total) => progress.add({ bytes, lines: 1, total }),
     onFinding: (finding) => {
       damaged++;
-      return say(finding, `${finding.kind}  ${finding.key}  ${finding.what}`);
+      return emit(finding, `${finding.kind}  ${finding.key}  ${finding.what}`);
     },
     onJob: (job) => {
       const { table, tenant, chunks, entries, series } = job;
       const text = dryRun
         ? `${table} of ${tenant} would get an index of ${chunks} chunks`
         : `${table} of ${tenant}: ${chunks} chunks, ${entries} lines, ${series} series`;
-      return say({ kind: "table", ...job }, text);
+      return emit({ kind: "table", ...job }, text);
     },
   });
-  await say({ kind: "report", ...report }, summary(report, dryRun));
+  await emit({ kind: "report", ...report }, formatSummary(report, dryRun));
   if (report.isPrefixGuessed && flags.text("index-prefix") === undefined && report.chunks > 0) {
     console.error(
       `warning: nothing says what tables are called, so they are ${TABLE_PREFIX}…; a server that is configured otherwise (loki_index_ in Loki's charts) does not find them: --config.file or --index-prefix says it`,
@@ -204,8 +204,8 @@ async function readDeletes(flags: Flags): Promise<DeleteRequest[]> {
   }
 }
 
-/** One period for all times, when the flags say which. */
-function schemaOf(flags: Flags): Schema | undefined {
+/** Returns a single-period schema if --schema is given. */
+function parseSchemaFlags(flags: Flags): Schema | undefined {
   const schema = flags.text("schema") as SchemaVersion | undefined;
   if (schema === undefined) return undefined;
   const indexPrefix = flags.text("index-prefix") ?? TABLE_PREFIX;
@@ -213,13 +213,13 @@ function schemaOf(flags: Flags): Schema | undefined {
   return [{ fromMs: 0, schema, ...store, indexPrefix, tableMs: DAY_MS }];
 }
 
-/** What an older index is written by: tables of ours need none. */
-async function olderSchemaOf(bucket: Bucket): Promise<Schema | undefined> {
+/** Returns the discovered schema only for a BoltDB index; TSDB tables need none. */
+async function discoverBoltSchema(bucket: Bucket): Promise<Schema | undefined> {
   const schema = await discoverSchema(bucket);
   return schema.some(isBolt) ? schema : undefined;
 }
 
-function summary(report: RebuildReport, dryRun: boolean): string {
+function formatSummary(report: RebuildReport, dryRun: boolean): string {
   const { written, removed, kept, chunks, leftOut, complete } = report;
   const parts = [
     `${chunks} chunks`,

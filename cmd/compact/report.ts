@@ -1,12 +1,12 @@
-/** What `lokits compact` did, or would do, as text or as one JSON object. */
+/** Formats the report of a compactor pass or dry run, as text or as one JSON object. */
 import type { JoinReport } from "../../core/compactor/join.ts";
 import type { PackReport } from "../../core/compactor/pack.ts";
 import type { PassReport } from "../../core/compactor/pass.ts";
-import { bytesText } from "./bucket-tools.ts";
+import { formatByteCount } from "./bucket-tools.ts";
 
 export interface ReportOptions {
   readonly dryRun: boolean;
-  /** Streams that are named. */
+  /** The number of streams to list. */
   readonly streams: number;
   /** `retention_size`, 0 for none. */
   readonly sizeBytes: number;
@@ -37,7 +37,7 @@ export function isUneventful(report: PassReport): boolean {
   ].some(Boolean);
 }
 
-export function jsonReport(report: PassReport, { dryRun, streams }: ReportOptions): string {
+export function formatJsonReport(report: PassReport, { dryRun, streams }: ReportOptions): string {
   const { compaction, retention, sweep, segments, packed } = report;
   const { made, missing, missingKb, written, removed } = segments;
   const { failures: _, ...compacted } = compaction;
@@ -45,7 +45,7 @@ export function jsonReport(report: PassReport, { dryRun, streams }: ReportOption
   return JSON.stringify({
     dryRun,
     ...compacted,
-    failures: all.map(({ table, error }) => ({ table, error: textOf(error) })),
+    failures: all.map(({ table, error }) => ({ table, error: errorMessage(error) })),
     ...(retention && {
       retention: {
         modified: retention.modified,
@@ -54,7 +54,7 @@ export function jsonReport(report: PassReport, { dryRun, streams }: ReportOption
         bytesAre: "uncompressed, of whole KiB a chunk and at least one",
         losses: retention.losses.report({ streams }),
         oldest: Object.fromEntries(
-          [...retention.oldestMs].map(([tenant, ms]) => [tenant, dateText(ms)]),
+          [...retention.oldestMs].map(([tenant, ms]) => [tenant, formatDate(ms)]),
         ),
         unconfirmed: retention.shrinkages,
         ...(retention.shrinkages.length > 0 && {
@@ -78,7 +78,7 @@ export function jsonReport(report: PassReport, { dryRun, streams }: ReportOption
   });
 }
 
-export function textReport(report: PassReport, options: ReportOptions): string {
+export function formatTextReport(report: PassReport, options: ReportOptions): string {
   const { compaction, retention, sweep, segments, packed } = report;
   const { tables, filesIn, filesOut } = compaction;
   const verb = options.dryRun ? "would become" : "became";
@@ -86,28 +86,30 @@ export function textReport(report: PassReport, options: ReportOptions): string {
     `${tables} tables: ${filesIn} index files ${verb} ${filesOut}, one for each tenant of a table`,
   ];
   if (report.orphans) lines.push(`orphans: ${report.orphans} unindexed chunks recovered`);
-  if (retention !== undefined) lines.push(...retentionLines(retention, options));
+  if (retention !== undefined) lines.push(...formatRetention(retention, options));
   if (sweep !== undefined && sweep.markFiles > 0)
     lines.push(`sweep: ${sweep.chunksDeleted} marked chunks deleted`);
-  if (report.joined?.chunksBefore) lines.push(joinLine(report.joined, options));
-  if (packed !== undefined && packed.chunks > 0) lines.push(packLine(packed, options));
+  if (report.joined?.chunksBefore) lines.push(formatJoinReport(report.joined, options));
+  if (packed !== undefined && packed.chunks > 0) lines.push(formatPackReport(packed, options));
   if (segments.missing > 0) {
-    const weight = `~${bytesText(1024 * segments.missingKb)} uncompressed`;
+    const size = `~${formatByteCount(1024 * segments.missingKb)} uncompressed`;
     lines.push(
       options.dryRun
-        ? `skip files: ${segments.missing} chunks without one, ${weight}, would be read`
-        : `skip files: made for ${segments.made} of ${segments.missing} chunks without one, ${weight}`,
+        ? `skip files: ${segments.missing} chunks without one, ${size}, would be read`
+        : `skip files: made for ${segments.made} of ${segments.missing} chunks without one, ${size}`,
     );
   }
   if (segments.removed > 0)
     lines.push(`index segments: ${segments.written} written, ${segments.removed} removed`);
-  // A damaged file ends compaction and retention of its table alike, and is one failure to its owner.
+  // A damaged file fails both compaction and retention of its table, but is listed once.
   const failures = tableFailures(report);
-  lines.push(...new Set(failures.map(({ table, error }) => `failed: ${table}: ${textOf(error)}`)));
+  lines.push(
+    ...new Set(failures.map(({ table, error }) => `failed: ${table}: ${errorMessage(error)}`)),
+  );
   return lines.join("\n");
 }
 
-function joinLine(
+function formatJoinReport(
   { chunksBefore, chunksAfter, duplicates }: JoinReport,
   { dryRun }: ReportOptions,
 ): string {
@@ -115,26 +117,27 @@ function joinLine(
   return `joining: ${chunksBefore} chunks became ${chunksAfter}, ${duplicates} duplicate lines dropped`;
 }
 
-function packLine(report: PackReport, { dryRun }: ReportOptions): string {
+function formatPackReport(report: PackReport, { dryRun }: ReportOptions): string {
   const { chunks, kb, packed, bytesBefore, bytesAfter } = report;
   if (dryRun)
-    return `packing: ${chunks} cold chunks, ~${bytesText(1024 * kb)} uncompressed, would be read`;
-  const sizes = packed > 0 ? `, ${bytesText(bytesBefore)} became ${bytesText(bytesAfter)}` : "";
+    return `packing: ${chunks} cold chunks, ~${formatByteCount(1024 * kb)} uncompressed, would be read`;
+  const sizes =
+    packed > 0 ? `, ${formatByteCount(bytesBefore)} became ${formatByteCount(bytesAfter)}` : "";
   return `packing: ${packed} of ${chunks} cold chunks are smaller${sizes}`;
 }
 
-function retentionLines(
+function formatRetention(
   retention: NonNullable<PassReport["retention"]>,
   { dryRun, streams, sizeBytes }: ReportOptions,
 ): string[] {
   const { losses, withheld, shrinkages, oldestMs, finished } = retention;
-  const lines = lossLines(dryRun ? "would go" : "went", losses.report({ streams }));
+  const lines = formatLosses(dryRun ? "would go" : "went", losses.report({ streams }));
   if (retention.isFirst) {
     const would = dryRun ? "would be" : "was";
     lines.push(`the first time that retention ${would} applied to this bucket`);
   }
   if (sizeBytes > 0)
-    lines.push(`retention_size is ${bytesText(sizeBytes)} of objects as stored, compressed`);
+    lines.push(`retention_size is ${formatByteCount(sizeBytes)} of objects as stored, compressed`);
   for (const { request, receipt } of finished) {
     const { tenant, id, query } = request;
     const { linesRemoved, chunksRemoved, chunksRewritten } = receipt;
@@ -142,33 +145,33 @@ function retentionLines(
       `delete request ${id} of ${tenant}, ${query}: ${linesRemoved} lines removed, ${chunksRemoved} chunks gone, ${chunksRewritten} written again`,
     );
   }
-  for (const [tenant, ms] of oldestMs) lines.push(`oldest line of ${tenant}: ${dateText(ms)}`);
+  for (const [tenant, ms] of oldestMs) lines.push(`oldest line of ${tenant}: ${formatDate(ms)}`);
   if (shrinkages.length === 0) return lines;
   lines.push("not confirmed, since less would be kept than before:");
   lines.push(...shrinkages.map((change) => `  ${change}`));
-  lines.push(...lossLines("would go with --confirm", withheld.report({ streams })));
+  lines.push(...formatLosses("would go with --confirm", withheld.report({ streams })));
   return lines;
 }
 
 type Losses = ReturnType<NonNullable<PassReport["retention"]>["losses"]["report"]>;
 
-function lossLines(verb: string, { total, tenants, streams, days }: Losses): string[] {
+function formatLosses(verb: string, { total, tenants, streams, days }: Losses): string[] {
   if (total.lines === 0 && total.chunks === 0) return [`retention: nothing ${verb}`];
-  // Roughly: the index knows whole KiB a chunk, before compression.
+  // Sizes are approximate: the index stores whole uncompressed KiB per chunk.
   const amount = ({ chunks, lines, bytes }: typeof total) =>
-    `${lines} lines, ~${bytesText(bytes)} uncompressed, ${chunks} chunks`;
+    `${lines} lines, ~${formatByteCount(bytes)} uncompressed, ${chunks} chunks`;
   return [
     `retention: ${amount(total)} ${verb}`,
-    ...tenants.map((each) => `  tenant ${each.tenant}: ${amount(each)}`),
-    ...streams.map((each) => `  stream ${each.tenant} ${each.stream}: ${amount(each)}`),
-    ...days.map((each) => `  day ${each.day}: ${amount(each)}`),
+    ...tenants.map((loss) => `  tenant ${loss.tenant}: ${amount(loss)}`),
+    ...streams.map((loss) => `  stream ${loss.tenant} ${loss.stream}: ${amount(loss)}`),
+    ...days.map((loss) => `  day ${loss.day}: ${amount(loss)}`),
   ];
 }
 
-function dateText(ms: number): string | undefined {
+function formatDate(ms: number): string | undefined {
   return Number.isFinite(ms) ? new Date(ms).toISOString() : undefined;
 }
 
-function textOf(error: unknown): string {
+function errorMessage(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }

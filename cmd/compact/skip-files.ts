@@ -6,13 +6,13 @@ import { Progress } from "../common/progress.ts";
 import { INTERRUPTED } from "../common/stop-signals.ts";
 import {
   BUCKET_ARGS,
-  bytesText,
-  eachBucket,
+  createReportWriter,
+  forEachBucket,
+  formatByteCount,
+  parseToolFlags,
   QUIET_ARGS,
-  reportWriter,
+  runInterruptible,
   toolArgs,
-  toolFlags,
-  untilInterrupted,
 } from "./bucket-tools.ts";
 import { type IndexBucketReport, indexBucket } from "./index-bucket.ts";
 
@@ -38,17 +38,17 @@ Examples:
   lokits compact skip-files --config.file /etc/loki/config.yaml`,
   },
   args,
-  run: ({ rawArgs }) => untilInterrupted((signal) => run(toolArgs(rawArgs), signal)),
+  run: ({ rawArgs }) => runInterruptible((signal) => run(toolArgs(rawArgs), signal)),
 });
 
 async function run(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
-  const flags = toolFlags(rawArgs, { args });
-  return await eachBucket(flags, (bucket) => runOne(bucket, flags, signal));
+  const flags = parseToolFlags(rawArgs, { args });
+  return await forEachBucket(flags, (bucket) => runOne(bucket, flags, signal));
 }
 
 async function runOne(bucket: Bucket, flags: Flags, signal: AbortSignal): Promise<number> {
-  const progress = new Progress("skip files", { quiet: flags.on("quiet"), things: "chunks" });
-  const say = reportWriter(flags, progress);
+  const progress = new Progress("skip files", { quiet: flags.on("quiet"), unit: "chunks" });
+  const emit = createReportWriter(flags, progress);
   const dryRun = flags.on("dry-run");
   let findings = 0;
   const report = await indexBucket(bucket, {
@@ -57,18 +57,18 @@ async function runOne(bucket: Bucket, flags: Flags, signal: AbortSignal): Promis
     onChunk: (bytes, total) => progress.add({ bytes, lines: 1, total }),
     onFinding: (finding) => {
       findings++;
-      return say(finding, `${finding.kind}  ${finding.key}  ${finding.what}`);
+      return emit(finding, `${finding.kind}  ${finding.key}  ${finding.what}`);
     },
   });
-  await say({ kind: "report", dryRun, ...report }, summary(report, dryRun));
+  await emit({ kind: "report", dryRun, ...report }, formatSummary(report, dryRun));
   if (!report.complete) return INTERRUPTED;
   return findings > 0 ? 1 : 0;
 }
 
-function summary(report: IndexBucketReport, dryRun: boolean): string {
+function formatSummary(report: IndexBucketReport, dryRun: boolean): string {
   const { chunks, missing, missingBytes, made, strays, outdated, complete } = report;
   const rest = `${missing} of ${chunks} chunks`;
-  const bytes = bytesText(missingBytes);
+  const bytes = formatByteCount(missingBytes);
   const parts = [
     dryRun
       ? `${rest} have no skip file: ${bytes} would be read`

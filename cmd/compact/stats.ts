@@ -6,25 +6,25 @@ import type { Bucket } from "../../core/store/bucket.ts";
 import type { Flags } from "../common/flags.ts";
 import { Output } from "../common/output.ts";
 import { Progress } from "../common/progress.ts";
-import { textTable } from "../common/text-table.ts";
+import { formatTextTable } from "../common/text-table.ts";
 import { runtime } from "../wire/runtime.ts";
 import {
   BUCKET_ARGS,
-  bytesText,
-  eachBucket,
+  forEachBucket,
+  formatByteCount,
+  parseToolFlags,
   QUIET_ARGS,
   toolArgs,
-  toolFlags,
 } from "./bucket-tools.ts";
 
-const TOP = 20;
+const DEFAULT_TOP = 20;
 
 const args: ArgsDef = {
   ...BUCKET_ARGS,
   tenant: { type: "string", description: "Only this tenant, may be repeated", valueHint: "ID" },
   top: {
     type: "string",
-    description: `Rows of each list, ${TOP} unless given, 0 for all`,
+    description: `Rows of each list, ${DEFAULT_TOP} unless given, 0 for all`,
     valueHint: "N",
   },
   ...QUIET_ARGS,
@@ -44,16 +44,16 @@ Examples:
 });
 
 async function stats(rawArgs: readonly string[]): Promise<number> {
-  const flags = toolFlags(rawArgs, { args, repeatable: ["tenant"] });
-  return await eachBucket(flags, (bucket) => statsOf(bucket, flags), {
+  const flags = parseToolFlags(rawArgs, { args, repeatable: ["tenant"] });
+  return await forEachBucket(flags, (bucket) => printBucketStats(bucket, flags), {
     tenants: flags.list("tenant"),
   });
 }
 
-async function statsOf(bucket: Bucket, flags: Flags): Promise<number> {
+async function printBucketStats(bucket: Bucket, flags: Flags): Promise<number> {
   const tenants = flags.list("tenant");
-  const top = flags.count("top") ?? TOP;
-  const progress = new Progress("stats", { quiet: flags.on("quiet"), things: "index files" });
+  const top = flags.count("top") ?? DEFAULT_TOP;
+  const progress = new Progress("stats", { quiet: flags.on("quiet"), unit: "index files" });
   const report = await bucketStats({
     store: bucket.objects,
     chunks: bucket.chunks,
@@ -64,80 +64,84 @@ async function statsOf(bucket: Bucket, flags: Flags): Promise<number> {
   });
   progress.done();
   const output = new Output();
-  const lines = flags.text("output") === "jsonl" ? jsonOf(report) : textOf(report, top || Infinity);
+  const lines =
+    flags.text("output") === "jsonl" ? formatJson(report) : formatText(report, top || Infinity);
   for (const line of lines) await output.line(line);
   await output.flush();
   for (const { problem } of report.problems) console.error(`lokits compact stats: ${problem}`);
   return report.problems.length > 0 ? 1 : 0;
 }
 
-function* jsonOf({ tenants, tables, skipFiles, problems }: BucketStats): Generator<string> {
+function* formatJson({ tenants, tables, skipFiles, problems }: BucketStats): Generator<string> {
   for (const { fromMs, throughMs, ...rest } of tenants) {
-    const times = rest.chunks > 0 ? { from: timeText(fromMs), through: timeText(throughMs) } : {};
+    const times =
+      rest.chunks > 0 ? { from: formatMillis(fromMs), through: formatMillis(throughMs) } : {};
     yield JSON.stringify({ kind: "tenant", ...rest, ...times });
   }
   for (const { dayMs, ...rest } of tables)
-    yield JSON.stringify({ kind: "table", ...rest, day: dayText(dayMs) });
+    yield JSON.stringify({ kind: "table", ...rest, day: formatDay(dayMs) });
   if (skipFiles.files > 0) yield JSON.stringify({ kind: "skip-files", ...skipFiles });
   for (const problem of problems) yield JSON.stringify({ kind: "problem", ...problem });
 }
 
-function* textOf({ tenants, tables, skipFiles }: BucketStats, top: number): Generator<string> {
+function* formatText({ tenants, tables, skipFiles }: BucketStats, top: number): Generator<string> {
   const shown = tenants.slice(0, top);
-  yield* textTable(
+  yield* formatTextTable(
     ["tenant", " bytes", " lines", " chunks", " streams", "from", "through"],
     shown.map((tenant) => [
       tenant.tenant,
-      ...weightCells(tenant),
-      tenant.chunks > 0 ? timeText(tenant.fromMs) : "",
-      tenant.chunks > 0 ? timeText(tenant.throughMs) : "",
+      ...formatSizeCells(tenant),
+      tenant.chunks > 0 ? formatMillis(tenant.fromMs) : "",
+      tenant.chunks > 0 ? formatMillis(tenant.throughMs) : "",
     ]),
   );
-  yield* more(tenants.length, top, "tenants");
+  yield* formatOmitted(tenants.length, top, "tenants");
   yield "";
   const newest = tables.toReversed();
-  yield* textTable(
+  yield* formatTextTable(
     ["table", "day", " bytes", " lines", " chunks", " streams", " files", " index"],
     newest
       .slice(0, top)
       .map((table) => [
         table.table,
-        dayText(table.dayMs),
-        ...weightCells(table),
+        formatDay(table.dayMs),
+        ...formatSizeCells(table),
         String(table.files),
-        bytesText(table.indexBytes),
+        formatByteCount(table.indexBytes),
       ]),
   );
-  yield* more(tables.length, top, "tables");
+  yield* formatOmitted(tables.length, top, "tables");
   for (const tenant of shown) {
     yield "";
     const rows = tenant.labels.slice(0, top);
-    const cells = rows.map(({ name, values, exact }) => [name, about(values, exact)]);
-    yield* textTable([`label of ${tenant.tenant}`, " values"], cells);
-    yield* more(tenant.labels.length, top, "labels");
+    const cells = rows.map(({ name, values, exact }) => [name, formatEstimate(values, exact)]);
+    yield* formatTextTable([`label of ${tenant.tenant}`, " values"], cells);
+    yield* formatOmitted(tenant.labels.length, top, "labels");
   }
   if (skipFiles.files === 0) return;
   yield "";
-  yield `skip files: ${skipFiles.files}, ${bytesText(skipFiles.bytes)}`;
+  yield `skip files: ${skipFiles.files}, ${formatByteCount(skipFiles.bytes)}`;
 }
 
-function weightCells(row: Pick<TenantStats, "bytes" | "lines" | "chunks" | "streams" | "exact">) {
+function formatSizeCells(
+  row: Pick<TenantStats, "bytes" | "lines" | "chunks" | "streams" | "exact">,
+) {
   const { bytes, lines, chunks, streams, exact } = row;
-  return [bytesText(bytes), String(lines), String(chunks), about(streams, exact)];
+  return [formatByteCount(bytes), String(lines), String(chunks), formatEstimate(streams, exact)];
 }
 
-function* more(count: number, top: number, what: string): Generator<string> {
+function* formatOmitted(count: number, top: number, what: string): Generator<string> {
   if (count > top) yield `… ${count - top} ${what} more: --top 0 shows all`;
 }
 
-function about(count: number, exact: boolean): string {
+function formatEstimate(count: number, exact: boolean): string {
   return exact ? String(count) : `~${count}`;
 }
 
-function timeText(ms: number): string {
+function formatMillis(ms: number): string {
   return printNanos(nsOf(ms));
 }
 
-function dayText(ms: number): string {
-  return timeText(ms).slice(0, "2023-10-28".length);
+function formatDay(ms: number): string {
+  return formatMillis(ms).slice(0, "2023-10-28".length);
 }

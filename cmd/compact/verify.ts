@@ -7,23 +7,23 @@ import type { Bucket } from "../../core/store/bucket.ts";
 import { type Flags, UsageError } from "../common/flags.ts";
 import { Progress } from "../common/progress.ts";
 import { INTERRUPTED } from "../common/stop-signals.ts";
-import { parseDuration } from "../common/times.ts";
+import { parseDuration } from "../common/time-flags.ts";
 import { runtime } from "../wire/runtime.ts";
 import {
   BUCKET_ARGS,
-  bytesText,
-  eachBucket,
+  createReportWriter,
+  forEachBucket,
+  formatByteCount,
+  parseToolFlags,
   QUIET_ARGS,
   RESUME_ARGS,
-  reportWriter,
+  runInterruptible,
   toolArgs,
-  toolFlags,
-  untilInterrupted,
 } from "./bucket-tools.ts";
-import { ResumeFile } from "./checkpoint.ts";
-import { marksOf } from "./marked-chunks.ts";
+import { readMarkedChunks } from "./marked-chunks.ts";
+import { ResumeFile } from "./resume-file.ts";
 
-const GRACE = "1h";
+const DEFAULT_GRACE = "1h";
 
 const args: ArgsDef = {
   ...BUCKET_ARGS,
@@ -39,7 +39,7 @@ const args: ArgsDef = {
   },
   grace: {
     type: "string",
-    description: `Minimum age at which an unindexed chunk is orphaned, ${GRACE} unless given`,
+    description: `Minimum age at which an unindexed chunk is orphaned, ${DEFAULT_GRACE} unless given`,
     valueHint: "1h",
   },
   ...RESUME_ARGS,
@@ -57,17 +57,17 @@ Examples:
   lokits compact verify --store s3://logs --resume verify.json --output jsonl`,
   },
   args,
-  run: ({ rawArgs }) => untilInterrupted((signal) => verify(toolArgs(rawArgs), signal)),
+  run: ({ rawArgs }) => runInterruptible((signal) => verify(toolArgs(rawArgs), signal)),
 });
 
 async function verify(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
-  const flags = toolFlags(rawArgs, { args });
-  const share = shareOf(flags.text("sample"));
-  const grace = parseDuration("grace", flags.text("grace") ?? GRACE);
-  return await eachBucket(flags, (bucket) => verifyOne(bucket, { flags, share, grace, signal }));
+  const flags = parseToolFlags(rawArgs, { args });
+  const share = parseSampleRate(flags.text("sample"));
+  const grace = parseDuration("grace", flags.text("grace") ?? DEFAULT_GRACE);
+  return await forEachBucket(flags, (bucket) => verifyOne(bucket, { flags, share, grace, signal }));
 }
 
-interface Verifying {
+interface VerifyRun {
   readonly flags: Flags;
   readonly share: number;
   readonly grace: bigint;
@@ -76,18 +76,18 @@ interface Verifying {
 
 async function verifyOne(
   bucket: Bucket,
-  { flags, share, grace, signal }: Verifying,
+  { flags, share, grace, signal }: VerifyRun,
 ): Promise<number> {
-  const place = { store: flags.text("store"), config: flags.text("config.file") };
+  const location = { store: flags.text("store"), config: flags.text("config.file") };
   const resume = new ResumeFile<VerifyState>(flags.text("resume"), {
     tool: "verify",
-    ...place,
+    ...location,
     share,
   });
   const state = await resume.load();
   const seed = state?.seed ?? flags.count("seed") ?? runtime.random.int(0, 2 ** 31);
-  const progress = new Progress("verify", { quiet: flags.on("quiet"), things: "objects" });
-  const say = reportWriter(flags, progress);
+  const progress = new Progress("verify", { quiet: flags.on("quiet"), unit: "objects" });
+  const emit = createReportWriter(flags, progress);
   const report = await verifyBucket({
     store: bucket.objects,
     codecs: runtime.codecs,
@@ -96,20 +96,20 @@ async function verifyOne(
     sample: { share, seed },
     graceMs: Number(grace / 1_000_000n),
     schemaFromMs: bucket.schema?.[0]?.fromMs,
-    marked: marksOf(bucket.objects),
+    marked: readMarkedChunks(bucket.objects),
     signal,
     state,
     onState: (reached) => resume.save(reached),
     onObject: (bytes, total) => progress.add({ bytes, lines: 1, total }),
-    onFinding: (finding) => say(finding, findingText(finding)),
+    onFinding: (finding) => emit(finding, formatFinding(finding)),
   });
-  await say({ kind: "report", seed, ...report }, summary(report));
+  await emit({ kind: "report", seed, ...report }, formatSummary(report));
   if (!report.complete) return INTERRUPTED;
   await resume.remove();
   return report.sound ? 0 : 1;
 }
 
-function shareOf(text: string | undefined): number {
+function parseSampleRate(text: string | undefined): number {
   if (text === undefined) return 1;
   const [, number, percent] = /^(\d+(?:\.\d+)?)(%?)$/.exec(text) ?? [];
   const share = Number(number) / (percent === "%" ? 100 : 1);
@@ -118,11 +118,11 @@ function shareOf(text: string | undefined): number {
   return share;
 }
 
-function findingText({ kind, key, what }: Finding): string {
+function formatFinding({ kind, key, what }: Finding): string {
   return `${kind.padEnd("truncated".length)}  ${key}  ${what}`;
 }
 
-function summary(report: VerifyReport): string {
+function formatSummary(report: VerifyReport): string {
   const { read, bytes, lines, listed, named, indexFiles, young, marked, findings, complete } =
     report;
   const { files, outdated, strays } = report.skipFiles;
@@ -131,15 +131,15 @@ function summary(report: VerifyReport): string {
     ...(strays > 0 ? [`${strays} of chunks that are gone`] : []),
   ];
   const found = Object.entries(findings).filter(([, count]) => count > 0);
-  const well = young > 0 ? "nothing else to tell" : "all is well";
+  const okMessage = young > 0 ? "nothing else to tell" : "all is well";
   const parts = [
-    `${read} of ${listed} chunks read, ${bytesText(bytes)}, ${lines} lines`,
+    `${read} of ${listed} chunks read, ${formatByteCount(bytes)}, ${lines} lines`,
     `${named} named by ${indexFiles} index files`,
     ...(young > 0 ? [`${young} that no index names yet: --grace 0s lists them`] : []),
     ...(marked > 0 ? [`${marked} marked for deletion`] : []),
     ...(files > 0 ? [[`${files} skip files`, ...unused].join(", ")] : []),
     ...(unused.length > 0 ? ["compact skip-files mends them"] : []),
-    found.length === 0 ? well : found.map(([kind, count]) => `${count} ${kind}`).join(", "),
+    found.length === 0 ? okMessage : found.map(([kind, count]) => `${count} ${kind}`).join(", "),
     ...(complete ? [] : ["interrupted"]),
   ];
   return parts.join("; ");

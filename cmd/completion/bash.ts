@@ -1,17 +1,19 @@
-/** The completion for bash, as plain as bash 4 has it: no bash-completion package is needed. */
+/** Generates the completion script for bash 4. It does not need the bash-completion package. */
 import type { CommandDescription } from "../help/command-descriptions.ts";
 
 export function printBash(commands: readonly CommandDescription[]): string {
   const names = commands.map(({ name }) => name).filter((name) => !name.includes(" "));
   const globals = commands.find(({ name }) => name === "labels")!.options;
   const cases = commands.map(({ name, options, actions }) => {
-    const words = [...actions, ...flagsOf(options)].join(" ");
+    const words = [...actions, ...listFlags(options)].join(" ");
     return `    "${name}") words="${words}" ;;`;
   });
-  const valued = commands.flatMap(({ options }) => options.filter(({ takesValue }) => takesValue));
+  const valueOptions = commands.flatMap(({ options }) =>
+    options.filter(({ takesValue }) => takesValue),
+  );
   const choices = new Map<string, Set<string>>();
   const others = new Set<string>();
-  for (const option of valued) {
+  for (const option of valueOptions) {
     const spellings = [
       `--${option.name}`,
       ...(option.short === undefined ? [] : [`-${option.short}`]),
@@ -21,12 +23,12 @@ export function printBash(commands: readonly CommandDescription[]): string {
       else choices.set(spelling, new Set([...(choices.get(spelling) ?? []), ...option.choices]));
     }
   }
-  const offers = [...choices].map(
+  const valueCases = [...choices].map(
     ([spelling, values]) =>
       `    ${spelling}) COMPREPLY=($(compgen -W "${[...values].join(" ")}" -- "$cur")); return ;;`,
   );
   // Commands differ in the values of one option, such as --output.
-  const ownOffers = commands
+  const commandValueCases = commands
     .filter(({ name, actions }) => !name.includes(" ") && actions.length === 0)
     .flatMap(({ name, options }) =>
       options
@@ -55,10 +57,10 @@ _lokits() {
     esac
   done
   case "$command $prev" in
-${ownOffers.join("\n")}
+${commandValueCases.join("\n")}
   esac
   case "$prev" in
-${offers.join("\n")}
+${valueCases.join("\n")}
     ${files}) return ;;
   esac
   case "$command $action" in
@@ -68,7 +70,7 @@ ${commands
   .join("\n")}
   esac
   case "$command" in
-    "") words="${[...names, "help", ...flagsOf(globals)].join(" ")}" ;;
+    "") words="${[...names, "help", ...listFlags(globals)].join(" ")}" ;;
     help) words="${names.join(" ")}" ;;
 ${cases.join("\n")}
   esac
@@ -78,6 +80,6 @@ complete -o default -F _lokits lokits
 `;
 }
 
-function flagsOf(options: CommandDescription["options"]): string[] {
+function listFlags(options: CommandDescription["options"]): string[] {
   return options.map(({ name }) => `--${name}`);
 }

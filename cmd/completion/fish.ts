@@ -6,29 +6,30 @@ export function printFish(commands: readonly CommandDescription[]): string {
   for (const command of commands) {
     const { name, summary, actions } = command;
     const words = name.split(" ");
-    const own = words.map((word) => `__fish_seen_subcommand_from ${word}`).join("; and ");
+    const inCommand = words.map((word) => `__fish_seen_subcommand_from ${word}`).join("; and ");
     const hasTools = commands.some((other) => other.name.startsWith(`${name} `));
-    const before = `${own}; and not __fish_seen_subcommand_from ${actions.join(" ")}`;
-    const when = hasTools ? before : own;
+    const beforeAction = `${inCommand}; and not __fish_seen_subcommand_from ${actions.join(" ")}`;
+    const condition = hasTools ? beforeAction : inCommand;
     if (words.length === 1) {
-      lines.push(`complete -c lokits -n __fish_use_subcommand -f -a ${name} -d ${text(summary)}`);
+      lines.push(`complete -c lokits -n __fish_use_subcommand -f -a ${name} -d ${quote(summary)}`);
     }
-    for (const action of actions) lines.push(`complete -c lokits -n '${before}' -f -a ${action}`);
-    lines.push(...optionsOf(command, `'${when}'`));
-    // Those of servers and of output may stand before the command.
-    if (name === "labels") lines.push(...optionsOf(command, "__fish_use_subcommand"));
+    for (const action of actions)
+      lines.push(`complete -c lokits -n '${beforeAction}' -f -a ${action}`);
+    lines.push(...formatOptions(command, `'${condition}'`));
+    // Client and output flags may precede the command.
+    if (name === "labels") lines.push(...formatOptions(command, "__fish_use_subcommand"));
   }
   return `${lines.join("\n")}\n`;
 }
 
-function optionsOf({ options }: CommandDescription, when: string): string[] {
+function formatOptions({ options }: CommandDescription, condition: string): string[] {
   return options.map(({ name, short, summary, takesValue, choices }) => {
     const letter = short === undefined ? "" : ` -s ${short}`;
     const value = choices.length > 0 ? ` -x -a '${choices.join(" ")}'` : takesValue ? " -r" : "";
-    return `complete -c lokits -n ${when} -l ${name}${letter}${value} -d ${text(summary)}`;
+    return `complete -c lokits -n ${condition} -l ${name}${letter}${value} -d ${quote(summary)}`;
   });
 }
 
-function text(words: string): string {
+function quote(words: string): string {
   return `'${words.replaceAll("\\", "\\\\").replaceAll("'", "\\'")}'`;
 }

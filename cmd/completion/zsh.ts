@@ -1,11 +1,11 @@
-/** The completion for zsh: a function for `_arguments`, with what each option is for. */
+/** Generates the zsh completion script, with option descriptions. */
 import type { CommandDescription } from "../help/command-descriptions.ts";
 
 export function printZsh(commands: readonly CommandDescription[]): string {
-  const first = commands.filter(({ name }) => !name.includes(" "));
-  const names = first.map(({ name, summary }) => `    '${name}:${quoted(summary)}'`);
+  const topLevel = commands.filter(({ name }) => !name.includes(" "));
+  const names = topLevel.map(({ name, summary }) => `    '${name}:${escapeSpec(summary)}'`);
   const globals = commands.find(({ name }) => name === "labels")!;
-  const cases = first.map((command) => {
+  const cases = topLevel.map((command) => {
     const tools = commands.filter(({ name }) => name.startsWith(`${command.name} `));
     if (tools.length === 0) return `    ${command.name}) ${printArguments(command)} ;;`;
     const inner = tools.map((tool) => {
@@ -45,7 +45,7 @@ _lokits "$@"
 function printArguments({ options, actions, positionals }: CommandDescription): string {
   const specs = options.flatMap(({ name, short, summary, takesValue, choices }) => {
     const value = choices.length > 0 ? `(${choices.join(" ")})` : "_files";
-    const rest = `[${quoted(summary)}]${takesValue ? `:value:${value}` : ""}`;
+    const rest = `[${escapeSpec(summary)}]${takesValue ? `:value:${value}` : ""}`;
     const letter = short === undefined ? [] : [`'*-${short}${takesValue ? "+" : ""}${rest}'`];
     return [...letter, `'*--${name}${takesValue ? "=" : ""}${rest}'`];
   });
@@ -54,6 +54,6 @@ function printArguments({ options, actions, positionals }: CommandDescription): 
   return `_arguments -s ${specs.join(" \\\n      ")}`;
 }
 
-function quoted(words: string): string {
+function escapeSpec(words: string): string {
   return words.replaceAll("'", "'\\''").replaceAll(/[[\]:]/g, "\\$&");
 }

@@ -4,9 +4,9 @@ import { spawn } from "node:child_process";
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fetchBy } from "../common/network.ts";
+import { fetchWithTransport } from "../common/network.ts";
 import { serve } from "../serve/serve.ts";
-import { shopHour } from "./shop-logs.ts";
+import { generateShopLogs } from "./shop-logs.ts";
 
 const RULES = `groups:
   - name: shop
@@ -45,11 +45,11 @@ export async function serveDemo(listen: string): Promise<number> {
 }
 
 async function pushShop(url: string): Promise<void> {
-  const streams = shopHour(Date.now()).map(({ labels, entries }) => ({
+  const streams = generateShopLogs(Date.now()).map(({ labels, entries }) => ({
     stream: Object.fromEntries(labels),
     values: entries.map(({ time, line }) => [String(time), line]),
   }));
-  const response = await fetchBy(`${url}/loki/api/v1/push`, {
+  const response = await fetchWithTransport(`${url}/loki/api/v1/push`, {
     method: "POST",
     headers: { "Content-Type": "application/json" },
     body: JSON.stringify({ streams }),

@@ -1,4 +1,4 @@
-/** `lokits demo` from outside: what it prints can be typed, and finds what went wrong. */
+/** End-to-end tests of `lokits demo` and the queries that it suggests. */
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { readdir } from "node:fs/promises";
 import { test } from "node:test";
 import { inFolder, lokits, program } from "../testing/process.ts";
-import { wordsOf } from "../testing/shell-words.ts";
+import { splitShellWords } from "../testing/shell-words.ts";
 
 test("demo fills a folder, and each query that it prints finds something there", async () => {
   await inFolder(async (cwd) => {
@@ -15,19 +15,19 @@ test("demo fills a folder, and each query that it prints finds something there",
     assert.match(stdout, /^12602 lines of the last hour of a shop are in lokits-demo\./);
     const commands = stdout.split("\n").filter((line) => line.startsWith("lokits "));
     assert.equal(commands.length, 5);
-    const answers = await Promise.all(
-      commands.map((command) => lokits(wordsOf(command).slice(1), { cwd })),
+    const results = await Promise.all(
+      commands.map((command) => lokits(splitShellWords(command).slice(1), { cwd })),
     );
     for (const [index, command] of commands.entries()) {
-      assert.equal(answers[index]!.code, 0, command);
-      assert.notEqual(answers[index]!.stdout.trim(), "", command);
+      assert.equal(results[index]!.code, 0, command);
+      assert.notEqual(results[index]!.stdout.trim(), "", command);
     }
-    assert.match(answers[1]!.stdout, /certificate of pay\.example has expired/);
-    assert.match(answers[2]!.stdout, /payment failed/);
+    assert.match(results[1]!.stdout, /certificate of pay\.example has expired/);
+    assert.match(results[2]!.stdout, /payment failed/);
   });
 });
 
-test("demo leaves a folder alone that has files in it", async () => {
+test("demo rejects a non-empty folder", async () => {
   await inFolder(async (cwd) => {
     await lokits(["demo", "a b"], { cwd });
     const again = await lokits(["demo", "a b"], { cwd });
@@ -46,10 +46,10 @@ test("demo --serve serves the shop from a temporary directory, whatever the envi
       const [url] = /http:\S+/.exec(
         String(await Promise.race([once(child.stdout, "data"), closed])),
       )!;
-      const answer = await fetch(
+      const response = await fetch(
         `${url}loki/api/v1/top_values?field=service_name&query={__all__=~".*"}|detected_level="error"`,
       );
-      assert.match(await answer.text(), /"value":"payments","lines":102/);
+      assert.match(await response.text(), /"value":"payments","lines":102/);
     } finally {
       child.kill();
     }

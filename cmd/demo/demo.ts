@@ -6,7 +6,7 @@ import { parseFlags, UsageError } from "../common/flags.ts";
 import { writeStdout } from "../common/output.ts";
 import { StoreSink } from "../ingest/sinks.ts";
 import { runtime } from "../wire/runtime.ts";
-import { shopHour } from "./shop-logs.ts";
+import { generateShopLogs } from "./shop-logs.ts";
 
 const FOLDER = "lokits-demo";
 
@@ -50,21 +50,21 @@ async function demo(rawArgs: readonly string[]): Promise<number> {
   }
   if (flags.text("listen")) throw new UsageError("--listen needs --serve");
   const folder = positionals[0] ?? FOLDER;
-  if (!(await isFree(folder))) {
+  if (!(await isEmptyOrMissing(folder))) {
     throw new Error(`${folder} has files in it already: remove it, or name another folder`);
   }
   const sink = await StoreSink.open({ store: folder, config: undefined, tenant: undefined });
-  const streams = shopHour(msOf(runtime.clock.now()));
+  const streams = generateShopLogs(msOf(runtime.clock.now()));
   await sink.send({ streams });
   await sink.close();
   const lines = streams.reduce((sum, { entries }) => sum + entries.length, 0);
   await writeStdout(
-    `${lines} lines of the last hour of a shop are in ${folder}. What went wrong there?\n\n${queriesOn(folder)}\n# To see it in the web UI: lokits demo --serve\n`,
+    `${lines} lines of the last hour of a shop are in ${folder}. What went wrong there?\n\n${formatSuggestions(folder)}\n# To see it in the web UI: lokits demo --serve\n`,
   );
   return 0;
 }
 
-async function isFree(folder: string): Promise<boolean> {
+async function isEmptyOrMissing(folder: string): Promise<boolean> {
   try {
     return (await readdir(folder)).length === 0;
   } catch (error) {
@@ -73,7 +73,7 @@ async function isFree(folder: string): Promise<boolean> {
   }
 }
 
-/** Each a question that somebody at the shop would ask, and the command that answers it. */
+/** The suggested queries, each with the question that it answers. */
 export const QUESTIONS: readonly (readonly [question: string, query: string])[] = [
   [
     "Which part has errors, and since when?",
@@ -88,7 +88,7 @@ export const QUESTIONS: readonly (readonly [question: string, query: string])[] 
   ["What was logged around the first warning?", `'{app="payments"} |= "has expired"' -C 2`],
 ];
 
-function queriesOn(folder: string): string {
+function formatSuggestions(folder: string): string {
   const store = /^[\w./-]+$/.test(folder) ? folder : `'${folder.replaceAll("'", "'\\''")}'`;
   return QUESTIONS.map(
     ([question, query]) => `# ${question}\nlokits query ${query} --store ${store}\n`,

@@ -18,12 +18,12 @@ const ORDERS = 720;
 const VIEWS = 9_000;
 const PATHS = ["/", "/cart", "/products/12", "/products/47", "/products/88", "/search"] as const;
 
-/** While the certificate of the payment provider has run out. */
-const TROUBLE_FROM_MS = 35 * MINUTE_MS;
-const TROUBLE_THROUGH_MS = 45 * MINUTE_MS;
+/** The incident: the payment provider's certificate is expired during this period. */
+const INCIDENT_FROM_MS = 35 * MINUTE_MS;
+const INCIDENT_THROUGH_MS = 45 * MINUTE_MS;
 
-/** The streams of the hour before `endMs`: always the same lines at the same distance from its end. */
-export function shopHour(endMs: number): ShopStream[] {
+/** Generates the streams of the hour before `endMs`, deterministically. */
+export function generateShopLogs(endMs: number): ShopStream[] {
   const shop = new Shop(endMs - HOUR_MS);
   for (let view = 0; view < VIEWS; view++) shop.view();
   for (let order = 0; order < ORDERS; order++) shop.order(order);
@@ -40,47 +40,47 @@ class Shop {
     this.#startMs = startMs;
   }
 
-  /** Somebody looks at a page. */
+  /** Logs one page view. */
   view(): void {
     const random = this.#random;
     const path = random.pick(PATHS);
     const tookMs = Math.round(4 + 30 * random.fraction() ** 3) + (path === "/search" ? 40 : 0);
     const status = random.chance(0.01) ? 404 : 200;
-    const seen = { method: "GET", path, status, took_ms: tookMs };
-    this.#say("web", random.int(0, HOUR_MS), JSON.stringify(seen));
+    const request = { method: "GET", path, status, took_ms: tookMs };
+    this.#log("web", random.int(0, HOUR_MS), JSON.stringify(request));
   }
 
-  /** An order goes through the shop: each service says its part, and names the order. */
+  /** Logs one order in each service that handles it. */
   order(number: number): void {
     const random = this.#random;
     const order = `A-${1000 + number}`;
     const afterMs = ((number + random.fraction()) / ORDERS) * HOUR_MS;
     const total = (5 + 120 * random.fraction()).toFixed(2);
-    const isTrouble = afterMs >= TROUBLE_FROM_MS && afterMs < TROUBLE_THROUGH_MS;
-    const fails = isTrouble && random.chance(0.8);
+    const isIncident = afterMs >= INCIDENT_FROM_MS && afterMs < INCIDENT_THROUGH_MS;
+    const fails = isIncident && random.chance(0.8);
     const tookMs = fails ? 3_000 : random.int(80, 200);
     const selectMs = random.int(1, 10);
 
     const received = `level=info msg="order received" order=${order} items=${random.int(1, 5)}`;
-    this.#say("checkout", afterMs, received);
-    this.#say("database", afterMs + 4, `duration: ${selectMs} ms  SELECT stock FOR '${order}'`);
+    this.#log("checkout", afterMs, received);
+    this.#log("database", afterMs + 4, `duration: ${selectMs} ms  SELECT stock FOR '${order}'`);
     const charge = fails
       ? { level: "error", msg: "pay.example: timeout after 3s", order, total }
       : { level: "info", msg: "charged", order, total };
-    this.#say("payments", afterMs + tookMs, JSON.stringify(charge));
+    this.#log("payments", afterMs + tookMs, JSON.stringify(charge));
     const outcome = fails ? 'level=error msg="payment failed"' : 'level=info msg="order paid"';
-    this.#say("checkout", afterMs + tookMs + 2, `${outcome} order=${order} total=${total}`);
+    this.#log("checkout", afterMs + tookMs + 2, `${outcome} order=${order} total=${total}`);
     const status = fails ? 502 : 200;
-    const answered = { method: "POST", path: "/checkout", status, took_ms: tookMs + 5, order };
-    this.#say("web", afterMs + tookMs + 5, JSON.stringify(answered));
+    const response = { method: "POST", path: "/checkout", status, took_ms: tookMs + 5, order };
+    this.#log("web", afterMs + tookMs + 5, JSON.stringify(response));
   }
 
-  /** The cause of the trouble, said once, and its end. */
+  /** Logs the cause and the end of the incident. */
   provider(): void {
-    const say = (afterMs: number, level: string, msg: string) =>
-      this.#say("payments", afterMs, JSON.stringify({ level, msg }));
-    say(TROUBLE_FROM_MS, "warn", "the certificate of pay.example has expired");
-    say(TROUBLE_THROUGH_MS, "info", "the certificate of pay.example was renewed");
+    const log = (afterMs: number, level: string, msg: string) =>
+      this.#log("payments", afterMs, JSON.stringify({ level, msg }));
+    log(INCIDENT_FROM_MS, "warn", "the certificate of pay.example has expired");
+    log(INCIDENT_THROUGH_MS, "info", "the certificate of pay.example was renewed");
   }
 
   streams(): ShopStream[] {
@@ -93,8 +93,8 @@ class Shop {
     }));
   }
 
-  #say(app: string, afterMs: number, line: string): void {
-    // What the last orders still had to say lies in the next hour.
+  #log(app: string, afterMs: number, line: string): void {
+    // The last orders finish after the hour ends.
     if (afterMs >= HOUR_MS) return;
     const entries = this.#entries.get(app) ?? [];
     this.#entries.set(app, entries);

@@ -10,15 +10,15 @@ import type { ChunkPlace } from "../../core/store/sink.ts";
 import { runtime } from "../wire/runtime.ts";
 import { failure, ok, type Probe, type Result } from "./probe.ts";
 
-const VERIFY = "run `lokits compact verify` to list what is damaged or missing";
-const SCHEMA = "copy schema_config from the installation that wrote the bucket";
+const VERIFY_FIX = "run `lokits compact verify` to list what is damaged or missing";
+const SCHEMA_FIX = "copy schema_config from the installation that wrote the bucket";
 
 export function chunkProbe(bucket: Bucket, period: SchemaPeriod): Probe {
   const day = new Date(period.fromMs).toISOString().slice(0, 10);
   return {
     check: "chunk",
     subject: `period ${day} (${period.store}, ${period.schema})`,
-    fix: `check that objects can be read, also through any proxy; then ${VERIFY}`,
+    fix: `check that objects can be read, also through any proxy; then ${VERIFY_FIX}`,
     run: async (signal) => {
       for (const table of await bucket.files.tables()) {
         if (tableNamed(bucket.schema ?? [], table)?.period !== period) continue;
@@ -41,11 +41,11 @@ async function checkTable(
     folders: [folder = ""],
     keys,
   } = await bucket.files.folder(table);
-  const own = folder === "" ? [] : (await bucket.files.folder(`${table}/${folder}`)).keys;
-  const all = [...keys, ...own];
+  const tenantKeys = folder === "" ? [] : (await bucket.files.folder(`${table}/${folder}`)).keys;
+  const all = [...keys, ...tenantKeys];
   const files = all.filter((key) => isBoltKey(key) === isBolt(period));
   if (files.length === 0 && all.length > 0)
-    return failure(`${all[0]} is no ${period.store} index`, SCHEMA);
+    return failure(`${all[0]} is no ${period.store} index`, SCHEMA_FIX);
   for (const key of files) {
     signal.throwIfAborted();
     const file = await bucket.files.open(key);
@@ -62,24 +62,24 @@ async function checkTable(
 async function checkChunk(
   { chunks }: Bucket,
   period: SchemaPeriod,
-  place: ChunkPlace,
+  location: ChunkPlace,
   signal: AbortSignal,
 ): Promise<Result> {
-  const { tenant, fingerprint, ref } = place;
-  const key = chunks.keyOf(place);
-  const naming = await chunks.namingOf(place);
-  const bytes = naming && (await chunks.part(place, undefined, signal));
+  const { tenant, fingerprint, ref } = location;
+  const key = chunks.keyOf(location);
+  const naming = await chunks.namingOf(location);
+  const bytes = naming && (await chunks.part(location, undefined, signal));
   if (naming === undefined || bytes === undefined) {
     return failure(
       `the index names ${key}, which is missing`,
-      `compare chunk_delimiter and the order of bucketnames with Loki's, and look for a lifecycle rule; then ${VERIFY}`,
+      `compare chunk_delimiter and the order of bucketnames with Loki's, and look for a lifecycle rule; then ${VERIFY_FIX}`,
     );
   }
   if (chunkKey(naming, tenant, fingerprint, ref) !== key)
-    return failure(`chunks are named as in schema ${naming}, not ${period.schema}`, SCHEMA);
+    return failure(`chunks are named as in schema ${naming}, not ${period.schema}`, SCHEMA_FIX);
   const named = { object: key, key, name: { tenant, fingerprint, ...ref } };
   const { findings, lines } = await checkObject(named, bytes, undefined, runtime.codecs);
   return findings.length === 0
     ? ok(`read ${key}; lines: ${lines}`)
-    : failure(`${key} is damaged: ${findings[0]!.what}`, VERIFY);
+    : failure(`${key} is damaged: ${findings[0]!.what}`, VERIFY_FIX);
 }

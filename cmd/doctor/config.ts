@@ -1,4 +1,4 @@
-/** What follows from the configuration and the local files alone. */
+/** Probes that need only the configuration and local files. */
 import type { Config } from "../../core/config/config.ts";
 import { unauthenticatedPorts } from "../wire/auth/open-ports.ts";
 import type { CheckedSettings } from "../wire/config.ts";

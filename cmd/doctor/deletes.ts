@@ -15,9 +15,9 @@ export function deletesProbe(settings: AppSettings): Probe {
     fix: "check compactor.delete_request_store; restore a damaged file from the compactor's disk",
     run: async () => {
       const requests = await bucketRequests(settings, SILENT);
-      const own = await requests.list();
-      const known = new Set(own.map(requestName));
-      const lokis =
+      const ownRequests = await requests.list();
+      const known = new Set(ownRequests.map(requestName));
+      const lokiRequests =
         (await readLokiDeleteRequests(settings, (await deleteRequestStore(settings)).objects)) ??
         [];
       const isApplied = settings.loaded.config.bool("compactor.retention_enabled");
@@ -39,12 +39,12 @@ export function deletesProbe(settings: AppSettings): Probe {
       const results = [
         ...report(
           "Loki",
-          lokis.filter((request) => !known.has(requestName(request))),
+          lokiRequests.filter((request) => !known.has(requestName(request))),
           "stop Loki's compactor before that of lokits starts, which takes them over",
         ),
         ...report(
           "lokits",
-          own,
+          ownRequests,
           "before a move back to Loki, wait until `lokits delete list` shows them as processed",
         ),
         ...requests

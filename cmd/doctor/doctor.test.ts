@@ -12,14 +12,14 @@ import { freePorts } from "../../scripts/services/free-port.ts";
 import { startMinio, WITHOUT_MINIO } from "../../scripts/services/minio.ts";
 import type { S3Service } from "../../scripts/services/s3-service.ts";
 import { startTokenServer } from "../../scripts/services/token-server.ts";
+import { skipIfMissing } from "../testing/external-programs.ts";
 import { lokits, startServer } from "../testing/process.ts";
-import { without } from "../testing/program.ts";
 import { openS3Options } from "../wire/storage/s3.ts";
-import { examine } from "./examine.ts";
 import type { Finding } from "./probe.ts";
+import { runChecks } from "./run-checks.ts";
 
-const minio = without("memcached") ? undefined : await startMinio();
-if (minio === undefined) test("doctor", { skip: without("memcached") || WITHOUT_MINIO });
+const minio = skipIfMissing("memcached") ? undefined : await startMinio();
+if (minio === undefined) test("doctor", { skip: skipIfMissing("memcached") || WITHOUT_MINIO });
 else await doctorTests(minio);
 
 async function doctorTests(minio: Required<S3Service>): Promise<void> {
@@ -116,7 +116,7 @@ async function doctorTests(minio: Required<S3Service>): Promise<void> {
   const bucket = await openS3Options({ ...aws, endpoint: minio.endpoint }, {});
   const chunk = (await Array.fromAsync(bucket.list("prod/fake/")))[0]!.key;
 
-  // No name is asked of a DNS server, and no credentials of the machine.
+  // Isolate the test from DNS and from this machine's credentials.
   const restoreAws = isolateAwsEnvironment();
   const { addresses } = systemResolver;
   systemResolver.addresses = async (host) =>
@@ -134,21 +134,25 @@ async function doctorTests(minio: Required<S3Service>): Promise<void> {
     rmSync(folder, { recursive: true });
   });
 
-  /** Asserts that something is reported, and nothing but this. */
-  async function assertNamed(wanted: RegExp, text = healthy, lokiVersion = "2.9.1"): Promise<void> {
+  /** Asserts that there is at least one problem and that all match `expected`. */
+  async function assertReported(
+    expected: RegExp,
+    text = healthy,
+    lokiVersion = "2.9.1",
+  ): Promise<void> {
     const planted = join(folder, "planted.yaml");
     writeFileSync(planted, text);
     const findings = await Array.fromAsync(
-      examine([`-config.file=${planted}`], { timeoutMs: 100_000, lokiVersion }),
+      runChecks([`-config.file=${planted}`], { timeoutMs: 100_000, lokiVersion }),
     );
     const problems = findings.filter((finding) => finding.status !== "ok");
     assert.notDeepEqual(problems, []);
     for (const { status, check, message, fix } of problems)
-      assert.match(`${status} ${check}: ${message} -> ${fix}`, wanted);
+      assert.match(`${status} ${check}: ${message} -> ${fix}`, expected);
     assert.ok(!JSON.stringify(findings).includes(aws.secret_access_key));
   }
 
-  test("a healthy setup passes every check, and is only read", async () => {
+  test("a healthy setup passes every check, and doctor only reads", async () => {
     const before = proxy.requests.length;
     const { code, stdout } = await lokits([
       "doctor",
@@ -177,7 +181,7 @@ async function doctorTests(minio: Required<S3Service>): Promise<void> {
     );
   });
 
-  test("an error gives exit code 1 and its fix, a wrong flag 2", async () => {
+  test("an error exits with 1 and prints its fix; an invalid flag exits with 2", async () => {
     const { code, stdout } = await lokits(["doctor", "-config.file", file, "-s3.buckets=other"]);
     assert.equal(code, 1);
     assert.match(
@@ -274,37 +278,42 @@ async function doctorTests(minio: Required<S3Service>): Promise<void> {
       /^error (loki|ring): .*secret/,
     ],
   ];
-  for (const [name, right, wrong, wanted] of mistakes)
-    test(`${name} is named`, () => assertNamed(wanted, healthy.replaceAll(right, wrong)));
+  for (const [name, right, wrong, expected] of mistakes)
+    test(`doctor reports ${name}`, () =>
+      assertReported(expected, healthy.replaceAll(right, wrong)));
 
-  test("an unsafe release of Loki is named", async () => {
-    await assertNamed(/^error loki: .*(schema v13|before 2.9)/, healthy, "2.8.4");
-    await assertNamed(/^warning loki: .*compatibility=3/, healthy, "3.7.6");
-    await assertNamed(/^error loki: .*twice/, healthy.replace("{", '{"compatibility":"3",'), "3.4");
+  test("doctor reports an unsafe Loki release", async () => {
+    await assertReported(/^error loki: .*(schema v13|before 2.9)/, healthy, "2.8.4");
+    await assertReported(/^warning loki: .*compatibility=3/, healthy, "3.7.6");
+    await assertReported(
+      /^error loki: .*twice/,
+      healthy.replace("{", '{"compatibility":"3",'),
+      "3.4",
+    );
   });
 
-  test("a damaged and a missing chunk are named", async () => {
+  test("doctor reports damaged and missing chunks", async () => {
     const bytes = (await bucket.get(chunk))!;
     try {
       await bucket.put(chunk, bytes.subarray(0, -9));
-      await assertNamed(/^error chunk: .*is damaged.*compact verify/);
+      await assertReported(/^error chunk: .*is damaged.*compact verify/);
       await bucket.delete(chunk);
-      await assertNamed(/^error chunk: .*which is missing.*chunk_delimiter/);
+      await assertReported(/^error chunk: .*which is missing.*chunk_delimiter/);
     } finally {
       await bucket.put(chunk, bytes);
     }
   });
 
-  test("Loki's pending deletes are named, as an error if they would be dropped", async () => {
+  test("doctor reports Loki's pending deletes, as an error if they would be dropped", async () => {
     const key = "prod/index/delete_requests/delete_requests.gz";
     await bucket.put(
       key,
       readFileSync(new URL("../../fixtures/loki-compactor/delete_requests.gz", import.meta.url)),
     );
     try {
-      await assertNamed(/^error deletes: .*t.cbb858bf.*retention_enabled/);
+      await assertReported(/^error deletes: .*t.cbb858bf.*retention_enabled/);
       const applied = healthy.replace("{", '{"compactor":{"retention_enabled":true},');
-      await assertNamed(/^warning deletes: .*t.cbb858bf.*takes them over/, applied);
+      await assertReported(/^warning deletes: .*t.cbb858bf.*takes them over/, applied);
     } finally {
       await bucket.delete(key);
     }

@@ -7,7 +7,7 @@ import { print } from "../common/output.ts";
 import { programState } from "../common/program-state.ts";
 import type { Finding } from "./probe.ts";
 
-const OWN: ArgsDef = {
+const DOCTOR_ARGS: ArgsDef = {
   "loki-version": {
     type: "string",
     description: "The Loki release that shares the cluster or the bucket",
@@ -35,22 +35,22 @@ Examples:
   },
   args: {
     "config.file": { type: "string", description: "The server's configuration", valueHint: "FILE" },
-    ...OWN,
+    ...DOCTOR_ARGS,
   },
   run: ({ rawArgs }) => doctor(rawArgs),
 });
 
 async function doctor(rawArgs: readonly string[]): Promise<number> {
   const { own, serverArgs } = splitArguments(rawArgs);
-  const flags = parseFlags(own, { args: OWN });
+  const flags = parseFlags(own, { args: DOCTOR_ARGS });
   const output = flags.text("output") ?? "default";
   if (output !== "default" && output !== "jsonl")
     throw new UsageError(`--output is "${output}", want default or jsonl`);
   const timeoutMs = readTimeout(flags.text("timeout") ?? "30s");
-  const { examine } = await import("./examine.ts");
+  const { runChecks } = await import("./run-checks.ts");
   const counts = { ok: 0, warning: 0, error: 0 };
   const onWait = (what: string) => console.error(`waiting for ${what}`);
-  for await (const finding of examine(serverArgs, {
+  for await (const finding of runChecks(serverArgs, {
     timeoutMs,
     lokiVersion: flags.text("loki-version"),
     onWait,
@@ -65,19 +65,20 @@ async function doctor(rawArgs: readonly string[]): Promise<number> {
   return code;
 }
 
-/** Every flag that is not ours is the server's. Like those, ours may have one dash. */
+/** Separates doctor's flags from the server's. Both kinds may have a single dash. */
 function splitArguments(args: readonly string[]) {
   const own: string[] = [];
   const serverArgs: string[] = [];
-  for (let at = 0; at < args.length; at++) {
-    const [, given = "", value = ""] = /^--?([^=]+)(=.*)?$/s.exec(args[at]!) ?? [];
-    const name = given === "o" ? "output" : given;
-    if (!Object.hasOwn(OWN, name)) {
-      serverArgs.push(args[at]!);
+  for (let index = 0; index < args.length; index++) {
+    const [, flagName = "", value = ""] = /^--?([^=]+)(=.*)?$/s.exec(args[index]!) ?? [];
+    const name = flagName === "o" ? "output" : flagName;
+    if (!Object.hasOwn(DOCTOR_ARGS, name)) {
+      serverArgs.push(args[index]!);
       continue;
     }
     own.push(`--${name}${value}`);
-    if (value === "" && OWN[name]!.type === "string" && at + 1 < args.length) own.push(args[++at]!);
+    if (value === "" && DOCTOR_ARGS[name]!.type === "string" && index + 1 < args.length)
+      own.push(args[++index]!);
   }
   return { own, serverArgs };
 }

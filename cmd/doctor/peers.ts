@@ -9,7 +9,7 @@ import { unusedWhy } from "../../core/config/unused.ts";
 import { isBolt, type Schema } from "../../core/model/schema.ts";
 import { SILENT } from "../../core/ports/journal.ts";
 import { splitEntries, splitHost } from "../../core/remote/members.ts";
-import { trustSystemAuthorities } from "../common/authorities.ts";
+import { trustSystemAuthorities } from "../common/ca-certificates.ts";
 import { addressLookup } from "../wire/names.ts";
 import { MEMCACHED_PORT, memcachedTls, serverNames } from "../wire/storage/caches.ts";
 import { ok, type Probe } from "./probe.ts";
@@ -43,7 +43,7 @@ export function peerProbes(config: Config, schema: Schema): Probe[] {
     run: async (signal) => {
       const addresses = await addressLookup(name(), SILENT)();
       await reachAny(addresses, async (address) => {
-        await once(closedBy(signal, connect(splitHost(address, 0))), "connect");
+        await once(closeOnAbort(signal, connect(splitHost(address, 0))), "connect");
       });
       return [ok(`${name()} accepts connections`)];
     },
@@ -73,11 +73,14 @@ export function cacheProbes(config: Config): Probe[] {
           const tls = memcachedTls(config, block);
           if (tls !== undefined) await trustSystemAuthorities();
           await reachAny(await addressLookup(name, SILENT, MEMCACHED_PORT)(), async (address) => {
-            const socket = closedBy(signal, connectMemcached({ ...splitHost(address, 0), tls }));
+            const socket = closeOnAbort(
+              signal,
+              connectMemcached({ ...splitHost(address, 0), tls }),
+            );
             // Proxies of memcached know this command too.
             socket.write("get lokits-doctor\r\n");
-            const [answer] = await Promise.race([once(socket, "data"), once(socket, "close")]);
-            if (!/^(END|VALUE)/.test(String(answer)))
+            const [response] = await Promise.race([once(socket, "data"), once(socket, "close")]);
+            if (!/^(END|VALUE)/.test(String(response)))
               throw new Error(`${address} does not answer as memcached`);
           });
           return [ok(`memcached answers at ${name}`)];
@@ -97,7 +100,7 @@ async function reachAny(
   );
 }
 
-function closedBy(signal: AbortSignal, socket: Socket): Socket {
+function closeOnAbort(signal: AbortSignal, socket: Socket): Socket {
   signal.addEventListener("abort", () => socket.destroy());
   return socket.on("error", () => {});
 }

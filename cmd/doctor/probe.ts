@@ -33,7 +33,7 @@ export interface Probe {
     | "loki";
   /** The setting, store or address that is checked. */
   readonly subject: string;
-  /** For an error that `run` throws, unless its cause is one of the common ones. */
+  /** The suggested fix if `run` throws an error that is not in COMMON_FIXES. */
   readonly fix: string;
   /** The signal is aborted when the probe is over. */
   run(signal: AbortSignal): Promise<readonly Result[]>;
@@ -41,7 +41,7 @@ export interface Probe {
 
 export type Finding = Pick<Probe, "check" | "subject"> & Result;
 
-/** By the error codes of the system and of the object stores. */
+/** Suggested fixes by system or object store error code. */
 const COMMON_FIXES: readonly (readonly [RegExp, string])[] = [
   [/NoCredentials/, "give this process the keys, or the service account and role, that Loki has"],
   [/ENOTFOUND|EAI_AGAIN|ESERVFAIL/, "correct the name, or run the check where the server runs"],
@@ -72,8 +72,8 @@ export async function runProbe(
   return results.map((result) => ({ check, subject, ...result }));
 }
 
-export function diagnose(error: unknown, otherwise: string): Result {
+export function diagnose(error: unknown, defaultFix: string): Result {
   const { code = "", message = String(error) } = error as { code?: string; message?: string };
   const text = message.includes(code) ? message : `${code}: ${message}`;
-  return failure(text, COMMON_FIXES.find(([cause]) => cause.test(text))?.[1] ?? otherwise);
+  return failure(text, COMMON_FIXES.find(([cause]) => cause.test(text))?.[1] ?? defaultFix);
 }

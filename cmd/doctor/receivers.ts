@@ -1,4 +1,7 @@
-/** Asks Alertmanagers and remote write receivers with the ruler's credentials. Only GET is used, so nothing is delivered. */
+/**
+ * Probes Alertmanagers and remote write receivers with the ruler's credentials. Only GET is used,
+ * so nothing is delivered.
+ */
 import { systemResolver } from "../../adapters/dns/resolver.ts";
 import type { Config } from "../../core/config/config.ts";
 import { SINGLE_TENANT } from "../../core/model/tenant.ts";
@@ -34,14 +37,14 @@ function alertmanagerProbe({ endpoint, lookup }: AlertTarget): Probe {
   const { host, hostname, origin } = new URL(endpoint.url);
   const fix =
     "correct ruler.alertmanager_url, which has no /api/… at its end, or start Alertmanager";
-  const ask = async (address: string, signal: AbortSignal) => {
+  const checkHost = async (address: string, signal: AbortSignal) => {
     const url = Object.assign(new URL(endpoint.url), { host: address });
     url.pathname = `${url.pathname.replace(/\/$/, "")}/api/v2/status`;
     const status = await getStatus({ ...endpoint, url: url.href }, {}, signal);
     const text = `${address} answers ${status}`;
     if (status === 401 || status === 403)
       return failure(text, "correct the credentials in ruler.alertmanager_client");
-    // A multi-tenant Alertmanager answers so for a tenant that it does not know.
+    // A multi-tenant Alertmanager returns 406 or 412 for an unknown tenant.
     return status < 300 || status === 406 || status === 412 ? ok(text) : failure(text, fix);
   };
   return {
@@ -53,7 +56,7 @@ function alertmanagerProbe({ endpoint, lookup }: AlertTarget): Probe {
         lookup === "services"
           ? await findMembers(`dnssrvnoa+${hostname}`, systemResolver, 0)
           : [host];
-      return await Promise.all(hosts.map((address) => ask(address, signal)));
+      return await Promise.all(hosts.map((address) => checkHost(address, signal)));
     },
   };
 }
@@ -68,7 +71,7 @@ function remoteWriteProbe({ name, endpoint, headers }: WriteTarget): Probe {
       const status = await getStatus(endpoint, headers, signal);
       const text = `answers ${status} to GET`;
       if (status < 300 || [400, 405, 415].includes(status)) return [ok(text)];
-      // Gateways that route by method may refuse a GET and still take samples.
+      // Gateways that route by method may reject a GET and still accept samples.
       return [
         status === 403 || status === 404
           ? warning(text, `if no samples arrive, ${fix}`)
@@ -80,11 +83,14 @@ function remoteWriteProbe({ name, endpoint, headers }: WriteTarget): Probe {
 
 async function getStatus(
   endpoint: Endpoint,
-  own: Readonly<Record<string, string>>,
+  extraHeaders: Readonly<Record<string, string>>,
   signal: AbortSignal,
 ): Promise<number> {
   for (const address of listContactedUrls(endpoint)) await checkResolved(address, systemResolver);
-  const headers = { "x-scope-orgid": SINGLE_TENANT, ...Object.fromEntries(new Headers(own)) };
+  const headers = {
+    "x-scope-orgid": SINGLE_TENANT,
+    ...Object.fromEntries(new Headers(extraHeaders)),
+  };
   const response = await new ReceiverClient(endpoint.http).send("GET", endpoint.url, {
     headers,
     body: new Uint8Array(),

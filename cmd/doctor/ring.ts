@@ -22,7 +22,7 @@ const GOSSIP_FIX =
 
 export function ringProbes(config: Config): Probe[] {
   if (ringHome(config, "ingester") === undefined) return [];
-  // One for each server; the ingesters' ring comes first.
+  // Each key-value server gets one probe, preferably of the ingester ring.
   const probes = new Map<string, Probe>();
   for (const name of new Set(["ingester", ...Object.keys(RING_KEYS)] as RingName[])) {
     const { store, block } = ringHome(config, name)!;
@@ -58,24 +58,25 @@ async function checkGossip(config: Config): Promise<Result[]> {
     writeTimeoutMs: DIAL_MS,
     ...(tls && { tls }),
   });
-  const seal = new Envelope({
+  const envelope = new Envelope({
     ...(await clusterAuth(config)).gossip,
     label: config.text("memberlist.cluster_label"),
     anyLabel: config.bool("memberlist.cluster_label_verification_disabled"),
   });
-  let refusal: unknown;
+  let lastError: unknown;
   for (const address of addresses) {
     try {
       const { userState } = await fetchMemberState(transport, address, {
-        envelope: seal,
+        envelope,
         compress: true,
       });
       return [...unresolved, ...checkState(config, userState)];
     } catch (error) {
-      refusal = error;
+      lastError = error;
     }
   }
-  if (await includesPeer(config, addresses)) return [...unresolved, diagnose(refusal, GOSSIP_FIX)];
+  if (await includesPeer(config, addresses))
+    return [...unresolved, diagnose(lastError, GOSSIP_FIX)];
   return unresolved.length > 0 ? unresolved : [ok("join_members names no other process")];
 }
 

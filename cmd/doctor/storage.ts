@@ -12,14 +12,14 @@ import { chunkProbe } from "./chunks.ts";
 import { deletesProbe } from "./deletes.ts";
 import { failure, ok, type Probe, type Result, warning } from "./probe.ts";
 
-const QUICK = { triesMax: 3 };
+const FEW_RETRIES = { triesMax: 3 };
 /** Top-level folders that are searched for a misplaced index. */
 const FOLDERS_MAX = 50;
 
 export async function storageProbes(settings: CheckedSettings): Promise<Probe[]> {
   const { config } = settings.loaded;
   // The configuration's probe reports a store that cannot be opened.
-  const storage = await openConfigured(config, QUICK).catch(() => undefined);
+  const storage = await openConfigured(config, FEW_RETRIES).catch(() => undefined);
   if (storage === undefined) return [];
   const buckets = bucketsOf(storage, {
     limits: settings.limits,
@@ -35,16 +35,16 @@ export async function storageProbes(settings: CheckedSettings): Promise<Probe[]>
       run: async () => await checkTables(settings, store, buckets[index]!, await listings[index]!),
     },
     ...[...(store.periods ?? [])].map((period) =>
-      after(listings[index]!, chunkProbe(buckets[index]!, period)),
+      afterListing(listings[index]!, chunkProbe(buckets[index]!, period)),
     ),
   ]);
   probes.push(
-    after(Promise.all(listings), deletesProbe({ ...settings, storage, verifyOnly: false })),
+    afterListing(Promise.all(listings), deletesProbe({ ...settings, storage, verifyOnly: false })),
   );
   const openRules = rulePlace(config);
   if (openRules === undefined) return probes;
   const run = async (signal: AbortSignal) => [
-    ok((await hasRules(await openRules(QUICK), signal)) ? "has rules" : "has no rules"),
+    ok((await hasRules(await openRules(FEW_RETRIES), signal)) ? "has rules" : "has no rules"),
   ];
   return [
     ...probes,
@@ -53,7 +53,7 @@ export async function storageProbes(settings: CheckedSettings): Promise<Probe[]>
 }
 
 /** A store that cannot be listed is reported once, and not by every probe that needs it. */
-function after(listing: Promise<unknown>, probe: Probe): Probe {
+function afterListing(listing: Promise<unknown>, probe: Probe): Probe {
   const isListed = listing.then(
     () => true,
     () => false,
@@ -93,7 +93,7 @@ async function explainEmpty(
   const root =
     store.remote === undefined
       ? bucket.indexObjects
-      : (await openNamed(bare, store.name, QUICK)).objects;
+      : (await openNamed(bare, store.name, FEW_RETRIES)).objects;
   // A policy may forbid listing outside the prefix.
   const found = await findIndex(root, store.indexPrefix).catch(() => undefined);
   return found === undefined

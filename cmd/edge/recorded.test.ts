@@ -8,7 +8,7 @@ import { type Recorded, readCorpus, same } from "../../fixtures/logql/recorded.t
 import { withoutWorkerd } from "../../scripts/services/miniflare.ts";
 import { MockS3 } from "../../scripts/services/mock-s3.ts";
 import { startS3rver } from "../../scripts/services/s3rver.ts";
-import { BUCKETS, corpusEntries, corpusOf, entryText } from "../testing/corpus.ts";
+import { BUCKETS, corpusEntries, entryText, getCorpusOptions } from "../testing/corpus.ts";
 import { LISTING_MS } from "./limits.ts";
 import { bindingsFor, type Deployed, withWorker } from "./testing/deployed.ts";
 
@@ -36,7 +36,7 @@ test(
     const indexFiles = () =>
       [...s3.buckets.get("loki")!.keys()].filter((key) => key.startsWith("index/"));
     const bindings = bindingsFor(s3, "loki");
-    const recorded = corpusEntries(corpusOf(name));
+    const recorded = corpusEntries(getCorpusOptions(name));
     const [stream, time] = [{ app: "late" }, "1698470000000000001"];
     const all = [...recorded, entryText(stream, time, "pushed")].sort();
     // Requests and triggers come to different isolates, which share the bucket alone.

@@ -6,8 +6,8 @@ import { test } from "node:test";
 import { freePort } from "../../scripts/services/free-port.ts";
 import { withoutWorkerd as skip } from "../../scripts/services/miniflare.ts";
 import { MockS3 } from "../../scripts/services/mock-s3.ts";
+import { eventually, withBackgroundProcess } from "../testing/external-programs.ts";
 import { inFolder, testedRuntime } from "../testing/process.ts";
-import { beside, eventually } from "../testing/program.ts";
 import { bindingsFor, Deployed, SETTINGS, withWorker, workerScript } from "./testing/deployed.ts";
 
 const r2Buckets = ["LOKITS_BUCKET"];
@@ -27,7 +27,7 @@ for (const runtime of ["deno", "bun"]) {
       await writeFile(file, await workerScript());
       const variables = Object.entries(bindingsFor(s3, "logs")).map((pair) => pair.join("="));
       const flags = runtime === "deno" ? ["serve", "-Aq", "--no-lock"] : [];
-      await beside(
+      await withBackgroundProcess(
         "env",
         [...variables, testedRuntime(runtime)[0]!, ...flags, `--port=${port}`, file],
         async () => {

@@ -1,4 +1,4 @@
-/** `lokits hash-password` as a user runs it, and what a terminal's keys make. */
+/** Tests `lokits hash-password` end to end, and the key handling of its prompt. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { lokits } from "../testing/process.ts";
@@ -7,14 +7,14 @@ import { SecretLine } from "./secret-prompt.ts";
 const hash = (stdin: string | Uint8Array, ...args: string[]) =>
   lokits(["hash-password", ...args], { stdin });
 
-test("the password of standard input becomes a hash that verifies it", async () => {
+test("a password from stdin verifies against the printed hash", async () => {
   const { code, stdout } = await hash("open sesame");
   assert.equal(code, 0);
   assert.match(stdout, /^\$argon2id\$v=19\$m=65536,t=2,p=1\$\S+\n$/);
   assert.ok(await Bun.password.verify("open sesame", stdout.trim()));
 });
 
-test("bcrypt and the cost are chosen by options; the end of the line is no part of the password", async () => {
+test("flags select bcrypt and the cost, and a trailing newline is ignored", async () => {
   for (const end of ["", "\n", "\r\n"]) {
     const { stdout } = await hash(`ß:pass${end}`, "--algorithm", "bcrypt", "--cost", "10");
     assert.match(stdout, /^\$2b\$10\$[./A-Za-z0-9]{53}\n$/);
@@ -22,7 +22,7 @@ test("bcrypt and the cost are chosen by options; the end of the line is no part 
   }
 });
 
-test("what would be no password, or too weak a hash, is refused, and the password is not shown", async () => {
+test("invalid passwords and costs are rejected without printing the password", async () => {
   const cases: [stdin: string | Uint8Array, args: string[], code: number, message: RegExp][] = [
     ["", [], 1, /the password is empty/],
     ["\n", [], 1, /the password is empty/],
@@ -44,10 +44,10 @@ test("what would be no password, or too weak a hash, is refused, and the passwor
   }
 });
 
-test("SecretLine takes keys until the line ends", () => {
+test("SecretLine applies editing keys until the line ends", () => {
   const typed = (...keys: string[]) => {
     const line = new SecretLine();
-    return keys.map((each) => line.type(each)).at(-1);
+    return keys.map((key) => line.type(key)).at(-1);
   };
   assert.deepEqual(typed("a", "b", "\r"), { text: "ab" });
   assert.deepEqual(typed("pasted all at once\n"), { text: "pasted all at once" });

@@ -4,7 +4,7 @@ import type { HashOptions } from "../../core/ports/sign-in.ts";
 import { parseFlags, UsageError } from "../common/flags.ts";
 import { writeStdout } from "../common/output.ts";
 import { hashPassword } from "../wire/auth/passwords.ts";
-import { askSecret } from "./secret-prompt.ts";
+import { promptSecret } from "./secret-prompt.ts";
 
 const ALGORITHMS = ["argon2id", "bcrypt"] as const;
 
@@ -50,14 +50,14 @@ async function run(rawArgs: readonly string[]): Promise<number> {
     );
   }
   const options = hashOptions(flags.text("algorithm")!, flags.count("cost", 1));
-  const password = process.stdin.isTTY ? await askTwice() : await fromStdin();
+  const password = process.stdin.isTTY ? await promptWithConfirmation() : await readStdin();
   if (password === undefined) return 130;
   checkPassword(password, options);
   await writeStdout(`${await hashPassword(password, options)}\n`);
   return 0;
 }
 
-/** Bounds that keep a sign-in between useless and minutes. */
+/** Lower costs are insecure, and higher ones make authentication too slow. */
 const COSTS: Readonly<Record<HashOptions["algorithm"], readonly [least: number, most: number]>> = {
   argon2id: [2, 20],
   bcrypt: [10, 16],
@@ -65,37 +65,37 @@ const COSTS: Readonly<Record<HashOptions["algorithm"], readonly [least: number, 
 
 function hashOptions(algorithm: string, cost: number | undefined): HashOptions {
   const name = ALGORITHMS.find((known) => known === algorithm)!;
-  const [least, most] = COSTS[name];
-  if (cost !== undefined && (cost < least || cost > most)) {
-    throw new UsageError(`--cost is ${cost}, want ${least} to ${most} with ${name}`);
+  const [min, max] = COSTS[name];
+  if (cost !== undefined && (cost < min || cost > max)) {
+    throw new UsageError(`--cost is ${cost}, want ${min} to ${max} with ${name}`);
   }
   return { algorithm: name, cost: cost ?? { argon2id: 2, bcrypt: 12 }[name] };
 }
 
-async function askTwice(): Promise<string | undefined> {
-  const first = await askSecret("password: ");
+async function promptWithConfirmation(): Promise<string | undefined> {
+  const first = await promptSecret("password: ");
   if (first === undefined) return undefined;
-  const second = await askSecret("again: ");
+  const second = await promptSecret("again: ");
   if (second !== undefined && second !== first) throw new Error("the two passwords differ");
   return second;
 }
 
-/** Far above any password; whoever sends more has sent another file. */
+/** Larger input is almost certainly the wrong file. */
 const STDIN_BYTES_MAX = 4_096;
 
-async function fromStdin(): Promise<string> {
-  const pieces: Buffer[] = [];
+async function readStdin(): Promise<string> {
+  const buffers: Buffer[] = [];
   let size = 0;
-  for await (const piece of process.stdin) {
-    pieces.push(piece as Buffer);
-    size += (piece as Buffer).length;
+  for await (const buffer of process.stdin) {
+    buffers.push(buffer as Buffer);
+    size += (buffer as Buffer).length;
     if (size > STDIN_BYTES_MAX) throw new Error(`more than ${STDIN_BYTES_MAX} bytes came`);
   }
-  // The end of the line is echo's, not the password's.
-  return decoded(Buffer.concat(pieces)).replace(/\r?\n$/, "");
+  // Strip the newline that echo appends.
+  return decodeUtf8(Buffer.concat(buffers)).replace(/\r?\n$/, "");
 }
 
-function decoded(bytes: Uint8Array): string {
+function decodeUtf8(bytes: Uint8Array): string {
   try {
     return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
   } catch {
@@ -103,7 +103,7 @@ function decoded(bytes: Uint8Array): string {
   }
 }
 
-/** bcrypt looks at so many bytes and no further. */
+/** bcrypt ignores bytes beyond this length. */
 const BCRYPT_BYTES_MAX = 72;
 
 function checkPassword(password: string, { algorithm }: HashOptions): void {

@@ -1,10 +1,10 @@
 /** Asks for a secret at the terminal without showing it. */
 
-/** What the keys of a line make, keys as a terminal in raw mode sends them; undefined when the user gave up. */
+/** A minimal line editor for raw-mode key presses. */
 export class SecretLine {
   #text = "";
 
-  /** The text when this ends the line, "interrupted" when it ends everything, undefined when it goes on. */
+  /** Returns the text on Enter, "interrupted" on Ctrl-C or Ctrl-D, and otherwise undefined. */
   type(keys: string): { readonly text: string } | "interrupted" | undefined {
     for (const key of keys) {
       if (key === "\r" || key === "\n") return { text: this.#text };
@@ -23,27 +23,27 @@ const BACKSPACE = "\b";
 const CTRL_U = "\x15";
 const DELETE = "\x7f";
 
-/** Undefined when the user gave up. The question goes to stderr, so that stdout has only what is asked for. */
-export async function askSecret(question: string): Promise<string | undefined> {
+/** Returns undefined if the user cancels. The prompt goes to stderr to keep stdout clean. */
+export async function promptSecret(prompt: string): Promise<string | undefined> {
   const { stdin, stderr } = process;
   const line = new SecretLine();
-  const keys = new TextDecoder();
-  // Before the question, so that nothing that answers it is shown.
+  const decoder = new TextDecoder();
+  // Disable echo before prompting, so that no input is shown.
   stdin.setRawMode(true);
-  stderr.write(question);
-  let hear = (_bytes: Buffer) => {};
+  stderr.write(prompt);
+  let onData = (_bytes: Buffer) => {};
   try {
     return await new Promise<string | undefined>((resolve) => {
-      hear = (bytes) => {
-        const typed = line.type(keys.decode(bytes, { stream: true }));
+      onData = (bytes) => {
+        const typed = line.type(decoder.decode(bytes, { stream: true }));
         if (typed !== undefined) resolve(typed === "interrupted" ? undefined : typed.text);
       };
-      stdin.on("data", hear);
+      stdin.on("data", onData);
       stdin.once("end", () => resolve(undefined));
       stdin.resume();
     });
   } finally {
-    stdin.off("data", hear);
+    stdin.off("data", onData);
     stdin.pause();
     stdin.setRawMode(false);
     stderr.write("\n");

@@ -3,11 +3,11 @@ import type { ArgsDef, CommandDef } from "citty";
 import { PROCESS_FLAGS, TEXT_FLAGS, VALUE_HINTS } from "../../core/config/flags.ts";
 
 export interface CommandDescription {
-  /** Of a tool of a command both words: `compact verify`. */
+  /** A subcommand's name includes its parent: `compact verify`. */
   readonly name: string;
   /** The first line of its description. */
   readonly summary: string;
-  /** What is below it: examples. */
+  /** The rest of the description, including examples. */
   readonly details: string;
   readonly options: readonly OptionDescription[];
   readonly positionals: readonly { name: string; summary: string; required: boolean }[];
@@ -24,13 +24,12 @@ export interface OptionDescription {
   readonly fallback: string | undefined;
 }
 
-/** One command as its definition has it. */
 export async function describeCommand(
   name: string,
   command: CommandDef,
   actions: readonly string[],
 ): Promise<CommandDescription> {
-  const [summary = "", ...rest] = (await descriptionOf(command)).split("\n");
+  const [summary = "", ...rest] = (await resolveDescription(command)).split("\n");
   const entries = Object.entries((command.args ?? {}) as ArgsDef).filter(([option]) =>
     appliesTo(name, option),
   );
@@ -45,8 +44,8 @@ export async function describeCommand(
     ],
     positionals: entries
       .filter(([, { type }]) => type === "positional")
-      .map(([each, { description = "", required = false }]) => {
-        return { name: each, summary: description, required: required === true };
+      .map(([argName, { description = "", required = false }]) => {
+        return { name: argName, summary: description, required: required === true };
       }),
     actions,
   };
@@ -65,13 +64,12 @@ const HELP = describeOption([
   { type: "boolean", alias: "h", description: "Print this help" },
 ]);
 
-/** What it says of itself, examples and all. */
-async function descriptionOf({ meta }: CommandDef): Promise<string> {
-  const known = await (typeof meta === "function" ? meta() : meta);
-  return known?.description ?? "";
+async function resolveDescription({ meta }: CommandDef): Promise<string> {
+  const resolved = await (typeof meta === "function" ? meta() : meta);
+  return resolved?.description ?? "";
 }
 
-/** What the daemon takes beside a flag for every key of its configuration, which are too many to offer. */
+/** The process flags of `serve`. The flags for configuration keys are too many to list. */
 const SERVE_OPTIONS = Object.entries(PROCESS_FLAGS)
   .filter(([name]) => name !== "h" && name !== "help")
   .map(([name, description]) => {

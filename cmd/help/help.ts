@@ -9,9 +9,9 @@ export async function help(
   if (words[0] !== "--long") return await show([...words, "--help"]);
   let code = await show(["--help"]);
   for (const name of Object.keys(COMMANDS)) {
-    // Words of delete and completion are told in the help of the command itself.
-    const own = name === "compact" ? (ACTIONS[name] ?? []) : [];
-    for (const line of [[name], ...own.map((action) => [name, action])])
+    // The actions of delete and completion have no separate help.
+    const subcommands = name === "compact" ? (ACTIONS[name] ?? []) : [];
+    for (const line of [[name], ...subcommands.map((action) => [name, action])])
       code = Math.max(code, await show([...line, "--help"]));
   }
   return code;

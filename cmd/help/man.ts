@@ -49,15 +49,19 @@ function printCommand({
   positionals,
   actions,
 }: CommandDescription): string {
-  const words = positionals.map(({ name: each, required }) => (required ? each : `[${each}]`));
+  const words = positionals.map(({ name: argName, required }) =>
+    required ? argName : `[${argName}]`,
+  );
   const heads = actions.length > 0 ? [`[${actions.join("|")}]`] : [];
   const lines = [
-    `.SS "${troff(["lokits", name, ...heads, ...words].join(" "))}"`,
-    troff(summary),
-    ...positionals.map(({ name: each, summary: text }) => `.TP\n.I ${each}\n${troff(text)}`),
+    `.SS "${escapeTroff(["lokits", name, ...heads, ...words].join(" "))}"`,
+    escapeTroff(summary),
+    ...positionals.map(
+      ({ name: argName, summary: text }) => `.TP\n.I ${argName}\n${escapeTroff(text)}`,
+    ),
     ...options.map(printOption),
   ];
-  if (details !== "") lines.push(".PP", ".nf", troff(details), ".fi");
+  if (details !== "") lines.push(".PP", ".nf", escapeTroff(details), ".fi");
   return lines.join("\n");
 }
 
@@ -70,24 +74,25 @@ function printOption({
   choices,
   fallback,
 }: OptionDescription): string {
-  // A line may be broken after each of many words.
-  const value = choices.length > 0 ? choices.map(troff).join("|\\:") : troff(valueHint);
-  const head = `\\-\\-${troff(name)}${takesValue ? ` ${value}` : ""}`;
+  // `\:` allows a line break after each choice.
+  const value = choices.length > 0 ? choices.map(escapeTroff).join("|\\:") : escapeTroff(valueHint);
+  const head = `\\-\\-${escapeTroff(name)}${takesValue ? ` ${value}` : ""}`;
   const letter = short === undefined ? "" : `\\-${short}, `;
-  const rest = fallback === undefined || fallback === "" ? "" : ` (default ${troff(fallback)})`;
-  return `.TP\n.B ${letter}${head}\n${troff(summary)}${rest}`;
+  const rest =
+    fallback === undefined || fallback === "" ? "" : ` (default ${escapeTroff(fallback)})`;
+  return `.TP\n.B ${letter}${head}\n${escapeTroff(summary)}${rest}`;
 }
 
-/** A line may not begin like a request; hyphens, quotes and the like stay what can be copied. */
-function troff(text: string): string {
+/** Escapes leading dots, and keeps hyphens and quotes as ASCII so that examples can be copied. */
+function escapeTroff(text: string): string {
   return text
     .replaceAll("\\", "\\e")
-    .replaceAll(/[-'`^~]/g, (mark) => MARKS[mark]!)
+    .replaceAll(/[-'`^~]/g, (mark) => TROFF_ESCAPES[mark]!)
     .replaceAll(/^\./gm, "\\&.")
     .replaceAll(/[^\n\x20-\x7e]/gu, (letter) => `\\[u${hex(letter)}]`);
 }
 
-const MARKS: Readonly<Record<string, string>> = {
+const TROFF_ESCAPES: Readonly<Record<string, string>> = {
   "-": "\\-",
   "'": "\\(aq",
   "`": "\\(ga",

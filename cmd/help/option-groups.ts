@@ -1,7 +1,7 @@
-/** The order in which help shows options. An option means the same wherever it stands, so each has one group. */
+/** Groups and orders the options in help. An option has the same group in every command. */
 
-/** What people reach for, first: all else is below it in groups. */
-export const USUAL: Readonly<Record<string, readonly string[]>> = {
+/** The most used options of each command, which are shown first. */
+export const COMMON_OPTIONS: Readonly<Record<string, readonly string[]>> = {
   query: [
     ...["ignore-case", "context", "since", "from", "to", "limit", "output", "follow"],
     ...["store", "addr"],
@@ -32,8 +32,8 @@ export const USUAL: Readonly<Record<string, readonly string[]>> = {
   "wal-replay": ["verify", "store", "output", "org-id"],
 };
 
-/** Commands with fewer options than this have them in one list, as they are defined. */
-export const GROUPED_FROM = 15;
+/** Commands with fewer options list them ungrouped, in definition order. */
+export const GROUPING_THRESHOLD = 15;
 
 export const GROUPS: Readonly<Record<string, readonly string[]>> = {
   "What to read": [

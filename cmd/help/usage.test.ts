@@ -1,18 +1,23 @@
-/** Help as it is read: every option once, no line wider than the terminal, commands that can be copied. */
+/**
+ * Tests the help layout: each option appears once, lines fit the terminal, and examples can be
+ * copied.
+ */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { describeCommands } from "../commands.ts";
 import { lokits } from "../testing/process.ts";
-import { groupsOf, printUsage } from "./usage.ts";
+import { groupOptions, printUsage } from "./usage.ts";
 
 const commands = await describeCommands();
 
 test("every option of every command is in exactly one group", () => {
   for (const { name, options } of commands) {
-    const shown = groupsOf(name, options).flatMap(([, group]) => group.map((each) => each.name));
-    const known = options.map((each) => each.name).filter((each) => each !== "help");
+    const shown = groupOptions(name, options).flatMap(([, group]) =>
+      group.map((item) => item.name),
+    );
+    const known = options.map((item) => item.name).filter((item) => item !== "help");
     assert.deepEqual(shown.toSorted(), known.toSorted(), name);
   }
 });
@@ -20,7 +25,7 @@ test("every option of every command is in exactly one group", () => {
 test("help fits the terminal, and says the same at any width", () => {
   const wordsAt = (command: (typeof commands)[number], width: number) => {
     const text = printUsage(command, { width, bold: false });
-    // A query or a path is not broken: it would not be the same any more.
+    // Examples are exempt, because wrapping would change a query or path.
     const prose = `${text}\n`.replace(/^Examples\n([ ].*\n|\n)+/m, "");
     for (const line of prose.split("\n")) assert.ok(line.length <= width, line);
     return text.replaceAll(/\s+(\\\n\s+)?/g, " ");
@@ -31,7 +36,7 @@ test("help fits the terminal, and says the same at any width", () => {
   }
 });
 
-test("an example that is too wide goes on behind a backslash, between options", () => {
+test("a long example wraps between options with a backslash", () => {
   const command = { ...commands.find(({ name }) => name === "fmt")! };
   const details =
     'Examples:\n  lokits query \'{app="shop"} |= "card number"\' --from yesterday --limit 0 -o raw';
@@ -64,11 +69,11 @@ const RECORDED = join(import.meta.dirname, "../../fixtures/help");
 
 test("help looks as recorded at four widths", () => {
   for (const name of ["query", "serve"]) {
-    const command = commands.find((each) => each.name === name)!;
+    const command = commands.find((item) => item.name === name)!;
     for (const width of [60, 80, 120, 200]) {
       const file = join(RECORDED, `${name}-${width}.txt`);
       const text = `${printUsage(command, { width, bold: false })}\n`;
-      // `RECORD=1 bun test cmd/help` writes them anew, to be read as a change.
+      // Run with RECORD=1 to update the snapshots.
       if (process.env["RECORD"] === "1") writeFileSync(file, text);
       assert.equal(text, readFileSync(file, "utf8"), `${name} at ${width}`);
     }

@@ -14,11 +14,11 @@ import {
 import { type Flags, parseFlags, UsageError } from "../common/flags.ts";
 import { Progress } from "../common/progress.ts";
 import { INTERRUPTED, onStop } from "../common/stop-signals.ts";
+import { resolveTimezone } from "../common/timezone.ts";
 import { warn } from "../common/warn.ts";
-import { zoneOf } from "../common/zones.ts";
-import { labelOf, openFiles } from "../query/plain-files.ts";
+import { openFiles, parseLabelFlag } from "../query/input-files.ts";
 import { MULTILINE_ARG, TIME_FIELD_ARG, TIME_FORMAT_ARG } from "../query/query-flags.ts";
-import { guessedTimeRemarks } from "../query/time-remarks.ts";
+import { guessedTimeRemarks } from "../query/timestamp-notes.ts";
 import { runtime } from "../wire/runtime.ts";
 import { isForAgent } from "./agent/detect-mode.ts";
 import { DistinctEntries } from "./distinct.ts";
@@ -104,16 +104,16 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
     repeatable: ["label", ...CLIENT_REPEATABLE],
     environment: CLIENT_ENVIRONMENT,
   });
-  const own = labelsOf(new Map(flags.list("label").map(labelOf)));
+  const own = labelsOf(new Map(flags.list("label").map(parseLabelFlag)));
   const fromJson = flags.on("from-json");
   const isInput = flags.positionals.length === 0;
   if (own.length === 0 && isInput && !fromJson)
     throw new UsageError("standard input needs a --label");
   timeOf(flags, { modifiedMs: 0 });
   const isMultiline = flags.on("multiline");
-  const { texts, unread } = await openFiles(flags.positionals, {
+  const { inputs, unread } = await openFiles(flags.positionals, {
     labels: [],
-    zone: zoneOf(flags).name,
+    zone: resolveTimezone(flags).name,
     layout: flags.text("time-format"),
     isMultiline,
     onTrouble: warn,
@@ -149,7 +149,7 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
   const { signal } = reading;
   const free = onStop(["SIGINT", "SIGTERM"], () => reading.abort());
   try {
-    for (const text of texts) {
+    for (const text of inputs) {
       if (signal.aborted) break;
       const labels = isInput ? own : withFile(own, text.name);
       const reader = new LineReader({
@@ -198,9 +198,9 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
   if (signal.aborted) process.stdin.destroy();
   progress.done();
   if (!fromJson && !flags.given("timestamp-field"))
-    guessedTimeRemarks(texts, zoneOf(flags).name, { isZoneGiven: flags.given("timezone") }).forEach(
-      warn,
-    );
+    guessedTimeRemarks(inputs, resolveTimezone(flags).name, {
+      isZoneGiven: flags.given("timezone"),
+    }).forEach(warn);
   if (untimed.lines > 0) {
     const after = untimed.lines - untimed.ahead;
     const which = [
@@ -279,7 +279,7 @@ function timeOf(
   if (field === undefined && !flags.on("from-json")) {
     throw new UsageError("--timestamp-format needs the --timestamp-field that it is about");
   }
-  const zone = flags.given("timezone") ? zoneOf(flags) : undefined;
+  const zone = flags.given("timezone") ? resolveTimezone(flags) : undefined;
   return {
     modifiedMs,
     time: { field, read: timeFormat(format ?? flags.text("time-format"), modifiedMs, zone) },

@@ -7,7 +7,7 @@ import { unwrap } from "../../core/logfile/unwrap.ts";
 import type { Entry } from "../../core/model/block.ts";
 import type { Labels } from "../../core/model/labels.ts";
 import { nsOf } from "../../core/model/time.ts";
-import { parseTime } from "../common/times.ts";
+import { parseTime } from "../common/time-flags.ts";
 import type { ReadTime } from "./timestamps.ts";
 
 export interface Batch {

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { manyCommands } from "../testing/many-commands.ts";
+import { runCommands } from "../testing/many-commands.ts";
 import { inFolder, startServer } from "../testing/process.ts";
 import { entryAt } from "./rows.ts";
 import { LineSorter, type SortedWriter } from "./sort.ts";
@@ -44,7 +44,7 @@ test("labels stay labels and metadata stays metadata, in any order of lines", ()
         ["--store", join(cwd, "bucket")],
         ["--addr", server.url],
       ];
-      const results = await manyCommands(
+      const results = await runCommands(
         places.flatMap((place) => commands.map((args) => ({ args: [...args, ...place] }))),
       );
       for (const { code, stderr } of results) assert.equal(code, 0, stderr);
@@ -116,7 +116,7 @@ test("a query returns as many lines as ingest reports, whatever repeats in the f
           ],
         ]);
       });
-      const results = await manyCommands(commands.map((args) => ({ args })));
+      const results = await runCommands(commands.map((args) => ({ args })));
       for (const { count } of inputs.flatMap((input) => [input, input])) {
         const [ingested, found] = results.splice(0, 2);
         assert.match(ingested!.stderr, new RegExp(`^${count} lines ingested$`, "m"));

@@ -3,20 +3,20 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { BUCKETS, corpusEntries, corpusOf, entryText } from "../testing/corpus.ts";
-import { fakeLoki, streamsJson } from "../testing/fake-loki.ts";
+import { BUCKETS, corpusEntries, entryText, getCorpusOptions } from "../testing/corpus.ts";
+import { streamsJson, withFakeLoki } from "../testing/fake-loki.ts";
 import { inFolder } from "../testing/process.ts";
 import * as library from "./library.ts";
-import type * as Offered from "./types.d.ts";
+import type * as Api from "./types.d.ts";
 
-test("it offers what its types say", () => {
-  const offered: typeof Offered = library;
-  assert.deepEqual(Object.keys(offered).sort(), ["openBucket", "openFiles", "openServer"]);
+test("the library's exports match its type declarations", () => {
+  const api: typeof Api = library;
+  assert.deepEqual(Object.keys(api).sort(), ["openBucket", "openFiles", "openServer"]);
 });
 
 const BUCKET = "multi-tenant";
 
-test("openBucket() gives every line of a recorded bucket, and its numbers", async () => {
+test("openBucket() returns all lines of a recorded bucket and evaluates metric queries", async () => {
   const address = join(BUCKETS, BUCKET);
   await assert.rejects(library.openBucket(address), /2 tenants \(team-a, team-b/);
   const logs = await library.openBucket(address, { tenant: "team-a" });
@@ -27,26 +27,26 @@ test("openBucket() gives every line of a recorded bucket, and its numbers", asyn
     entries.push(entryText(labels, String(timeNs), line));
     last = time;
   }
-  assert.deepEqual(entries.sort(), corpusEntries(corpusOf(BUCKET)));
+  assert.deepEqual(entries.sort(), corpusEntries(getCorpusOptions(BUCKET)));
   const at = new Date(last.getTime() + 1000);
   const [all] = await logs.series('sum(count_over_time({app=~".+"}[30d]))', { at });
   assert.deepEqual(all, { labels: {}, points: [{ time: at, value: entries.length }] });
 });
 
-test("openFiles() takes words as well as queries, and looks at files as they are now", async () => {
+test("openFiles() accepts plain text or LogQL, and rereads files for each query", async () => {
   await inFolder(async (folder) => {
     const path = join(folder, "app.log");
-    const linesOf = async (logs: Offered.Logs, query: string, options?: Offered.LinesOptions) =>
+    const readLines = async (logs: Api.Logs, query: string, options?: Api.LinesOptions) =>
       (await Array.fromAsync(logs.lines(query, options))).map(({ line }) => line);
     const logs = library.openFiles(path, { labels: { env: "test" } });
-    await assert.rejects(linesOf(logs, "error"), /app\.log/);
+    await assert.rejects(readLines(logs, "error"), /app\.log/);
     const [first, second] = ["2026-12-18T10:00:00Z error one", "2026-12-18T11:00:00Z error two"];
     writeFileSync(path, `${first}\n2026-12-18T10:30:00Z fine\n`);
-    assert.deepEqual(await linesOf(logs, "error"), [first]);
+    assert.deepEqual(await readLines(logs, "error"), [first]);
     writeFileSync(path, `${first}\n${second}\n`);
-    assert.deepEqual(await linesOf(logs, '{env="test"} |= "error"'), [first, second]);
-    assert.deepEqual(await linesOf(logs, "error", { from: "2026-12-18T10:30:00Z" }), [second]);
-    assert.deepEqual(await linesOf(logs, "error", { limit: 1, direction: "backward" }), [second]);
+    assert.deepEqual(await readLines(logs, '{env="test"} |= "error"'), [first, second]);
+    assert.deepEqual(await readLines(logs, "error", { from: "2026-12-18T10:30:00Z" }), [second]);
+    assert.deepEqual(await readLines(logs, "error", { limit: 1, direction: "backward" }), [second]);
     const [count] = await logs.series('sum(count_over_time({env="test"}[2h]))', {
       at: "2026-12-18T11:00:00Z",
     });
@@ -57,12 +57,12 @@ test("openFiles() takes words as well as queries, and looks at files as they are
   });
 });
 
-test("openServer() sends what it is told, and nothing of the command line's variables", async () => {
+test("openServer() sends its options and ignores the CLI's environment variables", async () => {
   process.env["LOKI_BEARER_TOKEN"] = "of somebody else";
   try {
-    await fakeLoki(
+    await withFakeLoki(
       () => streamsJson([{ app: "shop" }, [1_797_588_000_123_456_789n, "hello"]]),
-      async ([, url = ""], asked) => {
+      async ([, url = ""], requests) => {
         const logs = library.openServer(url, { tenant: "team", headers: { "X-Own": "yes" } });
         const lines = await Array.fromAsync(logs.lines('{app="shop"}', { limit: 5 }));
         assert.deepEqual(lines, [
@@ -73,7 +73,7 @@ test("openServer() sends what it is told, and nothing of the command line's vari
             line: "hello",
           },
         ]);
-        const { headers } = asked[0]!;
+        const { headers } = requests[0]!;
         assert.deepEqual(
           ["x-scope-orgid", "x-own", "authorization"].map((name) => headers.get(name)),
           ["team", "yes", null],
@@ -85,7 +85,7 @@ test("openServer() sends what it is told, and nothing of the command line's vari
   }
 });
 
-test("a query of the wrong kind, or one that is none, is refused in words", async () => {
+test("invalid queries and queries of the wrong kind are rejected with a clear message", async () => {
   const logs = library.openFiles(import.meta.filename);
   await assert.rejects(logs.series("{} |= `x`"), /gives lines: lines\(\) has them/);
   const lines = logs.lines("sum(count_over_time({}[1h]))");

@@ -1,24 +1,27 @@
-/** Options of the library, as the options of the command line that they are. */
+/** Converts library options to command-line flags. */
 import type { Flags } from "../common/flags.ts";
-import { queryFlags } from "../query/asked-query.ts";
+import { parseQueryFlags } from "../query/query-args.ts";
 import type { Time, WindowOptions } from "./types.d.ts";
 
-/** By the names of the command line; undefined for what nobody set. */
+/** Option values by flag name; undefined if unset. */
 export type Options = Readonly<Record<string, string | boolean | readonly string[] | undefined>>;
 
-/** Throws UsageError for what makes no sense. Variables such as LOKI_BEARER_TOKEN are for the command line: they belong to no address here. */
-export function flagsOf(options: Options): Flags {
-  const words = Object.entries(options).flatMap(([name, value]) => {
+/**
+ * Throws UsageError for invalid options. Variables such as LOKI_BEARER_TOKEN are ignored, since
+ * they may be meant for another server.
+ */
+export function toFlags(options: Options): Flags {
+  const argv = Object.entries(options).flatMap(([name, value]) => {
     if (typeof value === "boolean") return value ? [`--${name}`] : [];
     return [value ?? []].flat().map((text) => `--${name}=${text}`);
   });
-  return queryFlags(words, {});
+  return parseQueryFlags(argv, {});
 }
 
 export function windowOptions({ from, to, since }: WindowOptions): Options {
-  return { from: timeText(from), to: timeText(to), since };
+  return { from: formatTimeOption(from), to: formatTimeOption(to), since };
 }
 
-export function timeText(time: Time | undefined): string | undefined {
+export function formatTimeOption(time: Time | undefined): string | undefined {
   return time instanceof Date ? time.toISOString() : time;
 }

@@ -1,9 +1,15 @@
-/** What `import … from "lokits"` offers. It holds for every 0.x and 1.x release; more may be added. */
+/**
+ * The public API of the `lokits` package. It is stable across all 0.x and 1.x releases; more may be
+ * added.
+ */
 
 /** Opens a bucket of Loki's or lokits's: `s3://logs?region=eu-central-1`, `gs://…`, `azure://…`, `file:///srv/loki` or a path. */
 export declare function openBucket(address: string, options?: BucketOptions): Promise<Logs>;
 
-/** Log files, folders and globs, packed and rotated ones too; each query looks for them anew. */
+/**
+ * Opens log files, folders and globs, including compressed and rotated files. Each query resolves
+ * them again.
+ */
 export declare function openFiles(
   patterns: string | readonly string[],
   options?: FileOptions,
@@ -14,8 +20,9 @@ export declare function openServer(url: string, options?: ServerOptions): Logs;
 
 export interface Logs {
   /**
-   * The lines of a query, one after the other as they are found; who leaves the loop ends the search. Of files a few words are a query
-   * as well. Throws an Error in the words of `lokits query` when the query or an option makes no sense, or nothing can be read.
+   * Streams the lines of a log query; leaving the loop cancels it. For files, the query may be
+   * plain text. Throws the errors of `lokits query` if the query or an option is invalid, or
+   * nothing can be read.
    */
   lines(query: string, options?: LinesOptions): AsyncIterableIterator<Line>;
   /** The series of a metric query, such as `sum by (app) (rate({env="prod"}[5m]))`. */
@@ -27,7 +34,7 @@ export interface Line {
   readonly time: Date;
   /** The same in Unix nanoseconds. */
   readonly timeNs: bigint;
-  /** Of the stream, of structured metadata and of what the query parsed. */
+  /** Stream labels, structured metadata and parsed labels. */
   readonly labels: Readonly<Record<string, string>>;
   readonly line: string;
 }
@@ -44,7 +51,10 @@ export interface WindowOptions {
   readonly from?: Time;
   /** Exclusive. */
   readonly to?: Time;
-  /** Instead of `from`: how far to look back from `to`, such as `1h30m`. A server is asked for the last hour unless this says otherwise. */
+  /**
+   * An alternative to `from`: how far to look back from `to`, such as `1h30m`. The default for a
+   * server is one hour.
+   */
   readonly since?: string;
 }
 
@@ -56,21 +66,26 @@ export interface LinesOptions extends WindowOptions {
 }
 
 export interface SeriesOptions extends WindowOptions {
-  /** Distance of points, such as `5m`; by default a 250th of the time. */
+  /** The interval between points, such as `5m`; by default 1/250 of the time range. */
   readonly step?: string;
-  /** Asks for one point of each series at this time. */
+  /** Evaluates an instant query at this time. */
   readonly at?: Time;
 }
 
 export interface CommonOptions {
-  /** Told of what an answer had to do without, such as a damaged object. Otherwise it goes to stderr. */
+  /**
+   * Called when a result is incomplete, for example because an object is damaged. By default
+   * warnings go to stderr.
+   */
   readonly onWarning?: (text: string) => void;
 }
 
 export interface BucketOptions extends CommonOptions {
-  /** Needed where the bucket has several. */
+  /** Required if the bucket has several tenants. */
   readonly tenant?: string;
-  /** Loki's configuration file, for the schema; without it the bucket is looked at. */
+  /**
+   * Loki's configuration file, for the schema. Without it the schema is detected from the bucket.
+   */
   readonly configFile?: string;
 }
 
@@ -79,7 +94,7 @@ export interface FileOptions extends CommonOptions {
   readonly labels?: Readonly<Record<string, string>>;
   /** Timestamp format, if it is not detected: `2006-01-02 15:04:05`, `%d.%m.%y %H:%M`, `UnixMs`. */
   readonly timeFormat?: string;
-  /** A stack trace is one line with the line that it belongs to. */
+  /** Joins stack traces to the preceding line. */
   readonly multiline?: boolean;
 }
 

@@ -4,20 +4,20 @@ import { Pacer } from "../../core/concurrency/pacer.ts";
 import { LineBounds } from "../../core/logfile/line-pieces.ts";
 import type { ByteStream, LogFile } from "../../core/ports/log-file.ts";
 import { type Flags, UsageError } from "../common/flags.ts";
+import { resolveTimezone } from "../common/timezone.ts";
 import { warn } from "../common/warn.ts";
-import { zoneOf } from "../common/zones.ts";
-import { filesOf, reasonOf } from "../query/file-names.ts";
+import { describeFileError, expandPaths } from "../query/expand-paths.ts";
 import { queryPlainFiles } from "../query/file-query.ts";
-import { type NamedLog, openLogs } from "../query/plain-files.ts";
-import type { PlainText } from "../query/plain-text.ts";
+import type { InputFile } from "../query/input-file.ts";
+import { type NamedLog, openLogs } from "../query/input-files.ts";
 import {
   filtersThroughColours,
-  isWords,
+  isPlainSearch,
   misreadWarning,
-  queryOfText,
+  searchToLogql,
 } from "../query/search-text.ts";
-import { guessedTimeRemarks, missingTimeRemarks } from "../query/time-remarks.ts";
-import { forWrappedLogs } from "../query/wrapped-query.ts";
+import { guessedTimeRemarks, missingTimeRemarks } from "../query/timestamp-notes.ts";
+import { adaptToWrappedLogs } from "../query/wrapped-query.ts";
 import { readFileLines } from "../summary/read-lines.ts";
 import type { Source } from "./source.ts";
 
@@ -28,20 +28,20 @@ const PLAIN = { isFixed: false, ignoresCase: false, wholeWords: false, isInverte
 export async function fileSource(flags: Flags): Promise<Source> {
   if (flags.positionals.includes("-"))
     throw new UsageError("standard input carries the protocol: name files");
-  const { paths, found, passed } = await filesOf(flags.positionals);
-  passed.forEach(warn);
+  const { paths, found, errors } = await expandPaths(flags.positionals);
+  errors.forEach(warn);
   const logs: NamedLog[] = [];
   for (const path of paths) {
     try {
       for (const file of await logFilesAt(path)) logs.push({ file, path });
     } catch (error) {
-      if (!found.has(path)) throw new Error(`${path}: ${reasonOf(error)}`);
-      warn(`${path}: ${reasonOf(error)}`);
+      if (!found.has(path)) throw new Error(`${path}: ${describeFileError(error)}`);
+      warn(`${path}: ${describeFileError(error)}`);
     }
   }
   if (logs.some(({ file }) => file.size === undefined))
     throw new UsageError("a pipe can be read only once: save it to a file");
-  const zone = zoneOf(flags).name;
+  const zone = resolveTimezone(flags).name;
   const reading = {
     labels: [],
     zone,
@@ -56,17 +56,17 @@ export async function fileSource(flags: Flags): Promise<Source> {
       const streams = new Set<ByteStream>();
       const own = logs.map(({ file, path }) => ({ path, file: tracked(file, streams, pacer) }));
       const files = await openLogs(own, { ...reading, onTrouble: note, onRemark: note });
-      const { texts } = files;
+      const { inputs } = files;
       return {
         ask(query) {
-          const text = isWords(query.text, PLAIN)
+          const text = isPlainSearch(query.text, PLAIN)
             ? `${ALL_FILES} ${filtersThroughColours(query.text, PLAIN)}`
-            : forWrappedLogs(queryOfText(query.text, ALL_FILES, PLAIN), texts);
+            : adaptToWrappedLogs(searchToLogql(query.text, ALL_FILES, PLAIN), inputs);
           if (misreadWarning(query.text, PLAIN) !== undefined)
             note('the query was taken as literal text; a regular expression is written {} |~ "…"');
           [
-            ...missingTimeRemarks(texts),
-            ...guessedTimeRemarks(texts, zone, { isZoneGiven: flags.given("timezone") }),
+            ...missingTimeRemarks(inputs),
+            ...guessedTimeRemarks(inputs, zone, { isZoneGiven: flags.given("timezone") }),
           ].forEach(note);
           return queryPlainFiles({ ...query, text, signal }, files, {
             zone,
@@ -78,11 +78,11 @@ export async function fileSource(flags: Flags): Promise<Source> {
           if ((start ?? end) !== undefined)
             note("labels are of the whole files, not of the time range");
           return name === "filename"
-            ? texts.map((text) => text.name)
-            : await lineLabels(texts, name, limit);
+            ? inputs.map((text) => text.name)
+            : await lineLabels(inputs, name, limit);
         },
         lines(name, window) {
-          const chosen = texts.filter((text) => name === undefined || text.name === name);
+          const chosen = inputs.filter((text) => name === undefined || text.name === name);
           if (chosen.length === 0)
             throw new Error(`${name} is not among the files: labels with name=filename lists them`);
           return readFileLines(chosen, window);
@@ -125,7 +125,7 @@ function tracked(file: LogFile, streams: Set<ByteStream>, pacer: Pacer): LogFile
 }
 
 async function lineLabels(
-  texts: readonly PlainText[],
+  texts: readonly InputFile[],
   name: string | undefined,
   limit: number,
 ): Promise<string[]> {

@@ -7,7 +7,7 @@ import {
   GLOBAL_ARGS,
 } from "../client/client-flags.ts";
 import { parseFlags, UsageError } from "../common/flags.ts";
-import { zoneOf } from "../common/zones.ts";
+import { resolveTimezone } from "../common/timezone.ts";
 import { STORE_ARGS, TIME_FIELD_ARG, TIME_FORMAT_ARG } from "../query/query-flags.ts";
 
 const args: ArgsDef = {
@@ -54,6 +54,6 @@ Examples:
       ? await (await import("./file-source.ts")).fileSource(flags)
       : await (await import("./remote-source.ts")).remoteSource(flags);
     // Help loads every command, and must not load the SDK. The process lives until standard input ends.
-    (await import("./tools.ts")).serveTools(source, zoneOf(flags));
+    (await import("./tools.ts")).serveTools(source, resolveTimezone(flags));
   },
 });

@@ -1,6 +1,6 @@
 import { openApi } from "../client/loki-api.ts";
-import { listIn } from "../client/response.ts";
-import { withBraces } from "../common/angle-selectors.ts";
+import { getListField } from "../client/response.ts";
+import { expandAngleSelectors } from "../common/angle-selectors.ts";
 import type { Flags } from "../common/flags.ts";
 import {
   buildUnlimitedQuery,
@@ -34,10 +34,10 @@ export async function remoteSource(flags: Flags): Promise<Source> {
             params,
           );
           (body as { warnings?: string[] }).warnings?.forEach(note);
-          return listIn<string>(body, "data");
+          return getListField<string>(body, "data");
         },
         lines: (query = "", window) =>
-          readQueryLines(ask, buildUnlimitedQuery(withBraces(query), window), note),
+          readQueryLines(ask, buildUnlimitedQuery(expandAngleSelectors(query), window), note),
         close() {},
       };
     },

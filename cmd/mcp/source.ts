@@ -1,5 +1,5 @@
 /** What the MCP tools read from. It is fixed at the start: no argument of a tool is a path, an address or a tenant. */
-import type { Window } from "../common/times.ts";
+import type { Window } from "../common/time-flags.ts";
 import type { Batches, QueryRunner } from "../summary/read-lines.ts";
 
 export interface Source {

@@ -5,10 +5,10 @@ import * as z from "zod";
 import type { Zone } from "../../core/golang/zone.ts";
 import { stripColours } from "../../core/logfile/unwrap.ts";
 import { printNanos } from "../../core/model/time.ts";
-import { withBraces } from "../common/angle-selectors.ts";
-import { printMetricLines } from "../common/metric-format.ts";
+import { expandAngleSelectors } from "../common/angle-selectors.ts";
+import { formatMetricLines } from "../common/metric-format.ts";
 import type { OutputEntry } from "../common/output.ts";
-import { lastHour, parseDuration, parseTime, type Window } from "../common/times.ts";
+import { defaultToLastHour, parseDuration, parseTime, type Window } from "../common/time-flags.ts";
 import { VERSION } from "../common/version.ts";
 import type { UserQuery } from "../query/user-query.ts";
 import { buildUnlimitedQuery } from "../summary/read-lines.ts";
@@ -83,7 +83,7 @@ function createServer(source: Source, zone: Zone): McpServer {
       start: from === undefined ? undefined : time("from", from),
       end: to === undefined ? undefined : time("to", to),
     };
-    return source.kind === "server" ? lastHour(window, runtime.clock.now()) : window;
+    return source.kind === "server" ? defaultToLastHour(window, runtime.clock.now()) : window;
   };
 
   tool(
@@ -122,7 +122,7 @@ function createServer(source: Source, zone: Zone): McpServer {
     async (input, call) => {
       const step = input.step === undefined ? undefined : parseDuration("step", input.step);
       const query = {
-        ...buildUnlimitedQuery(withBraces(input.query), windowFor(input)),
+        ...buildUnlimitedQuery(expandAngleSelectors(input.query), windowFor(input)),
         step,
         direction: input.direction,
         limit: input.limit + 1,
@@ -181,7 +181,7 @@ function createServer(source: Source, zone: Zone): McpServer {
     async (input, call) => {
       const at = time("time", input.time);
       const side = (start: bigint, end: bigint) =>
-        buildUnlimitedQuery(withBraces(input.query), { start, end });
+        buildUnlimitedQuery(expandAngleSelectors(input.query), { start, end });
       const before =
         input.before === 0
           ? []
@@ -239,7 +239,9 @@ async function queryRows(
   for await (const entries of response.kind === "lines" ? response.lines : [])
     rows.push(...entries.filter(({ isPrinted }) => !isPrinted).map(entryRow));
   response.diagnostics.warnings.forEach(note);
-  return response.kind === "metric" ? printMetricLines(response.result) : firstRows(rows, linesMax);
+  return response.kind === "metric"
+    ? formatMetricLines(response.result)
+    : firstRows(rows, linesMax);
 }
 
 function entryRow({ time, labels, metadata = [], number, line }: OutputEntry): string {

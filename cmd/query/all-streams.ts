@@ -1,10 +1,10 @@
 /** Words, or stages without a selector, search all streams of a server or bucket. */
 
 import { ALL_STREAMS } from "../../core/model/matcher.ts";
-import { withBraces } from "../common/angle-selectors.ts";
+import { expandAngleSelectors } from "../common/angle-selectors.ts";
 import type { Flags } from "../common/flags.ts";
 import { warn } from "../common/warn.ts";
-import { hasNoSelector, misreadWarning, queryOfText, textSearchOf } from "./search-text.ts";
+import { hasNoSelector, misreadWarning, parseSearchFlags, searchToLogql } from "./search-text.ts";
 
 const TEXT_FLAGS = [
   "ignore-case",
@@ -16,19 +16,26 @@ const TEXT_FLAGS = [
 /** `app="shop"` is a selector without its braces, and searching for that text would hide the mistake. */
 const BARE_MATCHER = /^\s*\w+\s*(=~?|![=~])\s*["`]/;
 
-/** The LogQL, and the flags without those that went into it. Undefined if the text is to be taken as LogQL. */
-export function onAllStreams(
+/**
+ * Returns the LogQL query and the flags that it did not consume, or undefined if the text already
+ * is LogQL.
+ */
+export function toAllStreamsQuery(
   text: string,
   flags: Flags,
 ): { text: string; flags: Flags } | undefined {
-  const search = textSearchOf(flags);
-  if (flags.on("format") || text.trim() === "" || !hasNoSelector(withBraces(text), search))
+  const search = parseSearchFlags(flags);
+  if (
+    flags.on("format") ||
+    text.trim() === "" ||
+    !hasNoSelector(expandAngleSelectors(text), search)
+  )
     return undefined;
   if (BARE_MATCHER.test(text) && !TEXT_FLAGS.some(flags.on)) return undefined;
   const warning = misreadWarning(text, search);
   if (warning !== undefined) warn(warning);
   return {
-    text: queryOfText(text, ALL_STREAMS, search),
+    text: searchToLogql(text, ALL_STREAMS, search),
     flags: { ...flags, on: (name) => !TEXT_FLAGS.includes(name) && flags.on(name) },
   };
 }

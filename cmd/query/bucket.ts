@@ -11,17 +11,17 @@ import { queryInProcess } from "./in-process.ts";
 import type { QueryResponse, UserQuery } from "./user-query.ts";
 
 export async function queryBucket(userQuery: UserQuery, flags: Flags): Promise<QueryResponse> {
-  return await (await openToQuery(flags))(userQuery);
+  return await (await openBucketForQueries(flags))(userQuery);
 }
 
 /** Opens the bucket that the flags name, for any number of queries. */
-export async function openToQuery(
+export async function openBucketForQueries(
   flags: Flags,
 ): Promise<(userQuery: UserQuery) => Promise<QueryResponse>> {
-  const place = { store: flags.text("store"), config: flags.text("config.file") };
-  const readConfig = await configReader(flags, place);
-  const buckets = await openBuckets({ ...place, readConfig, journal: SILENT, mustExist: true });
-  const tenant = await onlyTenant(buckets, flags.text("org-id"));
+  const location = { store: flags.text("store"), config: flags.text("config.file") };
+  const readConfig = await configReader(flags, location);
+  const buckets = await openBuckets({ ...location, readConfig, journal: SILENT, mustExist: true });
+  const tenant = await resolveBucketTenant(buckets, flags.text("org-id"));
   const sources = [withoutDeletedLines(buckets)];
   const bounds = async () => {
     const { fromMs, throughMs } = await buckets.bounds(tenant);
@@ -30,8 +30,13 @@ export async function openToQuery(
   return (userQuery) => queryInProcess({ ...userQuery, tenant, sources, bounds });
 }
 
-/** The tenant of that name. A bucket of one tenant needs no name for it; of several, UsageError. */
-export async function onlyTenant(buckets: Buckets, name: string | undefined): Promise<Tenant> {
+/**
+ * Returns the named tenant, or the bucket's only one. Throws UsageError if the choice is ambiguous.
+ */
+export async function resolveBucketTenant(
+  buckets: Buckets,
+  name: string | undefined,
+): Promise<Tenant> {
   if (name !== undefined) return literalTenant(name);
   const tenants = await buckets.tenants();
   if (tenants.length > 1) {

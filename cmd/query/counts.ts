@@ -1,38 +1,43 @@
-/** `query -c` and `-l`: how many lines each file has for a query, or only which files have some, as grep prints them. */
+/**
+ * `query -c` and `-l`: prints match counts per file, or the names of matching files, as grep does.
+ */
 import { bunSearch } from "../../adapters/bun/byte-search.ts";
 import { labelValue } from "../../core/labels/labels.ts";
 import { lineCounter } from "../../core/logfile/line-counter.ts";
 import { Output, type OutputEntry } from "../common/output.ts";
-import type { PlainFiles } from "./plain-files.ts";
+import type { InputFiles } from "./input-files.ts";
 
 type Counts = ReadonlyMap<string, number>;
 
 export async function countEntries(
   lines: AsyncIterable<readonly OutputEntry[]>,
-  { texts }: PlainFiles,
+  { inputs }: InputFiles,
 ): Promise<Counts> {
-  const counts = new Map(texts.map(({ name }) => [name, 0]));
+  const counts = new Map(inputs.map(({ name }) => [name, 0]));
   for await (const batch of lines) {
     for (const entry of batch) {
       if (entry.match === false) continue;
-      const name = texts.length === 1 ? texts[0]!.name : labelValue(entry.labels, "filename");
+      const name = inputs.length === 1 ? inputs[0]!.name : labelValue(entry.labels, "filename");
       counts.set(name, (counts.get(name) ?? 0) + 1);
     }
   }
   return counts;
 }
 
-/** Fast path for files that can be read again. Undefined when the query has to do the counting after all. */
+/**
+ * A fast path for files that can be reread. Returns undefined if the full query must do the
+ * counting.
+ */
 export async function countLiteral(
   literal: string,
   ignoresCase: boolean,
-  { texts }: PlainFiles,
+  { inputs }: InputFiles,
 ): Promise<Counts | undefined> {
   const count = lineCounter(literal, ignoresCase, bunSearch);
-  if (count === undefined || texts.some(({ isPipe, wrapping }) => isPipe || wrapping.hasColours))
+  if (count === undefined || inputs.some(({ isPipe, wrapping }) => isPipe || wrapping.hasColours))
     return undefined;
-  const counts = new Map(texts.map(({ name }) => [name, 0]));
-  for (const file of texts) {
+  const counts = new Map(inputs.map(({ name }) => [name, 0]));
+  for (const file of inputs) {
     const reader = await file.open();
     try {
       for (
@@ -52,7 +57,7 @@ export async function countLiteral(
   return counts;
 }
 
-/** Gives the number of lines that were found. */
+/** Returns the total number of matches. */
 export async function printCounts(
   counts: Counts,
   { onlyNames }: { onlyNames: boolean },

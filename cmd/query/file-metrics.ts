@@ -10,29 +10,29 @@ import { fileSource } from "../../core/query/files/file-source.ts";
 import { Querier } from "../../core/query/service.ts";
 import { COMMAND_LIMITS } from "../wire/query/command-limits.ts";
 import { runtime } from "../wire/runtime.ts";
-import { gapWarnings, stepsOf } from "./file-steps.ts";
-import { NEVER } from "./in-process.ts";
-import type { FileQueryOptions, PlainFiles } from "./plain-files.ts";
+import { chooseSteps, gapWarnings } from "./file-steps.ts";
+import { NEVER_ABORTED } from "./in-process.ts";
+import type { FileQueryOptions, InputFiles } from "./input-files.ts";
 import type { QueryResponse, UserQuery } from "./user-query.ts";
-import { diagnosticsOf, EVER } from "./user-query.ts";
+import { ALL_TIME, createDiagnostics } from "./user-query.ts";
 
-export async function numbersOf(
+export async function queryFileMetrics(
   expr: Expr,
   userQuery: UserQuery,
-  files: PlainFiles,
+  files: InputFiles,
   options: FileQueryOptions,
 ): Promise<QueryResponse> {
   const times = { lines: 0, untimed: 0 };
-  const querier = querierOf(files, (lines, untimed) => {
+  const querier = createFileQuerier(files, (lines, untimed) => {
     times.lines += lines;
     times.untimed += untimed;
   });
-  const request = await requestOf(expr, userQuery, files, options);
+  const request = await buildRequest(expr, userQuery, files, options);
   const { result, stats, warnings } = await querier
     .prepare([SINGLE_TENANT], request)
-    .run(userQuery.signal ?? NEVER);
+    .run(userQuery.signal ?? NEVER_ABORTED);
   if (result.kind === "streams") throw new Error("a metric query gave lines");
-  if (times.untimed > 0) options.onRemark(untimedText(times));
+  if (times.untimed > 0) options.onRemark(describeUntimedLines(times));
   const gaps =
     request.kind === "range" && userQuery.step === undefined
       ? gapWarnings(expr, BigInt(request.stepMs) * 1_000_000n)
@@ -40,59 +40,59 @@ export async function numbersOf(
   return {
     kind: "metric",
     result,
-    diagnostics: diagnosticsOf([...warnings, ...gaps], () => stats),
+    diagnostics: createDiagnostics([...warnings, ...gaps], () => stats),
   };
 }
 
-function untimedText({ lines, untimed }: { lines: number; untimed: number }): string {
-  const cure = "--time-format says how times are written";
+function describeUntimedLines({ lines, untimed }: { lines: number; untimed: number }): string {
+  const hint = "--time-format says how times are written";
   return untimed === lines
-    ? `none of ${lines} lines has a recognised timestamp, so the file's modification time is used: ${cure}`
-    : `${untimed} of ${lines} lines have no recognised timestamp and use the previous line's: ${cure}`;
+    ? `none of ${lines} lines has a recognised timestamp, so the file's modification time is used: ${hint}`
+    : `${untimed} of ${lines} lines have no recognised timestamp and use the previous line's: ${hint}`;
 }
 
 export async function explain(
   expr: Expr,
   userQuery: UserQuery,
-  files: PlainFiles,
+  files: InputFiles,
   options: FileQueryOptions,
 ): Promise<QueryResponse> {
-  const request = await requestOf(expr, userQuery, files, options);
+  const request = await buildRequest(expr, userQuery, files, options);
   const analyze = userQuery.explain === "analyze";
-  const explanation = await querierOf(files).explain([SINGLE_TENANT], request, {
+  const explanation = await createFileQuerier(files).explain([SINGLE_TENANT], request, {
     analyze,
-    signal: userQuery.signal ?? NEVER,
+    signal: userQuery.signal ?? NEVER_ABORTED,
   });
   return { kind: "explanation", explanation, diagnostics: { warnings: [], stats: () => [] } };
 }
 
-function querierOf(
-  { texts }: PlainFiles,
+function createFileQuerier(
+  { inputs }: InputFiles,
   onUntimed: (lines: number, untimed: number) => void = () => {},
 ): Querier {
   const { workers } = runtime;
   const { maxQueryMemoryBytes: memoryBytesMax } = COMMAND_LIMITS.of(SINGLE_TENANT);
   return new Querier({
-    sources: [fileSource(texts)],
+    sources: [fileSource(inputs)],
     limits: COMMAND_LIMITS,
     ...runtime,
-    scanner: fileScanner(texts, { workers, memoryBytesMax, onUntimed }),
+    scanner: fileScanner(inputs, { workers, memoryBytesMax, onUntimed }),
   });
 }
 
-/** With the times of the files where the user gave none. */
-async function requestOf(
+/** Uses the time span of the files where the user gave no bounds. */
+async function buildRequest(
   expr: Expr,
   userQuery: UserQuery,
-  { texts }: PlainFiles,
+  { inputs }: InputFiles,
   { zone }: FileQueryOptions,
 ): Promise<RangeRequest | InstantRequest> {
   const { text: query, at, limit, interval } = userQuery;
   const isFromEnd = userQuery.isLast === true && Number.isFinite(limit);
   const direction = isFromEnd ? "backward" : userQuery.direction;
   if (expr.kind === "log") {
-    const { start = EVER.start, end = EVER.end } = userQuery;
-    // Lines have no steps: any will do.
+    const { start = ALL_TIME.start, end = ALL_TIME.end } = userQuery;
+    // Log queries ignore the step.
     const stepMs = Math.max(1, Number((end - start) / 1_000_000n));
     return { kind: "range", query, start, end, stepMs, interval, limit, direction };
   }
@@ -101,18 +101,18 @@ async function requestOf(
   const { start: first, end: last } = userQuery;
   const isBounded = at === undefined && first !== undefined && last !== undefined;
   const spans: TimeSpan[] = isBounded ? [{ first, last }] : [];
-  for (const each of texts) {
-    await each.keep();
-    if (!isBounded) spans.push(await each.span());
+  for (const file of inputs) {
+    await file.keep();
+    if (!isBounded) spans.push(await file.span());
   }
-  const span = joined(spans);
+  const span = unionSpans(spans);
   if (at !== undefined) return { kind: "instant", query, time: span.last, limit: 0, direction };
-  const { start, end, step } = stepsOf(expr, userQuery, { span, zone: loadZone(zone) ?? UTC });
+  const { start, end, step } = chooseSteps(expr, userQuery, { span, zone: loadZone(zone) ?? UTC });
   const stepMs = Math.max(1, Number(step / 1_000_000n));
   return { kind: "range", query, start, end, stepMs, interval: 0n, limit: 0, direction };
 }
 
-function joined(spans: readonly TimeSpan[]): TimeSpan {
+function unionSpans(spans: readonly TimeSpan[]): TimeSpan {
   const now = runtime.clock.now();
   return {
     first: spans.reduce((min, { first }) => (first < min ? first : min), spans[0]?.first ?? now),

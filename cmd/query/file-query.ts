@@ -1,4 +1,4 @@
-/** Answers queries about logs that lie in files or come through a pipe. */
+/** Runs queries on log files and piped input. */
 
 import { bunSearch } from "../../adapters/bun/byte-search.ts";
 import { systemClock } from "../../adapters/bun/clock.ts";
@@ -11,21 +11,21 @@ import { queryFiles } from "../../core/query/files/file-query.ts";
 import type { FileStream } from "../../core/query/files/file-reader.ts";
 import type { OutputEntry } from "../common/output.ts";
 import { COMMAND_LIMITS } from "../wire/query/command-limits.ts";
-import type { FileQueryOptions, PlainFiles } from "./plain-files.ts";
-import type { PlainText } from "./plain-text.ts";
+import type { InputFile } from "./input-file.ts";
+import type { FileQueryOptions, InputFiles } from "./input-files.ts";
 import type { QueryResponse, UserQuery } from "./user-query.ts";
-import { diagnosticsOf, EVER } from "./user-query.ts";
+import { ALL_TIME, createDiagnostics } from "./user-query.ts";
 
 export async function queryPlainFiles(
   userQuery: UserQuery,
-  files: PlainFiles,
+  files: InputFiles,
   options: FileQueryOptions,
 ): Promise<QueryResponse> {
   const expr = parseQuery(userQuery.text);
   if (expr.kind === "log" && userQuery.explain === undefined)
-    return linesOf(expr, userQuery, files.texts, options);
-  const { explain, numbersOf } = await import("./file-metrics.ts");
-  return await (userQuery.explain === undefined ? numbersOf : explain)(
+    return queryFileLines(expr, userQuery, files.inputs, options);
+  const { explain, queryFileMetrics } = await import("./file-metrics.ts");
+  return await (userQuery.explain === undefined ? queryFileMetrics : explain)(
     expr,
     userQuery,
     files,
@@ -33,18 +33,28 @@ export async function queryPlainFiles(
   );
 }
 
-/** Lines in the order of the files; of a limited number the last ones, unless somebody asked for the first. */
-export function linesOf(
+/**
+ * Returns lines in file order. With a limit these are the last lines, unless the user asked for the
+ * first.
+ */
+export function queryFileLines(
   expr: LogExpr,
   userQuery: UserQuery,
-  texts: readonly FileStream[],
+  inputs: readonly FileStream[],
   { numbered, isMeasured = false, skipsLineLabels = false, onRemark }: FileQueryOptions,
 ): Extract<QueryResponse, { kind: "lines" }> {
-  const { start = EVER.start, end = EVER.end, limit, direction, interval, around } = userQuery;
+  const {
+    start = ALL_TIME.start,
+    end = ALL_TIME.end,
+    limit,
+    direction,
+    interval,
+    around,
+  } = userQuery;
   const search = bunSearch;
   const clock = systemClock;
   const scan = newScanStats();
-  const began = clock.ticksMs();
+  const startMs = clock.ticksMs();
   const limits = COMMAND_LIMITS.of(SINGLE_TENANT);
   const params = {
     start,
@@ -58,34 +68,34 @@ export function linesOf(
   };
   const isLast = userQuery.isLast === true;
   const query = { expr, params, isLast, around, numbered, isMeasured, skipsLineLabels };
-  const { batches, hasMore } = queryFiles(texts, query, { search, clock, stats: scan });
-  const stats = () => ({ scan, execMs: clock.ticksMs() - began, ...NO_QUEUE });
+  const { batches, hasMore } = queryFiles(inputs, query, { search, clock, stats: scan });
+  const stats = () => ({ scan, execMs: clock.ticksMs() - startMs, ...NO_QUEUE });
   return {
     kind: "lines",
-    lines: entriesOf(batches, () => {
+    lines: toOutputEntries(batches, () => {
       if (!hasMore()) return;
       const which = isLast || direction === "backward" ? "last" : "first";
       onRemark(`these are the ${which} ${limit} lines, and there are more: --limit 0 for all`);
     }),
-    diagnostics: diagnosticsOf(scan.warnings, stats),
+    diagnostics: createDiagnostics(scan.warnings, stats),
   };
 }
 
 const NO_QUEUE = { queueMs: 0, subqueries: 0, splits: 0, shards: 0 };
 
-async function* entriesOf(
+async function* toOutputEntries(
   batches: AsyncIterable<readonly FileLine[]>,
-  atEnd: () => void,
+  onEnd: () => void,
 ): AsyncGenerator<readonly OutputEntry[]> {
   for await (const batch of batches) {
     yield batch.map(({ stream: _, labels, ...entry }) => ({ ...entry, labels: labels.labels }));
   }
-  atEnd();
+  onEnd();
 }
 
-/** The last lines of the files, for questions about what a query did not find. */
-export async function tailsOf(files: PlainFiles): Promise<PlainFiles> {
-  const texts: PlainText[] = [];
-  for (const text of files.texts) texts.push((await text.tail()) ?? text);
-  return { ...files, texts };
+/** Returns the tail of each file, as a sample for explaining an empty result. */
+export async function readTails(files: InputFiles): Promise<InputFiles> {
+  const inputs: InputFile[] = [];
+  for (const text of files.inputs) inputs.push((await text.tail()) ?? text);
+  return { ...files, inputs };
 }

@@ -1,4 +1,7 @@
-/** The steps of a metric query over files, where nobody names them: each line is in one of them. */
+/**
+ * Chooses the default range and step of a metric query over files, so that each line is counted
+ * once.
+ */
 import { secondsOf } from "../../core/golang/civil.ts";
 import { printGoDuration } from "../../core/golang/duration.ts";
 import type { Zone } from "../../core/golang/zone.ts";
@@ -7,7 +10,7 @@ import type { Expr } from "../../core/logql/syntax/ast.ts";
 import { rangesOf } from "../../core/logql/syntax/visit.ts";
 import { defaultStep, type UserQuery } from "./user-query.ts";
 
-/** Points that Loki gives at most; fewer are read sooner. */
+/** Stays within Loki's limit on points per series. */
 const POINTS_MAX = 10_000n;
 const SECOND = 1_000_000_000n;
 
@@ -18,22 +21,23 @@ export interface FileSteps {
 }
 
 /**
- * Without `--step` a point stands for the range that the query looks back over, so that points add up to all lines.
- * Without `--from` and `--to` the steps are whole ones of the clock: minutes, hours, days.
+ * Without `--step`, the step equals the query's range, so that the points add up to all lines.
+ * Without `--from` and `--to`, points are aligned to whole minutes, hours or days.
  */
-export function stepsOf(
+export function chooseSteps(
   expr: Expr,
-  { start, end, step: asked }: Pick<UserQuery, "start" | "end" | "step">,
+  { start, end, step: requestedStep }: Pick<UserQuery, "start" | "end" | "step">,
   { span, zone }: { span: TimeSpan; zone: Zone },
 ): FileSteps {
   const [from, to] = [start ?? span.first, end ?? span.last];
   const length = to > from ? to - from : 0n;
-  const step = asked ?? ownStep(expr, from, length);
+  const step = requestedStep ?? deriveStep(expr, from, length);
   const offset = BigInt(zone.at(secondsOf(from)).seconds) * SECOND;
-  const up = (time: bigint) => -floorTo(-(time + offset), step) - offset;
+  const alignUp = (time: bigint) => -floorTo(-(time + offset), step) - offset;
   // The first point looks back to `--from`, and not beyond.
-  const first = start === undefined ? up(from) : asked === undefined ? start + step : start;
-  const last = end ?? (start === undefined ? up(to) : first + -floorTo(first - to, step));
+  const first =
+    start === undefined ? alignUp(from) : requestedStep === undefined ? start + step : start;
+  const last = end ?? (start === undefined ? alignUp(to) : first + -floorTo(first - to, step));
   return { start: first < last ? first : last, end: last, step };
 }
 
@@ -45,13 +49,13 @@ export function gapWarnings(expr: Expr, step: bigint): string[] {
   ];
 }
 
-function ownStep(expr: Expr, from: bigint, length: bigint): bigint {
+function deriveStep(expr: Expr, from: bigint, length: bigint): bigint {
   const ranges = new Set(rangesOf(expr).map(({ range }) => range));
   const [range] = ranges;
   if (ranges.size !== 1 || range === undefined || range < SECOND / 1000n)
     return defaultStep(from, from + length);
-  const times = length / range / POINTS_MAX + 1n;
-  return range * times;
+  const multiple = length / range / POINTS_MAX + 1n;
+  return range * multiple;
 }
 
 function floorTo(value: bigint, step: bigint): bigint {

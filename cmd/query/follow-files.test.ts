@@ -1,4 +1,4 @@
-/** `query -f` over a file that is written, rotated and emptied meanwhile. */
+/** Tests `query -f` on a file that is appended to, rotated and truncated. */
 import assert from "node:assert/strict";
 import { appendFileSync, renameSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -8,7 +8,7 @@ import { followedFile } from "../../adapters/disk/followed-file.ts";
 import { inFolder } from "../testing/process.ts";
 import { followFiles } from "./follow-files.ts";
 
-test("a log is followed through rotation, and no line is lost or half", async () => {
+test("following a file through rotation loses and splits no line", async () => {
   await inFolder(async (folder) => {
     const file = join(folder, "app.log");
     writeFileSync(file, "1 ERROR\nno\n2 ERROR\nhalf ");
@@ -26,17 +26,18 @@ test("a log is followed through rotation, and no line is lost or half", async ()
     const done = (async () => {
       for await (const batch of lines) found.push(...batch.map(({ line }) => line));
     })();
-    const seen = (line: string) => until(`${line} is seen`, async () => found.includes(line));
-    await seen("2 ERROR");
+    const waitForLine = (line: string) =>
+      until(`${line} is seen`, async () => found.includes(line));
+    await waitForLine("2 ERROR");
     appendFileSync(file, "ERROR 3\n");
-    await seen("half ERROR 3");
+    await waitForLine("half ERROR 3");
     renameSync(file, `${file}.1`);
     appendFileSync(`${file}.1`, "4 ERROR\n");
     writeFileSync(file, "5 ERROR and more\n");
-    await seen("5 ERROR and more");
+    await waitForLine("5 ERROR and more");
     truncateSync(file);
     appendFileSync(file, "6 ERROR\n");
-    await seen("6 ERROR");
+    await waitForLine("6 ERROR");
     stop.abort();
     await done;
     const rest = ["4 ERROR", "5 ERROR and more", "6 ERROR"];
@@ -44,6 +45,6 @@ test("a log is followed through rotation, and no line is lost or half", async ()
   });
 });
 
-test("a name that no file has is told at once", () => {
+test("following a missing file fails immediately", () => {
   assert.throws(() => followedFile("/nowhere/app.log", new AbortController().signal), /ENOENT/);
 });

@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { withBraces } from "../common/angle-selectors.ts";
-import { fakeLoki, streamsJson } from "../testing/fake-loki.ts";
-import { manyCommands } from "../testing/many-commands.ts";
+import { expandAngleSelectors } from "../common/angle-selectors.ts";
+import { streamsJson, withFakeLoki } from "../testing/fake-loki.ts";
+import { runCommands } from "../testing/many-commands.ts";
 import { inFolder } from "../testing/process.ts";
 
 const POD =
@@ -64,17 +64,17 @@ const CASES: readonly (readonly [args: string[], code: number, output: RegExp | 
 test("a gate passes only when it has read the lines and understood the query", () =>
   inFolder(async (folder) => {
     for (const [name, text] of Object.entries(FILES)) writeFileSync(join(folder, name), text);
-    const placed = (arg: string) => (arg in FILES ? join(folder, arg) : arg);
-    const results = await manyCommands(
-      CASES.map(([args]) => ({ args: ["query", ...args.map(placed)] })),
+    const resolvePath = (arg: string) => (arg in FILES ? join(folder, arg) : arg);
+    const results = await runCommands(
+      CASES.map(([args]) => ({ args: ["query", ...args.map(resolvePath)] })),
     );
-    const wrong = CASES.flatMap(([args, code, output], index) => {
+    const mismatches = CASES.flatMap(([args, code, output], index) => {
       const result = results[index]!;
       const text = result.stdout + result.stderr;
       const fits = typeof output === "string" ? text === output : output.test(text);
       return fits && result.code === code ? [] : [`${args.join(" ")}: ${result.code} ${text}`];
     });
-    assert.deepEqual(wrong, []);
+    assert.deepEqual(mismatches, []);
   }));
 
 test("a gate on a bucket or server warns or fails when its selector has no lines", () =>
@@ -83,7 +83,7 @@ test("a gate on a bucket or server warns or fails when its selector has no lines
     writeFileSync(file, "2024-05-14T09:30:07Z ready\n");
     const store = ["--store", `file://${folder}/bucket`];
     const now = ["--now", "2024-05-14T10:00:00Z", ...store];
-    await fakeLoki(
+    await withFakeLoki(
       () => streamsJson(),
       async (addr) => {
         const cases: [code: number, ...args: string[]][] = [
@@ -96,7 +96,7 @@ test("a gate on a bucket or server warns or fails when its selector has no lines
           [3, "instant-query", 'count_over_time({app="shop"}[1h] offset 1h)', ...now],
           [3, "query", '{app="shpo"}', ...addr],
         ];
-        const [, warned, allowed, ...results] = await manyCommands([
+        const [, warned, allowed, ...results] = await runCommands([
           { args: ["ingest", file, "--label", "app=shop", "--label", "level=info", ...store] },
           { args: ["query", '{app="shpo"}', GATE, "-q", ...addr] },
           { args: ["query", '{app="shpo"}', GATE, "-q", "--allow-empty", ...addr] },
@@ -114,9 +114,9 @@ test("a gate on a bucket or server warns or fails when its selector has no lines
 
 test("angle brackets are a selector wherever one may stand, and nowhere else", () => {
   assert.equal(
-    withBraces('rate(<a=">", b!~`c`>[1m]) > rate( <a="b">[1m])'),
+    expandAngleSelectors('rate(<a=">", b!~`c`>[1m]) > rate( <a="b">[1m])'),
     'rate({a=">", b!~`c`}[1m]) > rate( {a="b"}[1m])',
   );
   for (const query of ['{a="b"} |= `(<a="b">`', '{a="b"} | pattern "<a> <b>" | a < 1 or b > 2'])
-    assert.equal(withBraces(query), query);
+    assert.equal(expandAngleSelectors(query), query);
 });

@@ -9,9 +9,9 @@ import type { OutputEntry } from "../common/output.ts";
 import { COMMAND_LIMITS } from "../wire/query/command-limits.ts";
 import { runtime } from "../wire/runtime.ts";
 import {
+  ALL_TIME,
+  createDiagnostics,
   defaultStep,
-  diagnosticsOf,
-  EVER,
   type QueryResponse,
   type UserQuery,
 } from "./user-query.ts";
@@ -19,61 +19,68 @@ import {
 export interface LocalQuery extends UserQuery {
   readonly tenant: Tenant;
   readonly sources: readonly LogSource[];
-  /** First and last moment of what the sources have, for queries without bounds. */
+  /** Returns the time span of the sources, for queries without bounds. */
   readonly bounds: () => Promise<{ start: bigint; end: bigint }>;
 }
 
-export const NEVER = new AbortController().signal;
+export const NEVER_ABORTED = new AbortController().signal;
 
 export async function queryInProcess(userQuery: LocalQuery): Promise<QueryResponse> {
   const { sources, explain } = userQuery;
   const querier = new Querier({ sources, limits: COMMAND_LIMITS, ...runtime });
-  const isLines = parseQuery(userQuery.text).kind === "log";
-  if (explain !== undefined) return await explainQuery(querier, userQuery, isLines);
-  return isLines ? queryLines(querier, userQuery) : await queryMetric(querier, userQuery);
+  const isLogQuery = parseQuery(userQuery.text).kind === "log";
+  if (explain !== undefined) return await explainQuery(querier, userQuery, isLogQuery);
+  return isLogQuery ? queryLines(querier, userQuery) : await queryMetric(querier, userQuery);
 }
 
 function queryLines(querier: Querier, userQuery: LocalQuery): QueryResponse {
-  const { start = EVER.start, end = EVER.end, around } = userQuery;
+  const { start = ALL_TIME.start, end = ALL_TIME.end, around } = userQuery;
   const request = {
-    ...linesBetween({ start, end }, userQuery),
+    ...buildLogRequest({ start, end }, userQuery),
     ...(around === undefined ? {} : { around }),
   };
-  const began = runtime.clock.ticksMs();
-  const { batches, scan } = querier.lines([userQuery.tenant], request, userQuery.signal ?? NEVER);
+  const startMs = runtime.clock.ticksMs();
+  const { batches, scan } = querier.lines(
+    [userQuery.tenant],
+    request,
+    userQuery.signal ?? NEVER_ABORTED,
+  );
   const stats = () => {
-    const execMs = runtime.clock.ticksMs() - began;
+    const execMs = runtime.clock.ticksMs() - startMs;
     return { scan, execMs, queueMs: 0, subqueries: 0, splits: 0, shards: 0 };
   };
   return {
     kind: "lines",
-    lines: entriesOf(batches),
-    diagnostics: diagnosticsOf(scan.warnings, stats),
+    lines: toOutputEntries(batches),
+    diagnostics: createDiagnostics(scan.warnings, stats),
   };
 }
 
 async function queryMetric(querier: Querier, userQuery: LocalQuery): Promise<QueryResponse> {
-  const prepared = querier.prepare([userQuery.tenant], await metricRequest(userQuery));
-  const { result, stats, warnings } = await prepared.run(userQuery.signal ?? NEVER);
+  const prepared = querier.prepare([userQuery.tenant], await buildMetricRequest(userQuery));
+  const { result, stats, warnings } = await prepared.run(userQuery.signal ?? NEVER_ABORTED);
   if (result.kind === "streams") throw new Error("a metric query gave lines");
-  return { kind: "metric", result, diagnostics: diagnosticsOf(warnings, () => stats) };
+  return { kind: "metric", result, diagnostics: createDiagnostics(warnings, () => stats) };
 }
 
 async function explainQuery(
   querier: Querier,
   userQuery: LocalQuery,
-  isLines: boolean,
+  isLogQuery: boolean,
 ): Promise<QueryResponse> {
-  const request = isLines
-    ? linesBetween(await boundsOf(userQuery), userQuery)
-    : await metricRequest(userQuery);
-  const options = { analyze: userQuery.explain === "analyze", signal: userQuery.signal ?? NEVER };
+  const request = isLogQuery
+    ? buildLogRequest(await resolveBounds(userQuery), userQuery)
+    : await buildMetricRequest(userQuery);
+  const options = {
+    analyze: userQuery.explain === "analyze",
+    signal: userQuery.signal ?? NEVER_ABORTED,
+  };
   const explanation = await querier.explain([userQuery.tenant], request, options);
   return { kind: "explanation", explanation, diagnostics: { warnings: [], stats: () => [] } };
 }
 
-/** Lines have no steps: any will do. */
-function linesBetween(
+/** Log queries ignore the step. */
+function buildLogRequest(
   { start, end }: { start: bigint; end: bigint },
   { text: query, limit, direction, interval }: UserQuery,
 ): RangeRequest {
@@ -81,22 +88,22 @@ function linesBetween(
   return { kind: "range", query, start, end, stepMs, interval, limit, direction };
 }
 
-async function metricRequest(userQuery: LocalQuery): Promise<RangeRequest | InstantRequest> {
+async function buildMetricRequest(userQuery: LocalQuery): Promise<RangeRequest | InstantRequest> {
   const { text: query, at, direction } = userQuery;
   if (at !== undefined) return { kind: "instant", query, time: at, limit: 0, direction };
-  const { start, end } = await boundsOf(userQuery);
+  const { start, end } = await resolveBounds(userQuery);
   const step = userQuery.step ?? defaultStep(start, end);
   const stepMs = Math.max(1, Number(step / 1_000_000n));
   return { kind: "range", query, start, end, stepMs, interval: 0n, limit: 0, direction };
 }
 
-async function boundsOf({ start, end, bounds }: LocalQuery) {
+async function resolveBounds({ start, end, bounds }: LocalQuery) {
   if (start !== undefined && end !== undefined) return { start, end };
   const all = await bounds();
   return { start: start ?? all.start, end: end ?? all.end };
 }
 
-async function* entriesOf(
+async function* toOutputEntries(
   batches: AsyncIterable<readonly LineEntry[]>,
 ): AsyncGenerator<readonly OutputEntry[]> {
   for await (const batch of batches) {

@@ -2,14 +2,14 @@
 import { parseRfc3339 } from "../../core/golang/rfc3339.ts";
 import type { Labels } from "../../core/model/labels.ts";
 import { type Client, withParams } from "../client/client.ts";
-import { labelsAsSent } from "../client/query-result.ts";
+import { parseResponseLabels } from "../client/query-result.ts";
 import type { OutputEntry } from "../common/output.ts";
 import { logToStderr } from "../common/stderr-log.ts";
 
 const PATH = "/loki/api/v1/query_range";
 
-/** An object of the stream: a line, or what there is to say at its end. */
-interface Wire {
+/** One NDJSON record: a log line, or the final error or warnings. */
+interface StreamRecord {
   readonly labels?: Record<string, string>;
   readonly structuredMetadata?: Record<string, string>;
   readonly line?: string;
@@ -20,7 +20,7 @@ interface Wire {
   readonly warnings?: readonly string[];
 }
 
-/** Opens the stream; throws with the server's words when it refuses, undefined when it has no streams. */
+/** Returns undefined if the server does not support streaming. An error response throws. */
 export async function openStream(
   client: Client,
   params: URLSearchParams,
@@ -39,48 +39,48 @@ export async function openStream(
 }
 
 /** Warnings are added to the list as they come. */
-export async function* streamedLines(
+export async function* readStreamedEntries(
   response: Response,
   warnings: string[],
 ): AsyncGenerator<readonly OutputEntry[]> {
-  const sets = new Map<string, Labels>();
-  for await (const lines of linesOf(response.body!)) {
+  const labelCache = new Map<string, Labels>();
+  for await (const lines of splitLines(response.body!)) {
     const entries: OutputEntry[] = [];
     for (const text of lines) {
-      const wire = JSON.parse(text) as Wire;
-      if (wire.line !== undefined) entries.push(entryOf(wire, sets));
-      warnings.push(...(wire.warnings ?? []));
-      if (wire.error === undefined) continue;
+      const record = JSON.parse(text) as StreamRecord;
+      if (record.line !== undefined) entries.push(toOutputEntry(record, labelCache));
+      warnings.push(...(record.warnings ?? []));
+      if (record.error === undefined) continue;
       if (entries.length > 0) yield entries;
-      throw new Error(`the server ended the answer: ${wire.error.trim()}`);
+      throw new Error(`the server ended the answer: ${record.error.trim()}`);
     }
     if (entries.length > 0) yield entries;
   }
 }
 
-function entryOf(
-  { labels = {}, structuredMetadata = {}, line = "", timestamp = "", group, match }: Wire,
-  sets: Map<string, Labels>,
+function toOutputEntry(
+  { labels = {}, structuredMetadata = {}, line = "", timestamp = "", group, match }: StreamRecord,
+  labelCache: Map<string, Labels>,
 ): OutputEntry {
   const key = JSON.stringify(labels);
-  let set = sets.get(key);
+  let set = labelCache.get(key);
   if (set === undefined) {
-    if (sets.size > 10_000) sets.clear();
-    set = labelsAsSent(labels);
-    sets.set(key, set);
+    if (labelCache.size > 10_000) labelCache.clear();
+    set = parseResponseLabels(labels);
+    labelCache.set(key, set);
   }
   const time = parseRfc3339(timestamp);
   if (time === undefined) throw new Error(`the server gave a line of the time "${timestamp}"`);
   const around = group === undefined ? {} : { group, match: match === true };
-  return { time, labels: set, line, metadata: labelsAsSent(structuredMetadata), ...around };
+  return { time, labels: set, line, metadata: parseResponseLabels(structuredMetadata), ...around };
 }
 
-/** Whole lines of a text that comes in pieces. */
-async function* linesOf(body: ReadableStream<Uint8Array>): AsyncGenerator<string[]> {
+/** Splits a byte stream into batches of complete lines. */
+async function* splitLines(body: ReadableStream<Uint8Array>): AsyncGenerator<string[]> {
   const decoder = new TextDecoder();
   let rest = "";
-  for await (const piece of body as unknown as AsyncIterable<Uint8Array>) {
-    const lines = (rest + decoder.decode(piece, { stream: true })).split("\n");
+  for await (const bytes of body as unknown as AsyncIterable<Uint8Array>) {
+    const lines = (rest + decoder.decode(bytes, { stream: true })).split("\n");
     rest = lines.pop()!;
     if (lines.length > 0) yield lines;
   }

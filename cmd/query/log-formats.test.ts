@@ -1,6 +1,6 @@
 /**
- * A thousand lines in each of the forms that logs have, dealt to four rotated files of which two are packed: times, order
- * and counts by hour are those that the lines were made with.
+ * Generates 1,000 lines in each common log format across four rotated files, two of them
+ * compressed, and checks timestamps, order and hourly counts.
  */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
@@ -11,7 +11,7 @@ import { Random } from "../../core/sim/random.ts";
 import type { OutputEntry } from "../common/output.ts";
 import { inFolder } from "../testing/process.ts";
 import { queryPlainFiles } from "./file-query.ts";
-import { openFiles } from "./plain-files.ts";
+import { openFiles } from "./input-files.ts";
 import type { UserQuery } from "./user-query.ts";
 
 const START = Date.parse("2026-03-14T21:30:00Z");
@@ -21,7 +21,7 @@ const HOUR = 3_600_000;
 const pad = (value: number, size = 2) => String(value).padStart(size, "0");
 const MONTHS = ["Jan", "Feb", "Mar", "Apr"];
 
-interface Clock {
+interface DateParts {
   readonly ms: number;
   readonly date: string;
   readonly time: string;
@@ -29,7 +29,7 @@ interface Clock {
   readonly month: string;
 }
 
-function clockOf(ms: number): Clock {
+function toDateParts(ms: number): DateParts {
   const iso = new Date(ms).toISOString();
   const month = MONTHS[Number(iso.slice(5, 7)) - 1]!;
   return {
@@ -41,8 +41,10 @@ function clockOf(ms: number): Clock {
   };
 }
 
-/** By form: what a line looks like, and to how many milliseconds it tells the time. */
-const FORMS: Readonly<Record<string, readonly [unit: number, (at: Clock, n: number) => string]>> = {
+/** Each format's timestamp precision in milliseconds, and its line generator. */
+const FORMATS: Readonly<
+  Record<string, readonly [unit: number, (at: DateParts, n: number) => string]>
+> = {
   syslog: [
     1000,
     (at, n) => `${at.month} ${String(at.day).padStart(2)} ${at.time} web1 app[7]: line ${n}`,
@@ -89,27 +91,29 @@ const ALL: UserQuery = {
 };
 const OPTIONS = { zone: "UTC", numbered: false, onRemark: assert.fail };
 
-test("lines of every form have their own times, in order over rotated files, and count by hour", async () => {
-  for (const [seed, [form, [unit, print]]] of Object.entries(FORMS).entries()) {
+test("every format yields correct timestamps, order across rotated files and hourly counts", async () => {
+  for (const [seed, [format, [unit, print]]] of Object.entries(FORMATS).entries()) {
     const random = new Random(seed + 1);
     let ms = START;
-    const made = Array.from({ length: LINES }, (_, n) => {
-      // Some share a moment.
+    const generated = Array.from({ length: LINES }, (_, n) => {
+      // Some lines share a timestamp.
       ms += random.int(0, 3) === 0 ? 0 : random.int(1, 60_000);
-      const own = ms - (ms % unit);
-      return { ms: own, line: print(clockOf(own), n) };
+      const truncatedMs = ms - (ms % unit);
+      return { ms: truncatedMs, line: print(toDateParts(truncatedMs), n) };
     });
     await inFolder(async (folder) => {
       const paths = ["app.log", "app.log.1", "app.log.2.gz", "app.log.3.zst"].map((name) =>
         join(folder, name),
       );
-      const head = form === "csv" ? ["n;level;time;text"] : [];
+      const head = format === "csv" ? ["n;level;time;text"] : [];
       const cuts = [0, random.int(1, 300), random.int(301, 600), random.int(601, 900), LINES];
-      const packs = [Buffer.from, Buffer.from, gzipSync, zstdCompressSync] as const;
+      const encoders = [Buffer.from, Buffer.from, gzipSync, zstdCompressSync] as const;
       for (const [index, path] of paths.entries()) {
         const [from, end] = [cuts[3 - index]!, cuts[4 - index]!];
-        const text = [...head, ...made.slice(from, end).map(({ line }) => line), ""].join("\n");
-        writeFileSync(path, packs[index]!(text));
+        const text = [...head, ...generated.slice(from, end).map(({ line }) => line), ""].join(
+          "\n",
+        );
+        writeFileSync(path, encoders[index]!(text));
       }
       const files = () =>
         openFiles(
@@ -125,8 +129,8 @@ test("lines of every form have their own times, in order over rotated files, and
         found.push(...batch.filter(({ line }) => !head.includes(line)));
       assert.deepEqual(
         found.map(({ time, line }) => [Number(time / 1_000_000n), line]),
-        made.map(({ ms, line }) => [ms, line]),
-        form,
+        generated.map(({ ms, line }) => [ms, line]),
+        format,
       );
       const counted = await queryPlainFiles(
         { ...ALL, text: 'sum(count_over_time({filename=~".+"} != "level;time" [1h]))' },
@@ -134,17 +138,17 @@ test("lines of every form have their own times, in order over rotated files, and
         OPTIONS,
       );
       assert.ok(counted.kind === "metric" && counted.result.kind === "matrix");
-      const wanted = new Map<number, number>();
-      for (const { ms } of made) {
-        // A point counts what came since the one before, its own moment included.
+      const expected = new Map<number, number>();
+      for (const { ms } of generated) {
+        // A point counts the lines after the previous point, up to and including its own timestamp.
         const point = Math.ceil(ms / HOUR) * HOUR;
-        wanted.set(point, (wanted.get(point) ?? 0) + 1);
+        expected.set(point, (expected.get(point) ?? 0) + 1);
       }
       const [series] = counted.result.series;
       assert.deepEqual(
         new Map(series!.times.map((time, at) => [time, series!.values[at]])),
-        wanted,
-        form,
+        expected,
+        format,
       );
     });
   }

@@ -1,19 +1,19 @@
-/** Where answers go and how they look there: terminals and colours, closed pipes, full disks, what is said beside. */
+/** Tests query output: terminals, colours, closed pipes, full disks and notes on stderr. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, openSync } from "node:fs";
 import { resolve } from "node:path";
 import { test } from "node:test";
-import { fakeLoki, streamsJson } from "../testing/fake-loki.ts";
+import { skipIfMissing } from "../testing/external-programs.ts";
+import { streamsJson, withFakeLoki } from "../testing/fake-loki.ts";
 import { lokits } from "../testing/process.ts";
-import { without } from "../testing/program.ts";
 
 const T0 = 1_795_416_945_000_000_000n; // 2026-11-23T06:55:45Z
 const WINDOW = ["--from", "2026-11-23T06:50:00Z", "--to", "2026-11-23T07:00:00Z"];
 const LAUNCH = resolve(import.meta.dirname, "../launch.mjs");
 
-/** FNV-1 of 32 bits, as it is defined. */
+/** A reference implementation of 32-bit FNV-1. */
 function fnv1(text: string): number {
   let hash = 0x811c9dc5;
   for (const byte of new TextEncoder().encode(text))
@@ -21,7 +21,7 @@ function fnv1(text: string): number {
   return hash;
 }
 
-/** What a command prints to a terminal, colours and all. */
+/** Runs a command on a pseudo-terminal and returns its raw output. */
 async function onTerminal(args: string[], env: Record<string, string> = {}): Promise<string> {
   const line = ["node", LAUNCH, ...args].map((word) => `'${word.replaceAll("'", "'\\''")}'`);
   const { NO_COLOR: _, ...outer } = process.env;
@@ -37,11 +37,11 @@ async function onTerminal(args: string[], env: Record<string, string> = {}): Pro
   return text.replaceAll("\r\n", "\n");
 }
 
-test("colours are for terminals without NO_COLOR, and by labels when asked", {
-  skip: without("script"),
+test("colour needs a terminal without NO_COLOR, and --colored-output colours by label set", {
+  skip: skipIfMissing("script"),
 }, async () => {
   const [one, two] = [{ c: "one" }, { c: "two" }];
-  await fakeLoki(
+  await withFakeLoki(
     () => streamsJson([one, [T0 + 1n, "x"]], [two, [T0, "y"]]),
     async (addr) => {
       const query = ["query", "{}", ...addr, ...WINDOW, "-z", "UTC", "-q", "--limit", "2"];
@@ -53,8 +53,11 @@ test("colours are for terminals without NO_COLOR, and by labels when asked", {
       assert.equal(await onTerminal(query), text(paint(31, a), paint(31, b)));
       // hi-cyan, cyan, hi-green, green, hi-magenta, magenta, hi-yellow, yellow, hi-red, red.
       const codes = [96, 36, 92, 32, 95, 35, 93, 33, 91, 31];
-      const own = (label: string) => paint(codes[fnv1(label) % 10]!, label);
-      assert.equal(await onTerminal([...query, "--colored-output"]), text(own(a), own(b)));
+      const paintByHash = (label: string) => paint(codes[fnv1(label) % 10]!, label);
+      assert.equal(
+        await onTerminal([...query, "--colored-output"]),
+        text(paintByHash(a), paintByHash(b)),
+      );
       const plain = `${stamp} ${a} x\n${stamp} ${b} y\n`;
       assert.equal(await onTerminal([...query, "--colored-output"], { NO_COLOR: "1" }), plain);
       const { NO_COLOR: outer } = process.env;
@@ -65,8 +68,8 @@ test("colours are for terminals without NO_COLOR, and by labels when asked", {
   );
 });
 
-test("default lines lose the white space of Go's TrimSpace, and no other", async () => {
-  await fakeLoki(
+test("default output trims exactly the whitespace of Go's TrimSpace", async () => {
+  await withFakeLoki(
     () => streamsJson([{ a: "b" }, [T0, "\u0085\u3000\t\ufeffline\u200b \n\u0085"]]),
     async (addr) => {
       const query = ["query", "{}", ...addr, ...WINDOW, "-z", "UTC", "-q", "--no-labels"];
@@ -75,8 +78,8 @@ test("default lines lose the white space of Go's TrimSpace, and no other", async
   );
 });
 
-test("which labels were left out is said once, and not to those who want quiet", async () => {
-  await fakeLoki(
+test("label filters are noted once on stderr, except with --quiet", async () => {
+  await withFakeLoki(
     () => streamsJson([{ a: "b", c: "d" }, [T0, "x"]]),
     async (addr) => {
       const query = ["query", "{}", ...addr, ...WINDOW];
@@ -97,37 +100,41 @@ const COMMANDS: readonly (readonly [string[], unknown])[] = [
   [["man"], undefined],
 ];
 
-test("a reader that has gone ends a command quietly; a full disk is an error", async () => {
-  const each = COMMANDS.map(async ([line, answer]) => {
-    await fakeLoki(
-      () => Response.json(answer ?? {}),
+test("a closed pipe ends a command quietly, and a full disk is an error", async () => {
+  const runs = COMMANDS.map(async ([line, response]) => {
+    await withFakeLoki(
+      () => Response.json(response ?? {}),
       async (addr) => {
-        const args = [LAUNCH, ...line, ...(answer === undefined ? [] : [...addr, "-q"])];
-        const gone = spawn("node", args, { stdio: ["ignore", "pipe", "pipe"] });
-        gone.stdout.destroy();
-        let said = "";
-        gone.stderr.on("data", (bytes: Buffer) => {
-          said += bytes.toString();
+        const args = [LAUNCH, ...line, ...(response === undefined ? [] : [...addr, "-q"])];
+        const closedPipe = spawn("node", args, { stdio: ["ignore", "pipe", "pipe"] });
+        closedPipe.stdout.destroy();
+        let errorText = "";
+        closedPipe.stderr.on("data", (bytes: Buffer) => {
+          errorText += bytes.toString();
         });
-        const [code] = await once(gone, "close");
-        assert.deepEqual([code, said], [0, ""], line.join(" "));
+        const [code] = await once(closedPipe, "close");
+        assert.deepEqual([code, errorText], [0, ""], line.join(" "));
         if (!existsSync("/dev/full")) return;
         const full = spawn("node", args, { stdio: ["ignore", openSync("/dev/full", "w"), "pipe"] });
         full.stderr!.on("data", (bytes: Buffer) => {
-          said += bytes.toString();
+          errorText += bytes.toString();
         });
         const [status] = await once(full, "close");
         const expected = /^lokits [a-z -]+: stdout cannot be written: ENOSPC: [^\n]*\n$/;
-        assert.deepEqual([status, expected.test(said)], [1, true], `${line.join(" ")}: ${said}`);
+        assert.deepEqual(
+          [status, expected.test(errorText)],
+          [1, true],
+          `${line.join(" ")}: ${errorText}`,
+        );
       },
     );
   });
-  await Promise.all(each);
+  await Promise.all(runs);
 });
 
 test("labels without a value are printed as the server sent them", async () => {
-  // `logfmt x="y"` gives an empty label to lines without it, and answers have it.
-  await fakeLoki(
+  // `logfmt x="y"` adds an empty label to lines without `y`, and responses include it.
+  await withFakeLoki(
     () => streamsJson([{ a: "b", x: "" }, [T0 + 1n, "one"]], [{ a: "b" }, [T0, "two"]]),
     async (addr) => {
       const query = ["query", "{}", ...addr, ...WINDOW, "-z", "UTC", "--limit", "2"];
@@ -137,47 +144,48 @@ test("labels without a value are printed as the server sent them", async () => {
         .split("\n")
         .map((line) => JSON.parse(line).labels);
       assert.deepEqual(sets, [{ a: "b", x: "" }, { a: "b" }]);
-      const forPeople = await lokits(query);
-      assert.match(forPeople.stderr, /Common labels: \{a="b"\}\n/);
-      assert.match(forPeople.stdout, /Z \{x=""\} one\n.*Z \{\} +two\n$/);
+      const defaultOutput = await lokits(query);
+      assert.match(defaultOutput.stderr, /Common labels: \{a="b"\}\n/);
+      assert.match(defaultOutput.stdout, /Z \{x=""\} one\n.*Z \{\} +two\n$/);
     },
   );
 });
 
-test("--output jsonl has an object a line for every command that answers", async () => {
-  const f = async (line: string[], answer: unknown, expected: string, stderr = /^$/) =>
-    await fakeLoki(
-      () => (answer === undefined ? new Response(null, { status: 204 }) : Response.json(answer)),
+test("--output jsonl prints one object per line for every command", async () => {
+  const assertJsonl = async (line: string[], response: unknown, expected: string, stderr = /^$/) =>
+    await withFakeLoki(
+      () =>
+        response === undefined ? new Response(null, { status: 204 }) : Response.json(response),
       async (addr) => {
         const run = await lokits([...line, ...addr, "-qojsonl"], { stdin: '{a="b"}|="c"' });
         assert.deepEqual([run.stdout, run.code], [`${expected}\n`, 0], line.join());
         assert.match(run.stderr, stderr, line.join());
       },
     );
-  // Loki has a scalar's time in milliseconds, and that of all else in seconds.
+  // Loki sends a scalar's timestamp in milliseconds, and all others in seconds.
   const scalar = { data: { resultType: "scalar", result: [1795416945000, "3"] } };
   await Promise.all([
-    f(["labels"], { data: ["a"] }, '{"label":"a"}'),
-    f(["series", "{}"], { data: [{ a: "b" }] }, '{"a":"b"}'),
-    f(
+    assertJsonl(["labels"], { data: ["a"] }, '{"label":"a"}'),
+    assertJsonl(["series", "{}"], { data: [{ a: "b" }] }, '{"a":"b"}'),
+    assertJsonl(
       ["series", "{}", "--analyze-labels"],
       { data: [{ a: "b" }] },
       '{"label":"a","values":1,"streams":1}',
     ),
-    f(
+    assertJsonl(
       ["stats", "{}"],
       { bytes: 1, chunks: 2, streams: 3, entries: 4 },
       '{"bytes":1,"chunks":2,"streams":3,"entries":4}',
     ),
-    f(["instant-query", "3"], scalar, '{"timestamp":1795416945,"value":"3"}'),
-    f(["fmt"], {}, '{"query":"{a=\\"b\\"} |= \\"c\\""}'),
-    f(
+    assertJsonl(["instant-query", "3"], scalar, '{"timestamp":1795416945,"value":"3"}'),
+    assertJsonl(["fmt"], {}, '{"query":"{a=\\"b\\"} |= \\"c\\""}'),
+    assertJsonl(
       ["delete", "create", "{}"],
       undefined,
       '{"query":"{}","status":"created"}',
       /^Deleting from \S+Z to \S+Z\n$/,
     ),
-    f(
+    assertJsonl(
       ["delete", "cancel", "--request-id", "x"],
       undefined,
       '{"request_id":"x","status":"cancelled"}',
@@ -185,8 +193,8 @@ test("--output jsonl has an object a line for every command that answers", async
   ]);
 });
 
-test("all lines and parts leave out the labels that they share, as pages do", async () => {
-  await fakeLoki(
+test("unlimited and parallel queries omit common labels too", async () => {
+  await withFakeLoki(
     () => streamsJson([{ app: "a", pod: "x" }, [T0 + 1n, "one"]], [{ app: "a" }, [T0, "two"]]),
     async (addr) => {
       const query = ["query", '{app="a"}', ...addr, ...WINDOW, "-q", "-z", "UTC"];
@@ -197,9 +205,9 @@ test("all lines and parts leave out the labels that they share, as pages do", as
   );
 });
 
-test("a page's labels are as wide as those of its lines, the one that is there again included", async () => {
+test("a page's label width includes the line that overlaps the previous page", async () => {
   const [wide, none] = [{ app: "a", pod: "long-name" }, { app: "a" }];
-  await fakeLoki(
+  await withFakeLoki(
     ({ params }) => {
       const first = streamsJson([wide, [T0 + 2n, "three"]], [none, [T0 + 3n, "four"]]);
       const second = streamsJson([wide, [T0 + 2n, "three"]], [none, [T0 + 1n, "two"]]);
@@ -216,13 +224,13 @@ test("a page's labels are as wide as those of its lines, the one that is there a
   );
 });
 
-test("an argument too many is refused, not left out; a selector after a label counts", async () => {
-  await fakeLoki(
+test("extra arguments are rejected, but labels accepts a selector after the name", async () => {
+  await withFakeLoki(
     () => Response.json({ status: "success", data: ["2"] }),
-    async (addr, asked) => {
+    async (addr, requests) => {
       const selector = '{type="Res"}';
       assert.equal((await lokits(["labels", "idn", selector, ...addr])).stdout, "2\n");
-      assert.equal(asked[0]!.params.get("query"), selector);
+      assert.equal(requests[0]!.params.get("query"), selector);
       for (const words of [
         ["labels", "idn", selector],
         ["series", selector],
@@ -235,16 +243,16 @@ test("an argument too many is refused, not left out; a selector after a label co
         const { code, stderr } = await lokits([...words, "more", ...addr]);
         assert.deepEqual([code, stderr], [2, `lokits ${words[0]}: unexpected more, try --help\n`]);
       }
-      assert.equal(asked.length, 1);
+      assert.equal(requests.length, 1);
     },
   );
 });
 
 test(
   "a terminal gets the server's error without the URL and the count of attempts",
-  { skip: without("script") },
+  { skip: skipIfMissing("script") },
   () =>
-    fakeLoki(
+    withFakeLoki(
       () => new Response("bad query", { status: 400 }),
       async (addr) => {
         const shown = await onTerminal(["query", '{app="a"}', ...addr], { NO_COLOR: "1" });

@@ -1,17 +1,17 @@
 /** Prints the response of `query`: data to stdout, everything else to stderr. */
 import { printLabels } from "../../core/labels/labels.ts";
 import { LineFormat } from "../common/line-format.ts";
-import { type MetricResult, printMetricJson, printMetricLines } from "../common/metric-format.ts";
-import { printMetricTable, tableWidth } from "../common/metric-table.ts";
-import { Output, type OutputEntry, writerOf } from "../common/output.ts";
+import { formatMetricJson, formatMetricLines, type MetricResult } from "../common/metric-format.ts";
+import { formatMetricTable, tableWidth } from "../common/metric-table.ts";
+import { getWriter, Output, type OutputEntry } from "../common/output.ts";
 import { logToStderr } from "../common/stderr-log.ts";
 import { labelFilterNotes, type PrinterOptions } from "./query-flags.ts";
 import { printStats } from "./statistics.ts";
 import type { Diagnostics, QueryResponse } from "./user-query.ts";
 
-/** Where an answer goes: to a pager, or to stdout. */
-export function outputOf({ mode, pager }: Pick<PrinterOptions, "mode" | "pager">): Output {
-  return new Output(pager === undefined ? writerOf(mode) : (text) => pager.write(text));
+/** Writes to the pager if there is one, else to stdout. */
+export function createOutput({ mode, pager }: Pick<PrinterOptions, "mode" | "pager">): Output {
+  return new Output(pager === undefined ? getWriter(mode) : (text) => pager.write(text));
 }
 
 export class Printer {
@@ -20,7 +20,7 @@ export class Printer {
   readonly #format: LineFormat;
   #diagnostics: Diagnostics | undefined;
   #group: number | undefined;
-  #told = false;
+  #hasLoggedFilters = false;
   #common = "";
 
   constructor(output: Output, options: PrinterOptions) {
@@ -34,8 +34,8 @@ export class Printer {
     this.#diagnostics = response.diagnostics;
     const found = await this.#print(response).finally(() => this.#output.flush());
     await this.#options.pager?.close();
-    // A warning means that lines may be missing: that is said even to those who asked for quiet, and
-    // once though several pages were asked for.
+    // Warnings mean that lines may be missing, so they are printed even with --quiet. Pages may
+    // repeat them.
     for (const warning of new Set(response.diagnostics.warnings))
       console.error(`warning: ${warning}`);
     return found;
@@ -53,50 +53,50 @@ export class Printer {
       }
       case "metric": {
         const { result } = response;
-        if (mode === "jsonl") await this.#each(printMetricLines(result));
+        if (mode === "jsonl") await this.#writeLines(formatMetricLines(result));
         else if (table)
-          await this.#each(
-            printMetricTable(result, { zone: this.#options.zone, width: tableWidth() }),
+          await this.#writeLines(
+            formatMetricTable(result, { zone: this.#options.zone, width: tableWidth() }),
           );
-        else await this.#output.text(printMetricJson(result));
-        return samplesIn(result);
+        else await this.#output.text(formatMetricJson(result));
+        return countSamples(result);
       }
     }
   }
 
   /**
-   * Lines are gathered to find what labels they share; those for programs are written as they come. Where none comes
-   * for a while nobody waits for more.
+   * The default mode buffers lines to find their common labels; other modes write immediately. The
+   * buffer is flushed when the source is idle.
    */
   async #printLines({ lines, paged }: Extract<QueryResponse, { kind: "lines" }>): Promise<number> {
     const size = this.#options.mode === "default" && !paged ? this.#options.batch : 1;
     let found = 0;
-    let held: OutputEntry[] = [];
-    const release = async () => {
-      await this.#printBatch(held);
-      held = [];
+    let buffered: OutputEntry[] = [];
+    const flushBuffer = async () => {
+      await this.#printBatch(buffered);
+      buffered = [];
     };
     try {
       for await (const entries of whenIdle(lines, async () => {
-        await release();
+        await flushBuffer();
         await this.#output.flush();
         await this.#options.pager?.release();
       })) {
         for (const { match, isPrinted } of entries) if (match !== false && !isPrinted) found++;
-        held = held.length === 0 ? [...entries] : held.concat(entries);
-        if (held.length >= size) await release();
+        buffered = buffered.length === 0 ? [...entries] : buffered.concat(entries);
+        if (buffered.length >= size) await flushBuffer();
       }
     } finally {
-      // Also before the error that ends the lines: what was found is not thrown away.
-      await release();
+      // Print the buffered lines even if the source fails.
+      await flushBuffer();
     }
     return found;
   }
 
   async #printBatch(entries: readonly OutputEntry[]): Promise<void> {
     const common = this.#format.common(entries);
-    this.#tellCommon(printLabels(common));
-    this.#tellChoice(entries);
+    this.#logCommonLabels(printLabels(common));
+    this.#logLabelFilters(entries);
     const texts = this.#format.print(entries, common);
     for (let index = 0; index < entries.length; index++) {
       const { group, isPrinted } = entries[index]!;
@@ -106,21 +106,21 @@ export class Printer {
     }
   }
 
-  /** Not again for a batch that shares what the one before it did. */
-  #tellCommon(common: string): void {
+  /** Logs the common labels only when they change. */
+  #logCommonLabels(common: string): void {
     if (common === this.#common) return;
     this.#common = common;
     if (common !== "{}" && !this.#options.quiet) logToStderr(`Common labels: ${common}`);
   }
 
-  /** Once: which labels are left out because somebody said so. */
-  #tellChoice(entries: readonly OutputEntry[]): void {
-    if (this.#options.quiet || this.#told || entries.length === 0) return;
-    this.#told = true;
+  /** Logs the user's label filters once. */
+  #logLabelFilters(entries: readonly OutputEntry[]): void {
+    if (this.#options.quiet || this.#hasLoggedFilters || entries.length === 0) return;
+    this.#hasLoggedFilters = true;
     for (const text of labelFilterNotes(this.#options)) logToStderr(text);
   }
 
-  /** Lines that do not follow each other are set apart as grep does. */
+  /** Separates context groups with `--`, as grep does. */
   async #separate(group: number): Promise<void> {
     const { mode } = this.#options;
     if (mode === "jsonl" || mode === "github") return;
@@ -128,11 +128,11 @@ export class Printer {
     this.#group = group;
   }
 
-  async #each(lines: Iterable<string>): Promise<void> {
+  async #writeLines(lines: Iterable<string>): Promise<void> {
     for (const line of lines) await this.#output.line(line);
   }
 
-  /** Whether something was left out of what was printed. */
+  /** Whether the response had warnings, so that the output may be incomplete. */
   get warned(): boolean {
     return (this.#diagnostics?.warnings.length ?? 0) > 0;
   }
@@ -144,11 +144,14 @@ export class Printer {
   }
 }
 
-/** So long after the last lines it is clear that others will take their time. */
+/** A source counts as idle after this long. */
 const IDLE_MS = 100;
 
-/** The same items; `rest` is called when one takes long. */
-async function* whenIdle<T>(items: AsyncIterable<T>, rest: () => Promise<void>): AsyncGenerator<T> {
+/** Passes the items through and calls `onIdle` when the next one is slow. */
+async function* whenIdle<T>(
+  items: AsyncIterable<T>,
+  onIdle: () => Promise<void>,
+): AsyncGenerator<T> {
   const iterator = items[Symbol.asyncIterator]();
   try {
     for (;;) {
@@ -158,7 +161,7 @@ async function* whenIdle<T>(items: AsyncIterable<T>, rest: () => Promise<void>):
         timer = setTimeout(() => resolve("idle"), IDLE_MS);
       });
       const first = await Promise.race([next, idle]).finally(() => clearTimeout(timer));
-      if (first === "idle") await rest();
+      if (first === "idle") await onIdle();
       const { value, done } = await next;
       if (done === true) return;
       yield value;
@@ -168,7 +171,7 @@ async function* whenIdle<T>(items: AsyncIterable<T>, rest: () => Promise<void>):
   }
 }
 
-function samplesIn(result: MetricResult): number {
+function countSamples(result: MetricResult): number {
   switch (result.kind) {
     case "scalar":
       return 1;

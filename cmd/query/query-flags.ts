@@ -8,9 +8,9 @@ import {
   TIMESTAMP_FORMATS,
   type TimestampFormat,
 } from "../common/line-format.ts";
-import { type OutputMode, wantsColour, writerOf } from "../common/output.ts";
-import { Pager, pagerCommand } from "../common/pager.ts";
-import { zoneOf } from "../common/zones.ts";
+import { getWriter, type OutputMode, wantsColour } from "../common/output.ts";
+import { findPager, Pager } from "../common/pager.ts";
+import { resolveTimezone } from "../common/timezone.ts";
 
 export const WINDOW_ARGS: ArgsDef = {
   from: {
@@ -44,7 +44,7 @@ export const MULTILINE_ARG: ArgsDef[string] = {
   description: "Join stack traces to the preceding line",
 };
 
-/** Searching the lines of files; letters mean what they mean to grep. */
+/** Flags for searching files. The short names are grep's. */
 export const SEARCH_ARGS: ArgsDef = {
   "ignore-case": { type: "boolean", alias: "i", description: "Ignore case" },
   "word-regexp": {
@@ -79,7 +79,7 @@ export const SEARCH_ARGS: ArgsDef = {
   multiline: MULTILINE_ARG,
 };
 
-/** A bucket in a server's place. */
+/** Flags for reading a bucket instead of a server. */
 export const STORE_ARGS: ArgsDef = {
   store: {
     type: "string",
@@ -160,7 +160,7 @@ export const LINE_ARGS: ArgsDef = {
 
 export const LINE_REPEATABLE = ["exclude-label", "include-label"];
 
-export function modeOf(flags: Flags): OutputMode {
+export function getOutputMode(flags: Flags): OutputMode {
   return (flags.text("output") ?? "default") as OutputMode;
 }
 
@@ -169,25 +169,25 @@ export function lineOptions(flags: Flags): LineOptions {
   if (exclude.some((name) => include.includes(name)))
     throw new UsageError("--exclude-label and --include-label name the same label");
   return {
-    mode: modeOf(flags),
+    mode: getOutputMode(flags),
     noLabels: flags.on("no-labels"),
     commonLabels: flags.on("include-common-labels"),
     exclude,
     include,
     labelsLength: flags.count("labels-length") ?? 0,
     colour: !wantsColour() ? "none" : flags.on("colored-output") ? "by labels" : "plain",
-    zone: zoneOf(flags),
+    zone: resolveTimezone(flags),
     timestamps: flags.text("output-timestamp-format") as TimestampFormat,
   };
 }
 
 export interface PrinterOptions extends LineOptions {
   readonly quiet: boolean;
-  /** Most lines that are gathered to find what labels they share. */
+  /** Maximum lines to buffer for finding common labels. */
   readonly batch: number;
-  /** Numbers as a table and not as JSON. */
+  /** Prints metric results as a table instead of JSON. */
   readonly table: boolean;
-  /** More than a screen goes through it. */
+  /** Receives output that exceeds one screen. */
   readonly pager?: Pager | undefined;
 }
 
@@ -199,11 +199,11 @@ export function printerOptions(
   const options = lineOptions(flags);
   const isFollowed = flags.on("follow") || flags.on("tail");
   const isPaged = !isFollowed && (!flags.given("pager") || flags.on("pager"));
-  const command = isPaged ? pagerCommand() : undefined;
+  const command = isPaged ? findPager() : undefined;
   return {
     ...options,
     highlighter: options.colour === "none" ? undefined : new Highlighter(patterns),
-    pager: command === undefined ? undefined : new Pager(command, writerOf(options.mode)),
+    pager: command === undefined ? undefined : new Pager(command, getWriter(options.mode)),
     batch,
     quiet: flags.on("quiet"),
     table: flags.on("table") || process.stdout.isTTY === true,

@@ -1,4 +1,7 @@
-/** `query` from outside: the recorded buckets of fixtures/golden, files and standard input, forms and exit codes. */
+/**
+ * End-to-end tests of `query` on recorded buckets, files and stdin, including formats and exit
+ * codes.
+ */
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
@@ -6,12 +9,12 @@ import { test } from "node:test";
 import { gzipSync, zstdCompressSync } from "node:zlib";
 import { GOLDEN } from "../../fixtures/golden/recordings.ts";
 import {
-  ALL,
   BUCKETS,
   corpusEntries,
-  corpusOf,
+  getCorpusOptions,
   nanoseconds,
   printedEntries,
+  QUERY_ALL_ARGS,
 } from "../testing/corpus.ts";
 import { inFolder, lokits } from "../testing/process.ts";
 
@@ -21,17 +24,17 @@ test("query --store gives exactly the lines of every recorded bucket, in order, 
   for (const bucket of buckets) {
     const tenants = bucket.startsWith("multi-tenant") ? ["team-a", "team-b"] : [undefined];
     for (const tenant of tenants) {
-      const own = tenant === undefined ? [] : ["--org-id", tenant];
+      const tenantArgs = tenant === undefined ? [] : ["--org-id", tenant];
       const { stdout, stderr, code } = await lokits([
-        ...ALL,
+        ...QUERY_ALL_ARGS,
         "--store",
         `file://${join(BUCKETS, bucket)}`,
-        ...own,
+        ...tenantArgs,
       ]);
       assert.deepEqual([stderr, code], ["", 0], bucket);
       assert.deepEqual(
         printedEntries(stdout),
-        corpusEntries(corpusOf(bucket)),
+        corpusEntries(getCorpusOptions(bucket)),
         `${bucket} ${tenant}`,
       );
       const times = stdout
@@ -46,9 +49,9 @@ test("query --store gives exactly the lines of every recorded bucket, in order, 
   }
 });
 
-test("query --store wants to know which of several tenants", async () => {
+test("query --store requires --org-id for a bucket with several tenants", async () => {
   const { stderr, code } = await lokits([
-    ...ALL,
+    ...QUERY_ALL_ARGS,
     "--store",
     `file://${join(BUCKETS, "multi-tenant")}`,
   ]);
@@ -56,7 +59,7 @@ test("query --store wants to know which of several tenants", async () => {
   assert.match(stderr, /2 tenants \(team-a, team-b/);
 });
 
-test("query --store prints a table for numbers, with bounds and steps of the bucket itself", async () => {
+test("query --store prints metric results and defaults to the bucket's time range", async () => {
   const store = ["--store", `file://${join(BUCKETS, "v12-gzip")}`];
   const { stdout, code } = await lokits([
     "query",
@@ -82,7 +85,7 @@ test("query --store prints a table for numbers, with bounds and steps of the buc
 
 test("wal-replay gives exactly the lines of every recorded WAL", async () => {
   const five = { seed: 5, lines: 900, pods: 1 };
-  const wanted: Record<string, string[]> = {
+  const expected: Record<string, string[]> = {
     "291": corpusEntries(five),
     "mixed-291": [
       ...corpusEntries(five),
@@ -91,7 +94,7 @@ test("wal-replay gives exactly the lines of every recorded WAL", async () => {
     "nocheckpoint-291": corpusEntries(five),
     "37": corpusEntries({ ...five, meta: true }),
   };
-  for (const [name, entries] of Object.entries(wanted)) {
+  for (const [name, entries] of Object.entries(expected)) {
     const dir = join(GOLDEN, "wal", name);
     const { stdout, code } = await lokits(["wal-replay", dir, "--output", "jsonl"]);
     assert.equal(code, 0);
@@ -105,7 +108,7 @@ test("wal-replay --store puts a WAL into a bucket", async () => {
     const dir = join(GOLDEN, "wal/37");
     const stored = await lokits(["wal-replay", dir, "--store", folder]);
     assert.equal(stored.code, 0, stored.stderr);
-    const { stdout } = await lokits([...ALL, "--store", folder]);
+    const { stdout } = await lokits([...QUERY_ALL_ARGS, "--store", folder]);
     assert.deepEqual(
       printedEntries(stdout),
       corpusEntries({ seed: 5, lines: 900, pods: 1, meta: true }),
@@ -126,7 +129,7 @@ test("query reads files, globs, gzip and zstd, and standard input", async () => 
       ["four error", "last error", "one error", "three error"],
     );
     assert.equal(await raw('{filename=~".*zst"}', "*.log*"), "four error\nfive\n");
-    // All of it, where a server is asked for thirty lines; a limit holds.
+    // Files have no default limit of 30 lines, but an explicit limit applies.
     await Bun.write(join(cwd, "long.log"), "x\n".repeat(31));
     assert.equal(await raw('|= "x"', "long.log"), "x\n".repeat(31));
     assert.equal(await raw('|= "x"', "long.log", "--limit", "5"), "x\n".repeat(5));
@@ -146,7 +149,7 @@ test("query reads files, globs, gzip and zstd, and standard input", async () => 
   });
 });
 
-test("query gives a large file from top to bottom, its last lines where a limit is set, or turned round", async () => {
+test("query prints a large file in order, its last lines with --limit, and reversed with --backward", async () => {
   await inFolder(async (cwd) => {
     const lines = Array.from(
       { length: 60_000 },
@@ -165,7 +168,7 @@ test("query gives a large file from top to bottom, its last lines where a limit 
   });
 });
 
-test("exit codes are for scripts", async () => {
+test("exit codes distinguish matches, failures and usage errors", async () => {
   const run = async (...args: string[]) =>
     (await lokits(["query", ...args, "--stdin", "-o", "raw"], { stdin: "a\nb\n" })).code;
   assert.equal(await run('|= "a"'), 0);

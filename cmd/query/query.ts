@@ -1,23 +1,28 @@
-/** `lokits query`: asks a server, a bucket or plain files. */
+/** `lokits query`: queries a server, a bucket or plain files. */
 
 import { existsSync, fstatSync } from "node:fs";
 import { defineCommand } from "citty";
 import { parseQuery } from "../../core/logql/syntax/parse.ts";
 import { prettyExpr } from "../../core/logql/syntax/pretty.ts";
-import { withBraces } from "../common/angle-selectors.ts";
+import { expandAngleSelectors } from "../common/angle-selectors.ts";
 import { type Flags, UsageError } from "../common/flags.ts";
 import { closedPipe, print } from "../common/output.ts";
 import { logToStderr } from "../common/stderr-log.ts";
 import { warn } from "../common/warn.ts";
-import { withAdvice } from "./advice.ts";
-import { onAllStreams } from "./all-streams.ts";
-import { QUERY_ARGS, queryFlags, userQueryOf } from "./asked-query.ts";
-import { exitCodeOf, failureOf } from "./exit-code.ts";
-import { explainNothingFound, requireSelectedLines } from "./nothing-found.ts";
-import { downloadParts, partsOf } from "./parallel-parts.ts";
-import { outputOf, Printer } from "./print.ts";
+import { toAllStreamsQuery } from "./all-streams.ts";
+import { explainEmptyResult, requireSelectedLines } from "./empty-result.ts";
+import { getExitCode, withExitCode } from "./exit-code.ts";
+import { downloadParts, planParts } from "./parallel-download.ts";
+import { createOutput, Printer } from "./print.ts";
+import { buildUserQuery, parseQueryFlags, QUERY_ARGS } from "./query-args.ts";
 import { printerOptions } from "./query-flags.ts";
-import { hasNoSelector, patternsIn, queryOfText, textSearchOf } from "./search-text.ts";
+import {
+  getQueryHighlights,
+  hasNoSelector,
+  parseSearchFlags,
+  searchToLogql,
+} from "./search-text.ts";
+import { withSyntaxHint } from "./syntax-hints.ts";
 import { checkUnusedFlags } from "./unused-flags.ts";
 import type { QueryResponse, UserQuery } from "./user-query.ts";
 import { isMetric } from "./user-query.ts";
@@ -54,13 +59,13 @@ Examples:
 });
 
 async function query(rawArgs: readonly string[], { instant = false } = {}): Promise<number> {
-  const flags = queryFlags(rawArgs);
+  const flags = parseQueryFlags(rawArgs);
   const [text, ...files] = flags.positionals;
   if (text === undefined) throw new UsageError("a query is wanted");
   try {
     return await runQuery(flags, { text, files, instant });
   } catch (error) {
-    throw failureOf(flags, withAdvice(error, text));
+    throw withExitCode(flags, withSyntaxHint(error, text));
   }
 }
 
@@ -68,13 +73,13 @@ async function runQuery(
   flags: Flags,
   { text, files, instant }: { text: string; files: readonly string[]; instant: boolean },
 ): Promise<number> {
-  const logql = withBraces(text);
-  const isText = !flags.on("format") && isOfFiles(flags, logql, files);
-  const search = isText ? undefined : onAllStreams(text, flags);
+  const logql = expandAngleSelectors(text);
+  const isText = !flags.on("format") && searchesFiles(flags, logql, files);
+  const search = isText ? undefined : toAllStreamsQuery(text, flags);
   if (search) return await runQuery(search.flags, { text: search.text, files, instant });
   const source = isText ? "files" : isServer(flags) ? "server" : "bucket";
-  const whole = isText ? queryOfText(logql, '{a="b"}', textSearchOf(flags)) : logql;
-  checkUnusedFlags(flags, { source, isMetric: isMetric(whole) });
+  const fullQuery = isText ? searchToLogql(logql, '{a="b"}', parseSearchFlags(flags)) : logql;
+  checkUnusedFlags(flags, { source, isMetric: isMetric(fullQuery) });
   closedPipe.exitCode = flags.on("fail-on-match") ? 1 : 0;
   if (flags.on("format")) {
     await print([prettyExpr(parseQuery(logql))]);
@@ -82,23 +87,23 @@ async function runQuery(
   }
   if (!isText && (flags.on("tail") || flags.on("follow")))
     return await (await import("../tail/tail.ts")).follow(flags, text);
-  const userQuery = userQueryOf(flags, { text, instant, isText });
-  const parts = partsOf(flags, userQuery);
+  const userQuery = buildUserQuery(flags, { text, instant, isText });
+  const parts = planParts(flags, userQuery);
   if (parts !== undefined) return await downloadParts(flags, userQuery, parts);
   if (isText) return await (await import("./search-files.ts")).searchFiles(flags, userQuery, files);
-  const patterns = patternsIn(userQuery.text);
+  const patterns = getQueryHighlights(userQuery.text);
   const options = printerOptions(flags, { batch: userQuery.batch, patterns });
-  const printer = new Printer(outputOf(options), options);
+  const printer = new Printer(createOutput(options), options);
   const found = await printer.print(await fetchResponse(flags, userQuery));
   const sample = {
-    ask: (other: UserQuery) => fetchResponse(quietly(flags), other),
+    ask: (other: UserQuery) => fetchResponse(withQuiet(flags), other),
     isText: false,
     isServer: isServer(flags),
   };
-  // Where nothing is what is hoped for nobody asks why.
+  // With --fail-on-match an empty result is expected and needs no explanation.
   const wantsReason = !flags.on("quiet") && !flags.on("fail-on-match") && !userQuery.explain;
   if (found === 0 && wantsReason) {
-    const reason = await explainNothingFound(userQuery, sample);
+    const reason = await explainEmptyResult(userQuery, sample);
     if (reason !== undefined) logToStderr(`Nothing found: ${reason}`);
   }
   if (flags.on("stats")) printer.printStats();
@@ -108,21 +113,24 @@ async function runQuery(
       // The selector may be the gate's condition, as in `{stream="stderr"}`.
       warn(`${error.message} (--fail-on-empty fails on that, --allow-empty accepts it)`);
     });
-  return exitCodeOf(flags, { found, isWhole: !printer.warned });
+  return getExitCode(flags, { found, isComplete: !printer.warned });
 }
 
-/** The same flags for questions of our own. */
-function quietly(flags: Flags): Flags {
+/** Adds --quiet, for internal follow-up queries. */
+function withQuiet(flags: Flags): Flags {
   return { ...flags, on: (name) => name === "quiet" || flags.on(name) };
 }
 
-/** Whether files or piped input are searched. Only they can answer a query that says nothing of streams. */
-function isOfFiles(flags: Flags, text: string, files: readonly string[]): boolean {
+/**
+ * Decides whether to search files or piped input, which is the default for a query without a
+ * selector.
+ */
+function searchesFiles(flags: Flags, text: string, files: readonly string[]): boolean {
   if (flags.on("stdin") && files.length > 0)
     throw new UsageError("either --stdin or files, not both");
   if (flags.on("stdin") || files.length > 0) return true;
-  const isPlaced = flags.given("addr") || !isServer(flags);
-  if (isPlaced || !hasNoSelector(text, textSearchOf(flags))) return false;
+  const hasExplicitSource = flags.given("addr") || !isServer(flags);
+  if (hasExplicitSource || !hasNoSelector(text, parseSearchFlags(flags))) return false;
   if (existsSync(text)) throw new UsageError(`${text} is a file: want a text or a query before it`);
   // A terminal, or /dev/null as under cron: nothing was piped in.
   if (fstatSync(0).isCharacterDevice()) {

@@ -1,6 +1,6 @@
 /**
- * What people type when they search files: words as they stand, `connection refused`, or LogQL without a selector,
- * since files have no streams to choose from.
+ * Converts search input to LogQL. The input is plain text, such as `connection refused`, or LogQL
+ * without a selector.
  */
 import { ESCAPE_SEQUENCE } from "../../core/logfile/unwrap.ts";
 import { ParseError } from "../../core/logql/syntax/errors.ts";
@@ -8,21 +8,21 @@ import { parseQuery } from "../../core/logql/syntax/parse.ts";
 import { logsOf, selectorsOf } from "../../core/logql/syntax/visit.ts";
 import { compileRegex } from "../../core/regex/regex.ts";
 import { type Flags, UsageError } from "../common/flags.ts";
-import { literalPattern, patternsOf } from "../common/highlight.ts";
+import { getHighlightPatterns, literalPattern } from "../common/highlight.ts";
 import { onUnwrappedText } from "./wrapped-query.ts";
 
-/** What grep's letters say of the words. */
+/** The grep-style flags of a text search. */
 export interface TextSearch {
-  /** The text is words even where it looks like a query. */
+  /** The text is literal even if it looks like LogQL. */
   readonly isFixed: boolean;
   readonly isRegex?: boolean;
   readonly ignoresCase: boolean;
   readonly wholeWords: boolean;
-  /** Lines without the words are wanted. */
+  /** Selects lines that do not match. */
   readonly isInverted: boolean;
 }
 
-export function textSearchOf(flags: Flags): TextSearch {
+export function parseSearchFlags(flags: Flags): TextSearch {
   if (flags.on("fixed-strings") && flags.on("extended-regexp"))
     throw new UsageError("either -F or -E, not both");
   return {
@@ -34,21 +34,27 @@ export function textSearchOf(flags: Flags): TextSearch {
   };
 }
 
-/** A function of LogQL with something that it reads: a mistake in it is no text to look for. */
+/**
+ * Matches a LogQL function call with a selector. A mistake in it is a syntax error, not text to
+ * search for.
+ */
 const CALL = /^\s*[a-z_]+\s*(?:(?:by|without)\s*\([^)]*\)\s*)?\(.*\{/s;
-/** The same where the selector is missing or mistyped. */
+/** Matches a range function whose selector is missing or mistyped. */
 const RANGE_CALL =
   /^[\s(]*(?:\w+\s*(?:(?:by|without)\s*\([^)]*\)\s*)?\([\s\d.,]*)*(?:\w+_over_time|rate|bytes_rate)\s*\(/;
 
-/** `{}` means all there is; in the texts of a query it means itself. */
+/**
+ * Matches `{}`, which selects everything. Strings are matched too, so that braces inside them are
+ * skipped.
+ */
 const EMPTY_SELECTOR = /"(?:\\.|[^"\\])*"|`[^`]*`|\{\s*\}/g;
 
 function withSelector(text: string, selector: string): string {
   return text.replace(EMPTY_SELECTOR, (all) => (all.startsWith("{") ? selector : all));
 }
 
-/** Whether the text is words, and no query. */
-export function isWords(
+/** Whether the input is text to search for rather than LogQL. */
+export function isPlainSearch(
   text: string,
   { isFixed, isRegex }: Pick<TextSearch, "isFixed" | "isRegex">,
 ): boolean {
@@ -64,18 +70,20 @@ export function isWords(
   }
 }
 
-/** Whether the text says nothing of streams: a server could not answer it. */
+/** Whether the input lacks the selector that a server would need. */
 export function hasNoSelector(
   text: string,
   search: Pick<TextSearch, "isFixed" | "isRegex">,
 ): boolean {
   if (/^\s*[|!]/.test(text)) return true;
-  return isWords(text, search) && (search.isFixed || search.isRegex === true || !isQuery(text));
+  return (
+    isPlainSearch(text, search) && (search.isFixed || search.isRegex === true || !isQuery(text))
+  );
 }
 
-/** Sums such as `1 + 1` name no streams, and a server answers them. */
+/** An expression such as `1 + 1` has no selector but is a valid query. */
 function isQuery(text: string): boolean {
-  // Spares a search for plain words the start of the parser.
+  // Avoids initializing the parser for a plain text search.
   if (!/\d/.test(text)) return false;
   try {
     parseQuery(text);
@@ -85,31 +93,31 @@ function isQuery(text: string): boolean {
   }
 }
 
-/** The query for all lines of files. What is wrong with it is told by the columns of what was typed. */
-export function queryOfText(text: string, selector: string, search: TextSearch): string {
-  if (isWords(text, search)) return `${selector} ${filterOf(text, search)}`;
+/** Builds the complete LogQL query. Parse errors report columns relative to the typed text. */
+export function searchToLogql(text: string, selector: string, search: TextSearch): string {
+  if (isPlainSearch(text, search)) return `${selector} ${buildLineFilter(text, search)}`;
   for (const [name, isOn] of Object.entries(search))
     if (isOn)
       throw new UsageError(
-        `${LETTERS[name as keyof TextSearch]} goes with words, and this is a query`,
+        `${FLAG_HINTS[name as keyof TextSearch]} goes with words, and this is a query`,
       );
   if (!/^\s*[|!]/.test(text)) return withSelector(text, selector);
-  const whole = `${selector} ${text}`;
+  const fullQuery = `${selector} ${text}`;
   try {
-    parseQuery(whole);
+    parseQuery(fullQuery);
   } catch (error) {
     if (!(error instanceof ParseError)) throw error;
-    const added = whole.length - text.length;
+    const added = fullQuery.length - text.length;
     error.message = error.message.replace(
       /(line [01], col )(\d+)/,
-      (_, front: string, column: string) => `${front}${Number(column) - added}`,
+      (_, prefix: string, column: string) => `${prefix}${Number(column) - added}`,
     );
     throw error;
   }
-  return whole;
+  return fullQuery;
 }
 
-const LETTERS: Readonly<Record<keyof TextSearch, string>> = {
+const FLAG_HINTS: Readonly<Record<keyof TextSearch, string>> = {
   isFixed: "-F",
   isRegex: "-E",
   ignoresCase: '-i (in LogQL: |~ "(?i)…")',
@@ -117,14 +125,14 @@ const LETTERS: Readonly<Record<keyof TextSearch, string>> = {
   isInverted: '-v (in LogQL: != "…")',
 };
 
-function filterOf(text: string, search: TextSearch): string {
+function buildLineFilter(text: string, search: TextSearch): string {
   const { ignoresCase, wholeWords, isInverted, isRegex } = search;
   if (!ignoresCase && !wholeWords && !isRegex)
     return `${isInverted ? "!=" : "|="} ${JSON.stringify(text)}`;
-  return `${isInverted ? "!~" : "|~"} ${JSON.stringify(regexFor(text, search))}`;
+  return `${isInverted ? "!~" : "|~"} ${JSON.stringify(buildRegex(text, search))}`;
 }
 
-function regexFor(text: string, { ignoresCase, wholeWords, isRegex }: TextSearch): string {
+function buildRegex(text: string, { ignoresCase, wholeWords, isRegex }: TextSearch): string {
   const body = isRegex ? grepRegex(text) : literalPattern(text);
   return (ignoresCase ? "(?i)" : "") + (wholeWords ? `(?:^|\\W)${body}(?:\\W|$)` : body);
 }
@@ -148,13 +156,13 @@ export function filtersThroughColours(text: string, search: TextSearch): string 
   const { ignoresCase, wholeWords, isInverted, isRegex } = search;
   if (isRegex)
     return /\\x1b|\\033/i.test(text) || text.includes("\x1b")
-      ? filterOf(text, search)
-      : onUnwrappedText(filterOf(text, search), [ESCAPE_SEQUENCE]);
+      ? buildLineFilter(text, search)
+      : onUnwrappedText(buildLineFilter(text, search), [ESCAPE_SEQUENCE]);
   const body = [...text].map(literalPattern).join(`(?:${ESCAPE_SEQUENCE})*`);
   const words = wholeWords ? `(?:^|\\W|${ESCAPE_SEQUENCE})${body}(?:\\W|$)` : body;
   const exact = JSON.stringify(ignoresCase ? `(?i)${words}` : words);
   if (isInverted) return `!~ ${exact}`;
-  // The first filter only spares most lines the second.
+  // The first filter is a cheap prefilter for the second.
   return ignoresCase || text === ""
     ? `|~ ${exact}`
     : `|= ${JSON.stringify(text)} or "\\x1b" |~ ${exact}`;
@@ -162,23 +170,23 @@ export function filtersThroughColours(text: string, search: TextSearch): string 
 
 /** For literal text that found nothing and was probably meant as something else. */
 export function misreadWarning(text: string, search: TextSearch): string | undefined {
-  if (search.isFixed || search.isRegex || !isWords(text, search)) return undefined;
+  if (search.isFixed || search.isRegex || !isPlainSearch(text, search)) return undefined;
   if (!/\.[*+?]|\||^\^|\$$|\\[\w.<(]|\[[^\]]*\w-\w|\[[A-Z][a-z]\]|[\])][*+?{]|\(\?|\*/.test(text))
     return undefined;
   return `${JSON.stringify(text)} was searched as literal text: add -E for a regular expression, or -F to confirm`;
 }
 
-/** What is marked in the lines that were found: the words alone, though whole words are looked for with their edges. */
-export function patternsFor(text: string, query: string, search: TextSearch): string[] {
-  if (!isWords(text, search)) return patternsIn(query);
+/** Returns the patterns to highlight, without the word boundaries that -w adds. */
+export function getSearchHighlights(text: string, query: string, search: TextSearch): string[] {
+  if (!isPlainSearch(text, search)) return getQueryHighlights(query);
   if (search.isInverted) return [];
-  return [regexFor(text, { ...search, wholeWords: false })];
+  return [buildRegex(text, { ...search, wholeWords: false })];
 }
 
-/** The same of a query; none where only the server can read it. */
-export function patternsIn(query: string): string[] {
+/** Returns the highlight patterns of a LogQL query, or none if it cannot be parsed locally. */
+export function getQueryHighlights(query: string): string[] {
   try {
-    return logsOf(parseQuery(query)).flatMap(patternsOf);
+    return logsOf(parseQuery(query)).flatMap(getHighlightPatterns);
   } catch {
     return [];
   }

@@ -1,76 +1,79 @@
-/** `query` against a server: numbers and plans at once, lines in pages or as one stream. */
+/**
+ * Runs `query` against a server. Metrics and plans take one request; lines are paginated or
+ * streamed.
+ */
 
 import { systemClock } from "../../adapters/bun/clock.ts";
 import { isBeyond } from "../../core/logql/stages/reorder.ts";
 import { Client } from "../client/client.ts";
 import { parseQueryResult } from "../client/query-result.ts";
 import type { Flags } from "../common/flags.ts";
-import { lastHour } from "../common/times.ts";
-import { openStream, streamedLines } from "./line-stream.ts";
+import { defaultToLastHour } from "../common/time-flags.ts";
+import { openStream, readStreamedEntries } from "./line-stream.ts";
 import {
   type BoundedQuery,
-  entriesOf,
-  get,
+  durationParams,
+  fetchPage,
+  fetchPages,
+  getAndLog,
   linesParams,
   linesRequest,
-  page,
-  pages,
+  parseEntries,
   ServerDiagnostics,
-  seconds,
-} from "./pages.ts";
+} from "./pagination.ts";
 import type { QueryResponse, UserQuery } from "./user-query.ts";
-import { isMetric, parsed } from "./user-query.ts";
+import { isMetric, tryParseQuery } from "./user-query.ts";
 
 export async function queryServer(userQuery: UserQuery, flags: Flags): Promise<QueryResponse> {
   const client = new Client(flags, "Query failed", userQuery.signal);
   const quiet = flags.on("quiet");
   const query = withBounds(userQuery);
-  const isLines = !isMetric(userQuery.text);
-  if (userQuery.explain !== undefined) return await explainQuery(client, query, isLines);
-  if (!isLines || userQuery.at !== undefined) return await queryOnce(client, query, quiet);
-  const isKnown = parsed(userQuery.text) !== undefined;
+  const isLogQuery = !isMetric(userQuery.text);
+  if (userQuery.explain !== undefined) return await explainQuery(client, query, isLogQuery);
+  if (!isLogQuery || userQuery.at !== undefined) return await queryOnce(client, query, quiet);
+  const isParsable = tryParseQuery(userQuery.text) !== undefined;
   const { around, limit } = query;
-  if (isKnown || around !== undefined || !Number.isFinite(limit))
-    return await linesOfServer(client, query, quiet);
-  const first = await page(client, query, { quiet });
-  if (parseQueryResult(first).kind !== "streams") return responseOf(first, query);
+  if (isParsable || around !== undefined || !Number.isFinite(limit))
+    return await fetchLines(client, query, quiet);
+  const first = await fetchPage(client, query, { quiet });
+  if (parseQueryResult(first).kind !== "streams") return toQueryResponse(first, query);
   const diagnostics = new ServerDiagnostics();
-  const lines = pages(client, query, { diagnostics, quiet, first });
+  const lines = fetchPages(client, query, { diagnostics, quiet, first });
   return { kind: "lines", lines, paged: true, diagnostics };
 }
 
 /** The bounds of a query without --from and --to: the last hour. */
 export function withBounds(userQuery: UserQuery): BoundedQuery {
-  return { ...userQuery, ...lastHour(userQuery, systemClock.now()) };
+  return { ...userQuery, ...defaultToLastHour(userQuery, systemClock.now()) };
 }
 
-export async function linesOfServer(
+export async function fetchLines(
   client: Client,
   userQuery: BoundedQuery,
   quiet: boolean,
 ): Promise<Extract<QueryResponse, { kind: "lines" }>> {
   const diagnostics = new ServerDiagnostics();
-  const stream = await streamOf(client, userQuery, quiet);
+  const stream = await tryOpenStream(client, userQuery, quiet);
   if (stream !== undefined) {
-    return { kind: "lines", lines: streamedLines(stream, diagnostics.warnings), diagnostics };
+    return { kind: "lines", lines: readStreamedEntries(stream, diagnostics.warnings), diagnostics };
   }
-  const lines = pages(client, userQuery, { diagnostics, quiet });
+  const lines = fetchPages(client, userQuery, { diagnostics, quiet });
   return { kind: "lines", lines, paged: true, diagnostics };
 }
 
 /**
- * A stream where pages will not do, from servers that have it: for all lines there are, for lines with
- * others around them, and for those in another order than that of time.
+ * Uses a streaming response where pagination is unsuitable: unlimited queries, context lines, and
+ * results that are not in time order.
  */
-async function streamOf(
+async function tryOpenStream(
   client: Client,
   userQuery: BoundedQuery,
   quiet: boolean,
 ): Promise<Response | undefined> {
   const { around, limit } = userQuery;
-  const expr = parsed(userQuery.text);
-  const isWhole = expr?.kind === "log" && expr.stages.some(isBeyond);
-  const isNeeded = around !== undefined || isWhole;
+  const expr = tryParseQuery(userQuery.text);
+  const needsWholeResult = expr?.kind === "log" && expr.stages.some(isBeyond);
+  const isNeeded = around !== undefined || needsWholeResult;
   if (!isNeeded && Number.isFinite(limit)) return undefined;
   const params = linesParams(userQuery);
   params.set("limit", Number.isFinite(limit) ? String(limit) : "0");
@@ -83,7 +86,7 @@ async function streamOf(
     return stream;
   } catch (error) {
     if (isNeeded) throw error;
-    // Loki wants a limit. Whatever else it was, the first page will tell.
+    // Loki rejects a query without a limit. Any other error will recur on the first page.
     return undefined;
   }
 }
@@ -91,10 +94,10 @@ async function streamOf(
 async function explainQuery(
   client: Client,
   userQuery: BoundedQuery,
-  isLines: boolean,
+  isLogQuery: boolean,
 ): Promise<QueryResponse> {
-  const params = isLines ? linesParams(userQuery) : metricParams(userQuery);
-  if (isLines && Number.isFinite(userQuery.limit)) params.set("limit", String(userQuery.limit));
+  const params = isLogQuery ? linesParams(userQuery) : metricParams(userQuery);
+  if (isLogQuery && Number.isFinite(userQuery.limit)) params.set("limit", String(userQuery.limit));
   if (userQuery.explain === "analyze") params.set("analyze", "true");
   params.set("format", "json");
   const body = await client.get("/loki/api/v1/explain", params);
@@ -102,25 +105,25 @@ async function explainQuery(
   return { kind: "explanation", explanation: { text, json }, diagnostics: new ServerDiagnostics() };
 }
 
-/** Numbers; or lines of one answer, where a server takes a query of lines for one moment. */
+/** Runs a metric query or an instant log query in one request. */
 async function queryOnce(
   client: Client,
   userQuery: BoundedQuery,
   quiet: boolean,
 ): Promise<QueryResponse> {
   const path = userQuery.at === undefined ? "/loki/api/v1/query_range" : "/loki/api/v1/query";
-  const body = await get(client, path, metricParams(userQuery), quiet);
-  return responseOf(body, userQuery);
+  const body = await getAndLog(client, path, metricParams(userQuery), quiet);
+  return toQueryResponse(body, userQuery);
 }
 
-function responseOf(body: unknown, { direction }: BoundedQuery): QueryResponse {
+function toQueryResponse(body: unknown, { direction }: BoundedQuery): QueryResponse {
   const result = parseQueryResult(body);
   const diagnostics = new ServerDiagnostics();
-  diagnostics.take(body);
+  diagnostics.record(body);
   if (result.kind !== "streams") return { kind: "metric", result, diagnostics };
   return {
     kind: "lines",
-    lines: once(entriesOf(body, direction === "forward")),
+    lines: once(parseEntries(body, direction === "forward")),
     diagnostics,
   };
 }
@@ -132,13 +135,13 @@ async function* once<T>(value: T): AsyncGenerator<T> {
 /** logcli sends limit and direction with all queries. */
 function metricParams(userQuery: BoundedQuery): URLSearchParams {
   const { text, start, end, at, step, limit, batch, direction, interval } = userQuery;
-  const most = at === undefined ? Math.min(limit, batch) : limit;
+  const requestLimit = at === undefined ? Math.min(limit, batch) : limit;
   return new URLSearchParams({
     query: text,
     direction: direction.toUpperCase(),
-    ...(Number.isFinite(most) && { limit: String(most) }),
+    ...(Number.isFinite(requestLimit) && { limit: String(requestLimit) }),
     ...(at === undefined
-      ? { start: String(start), end: String(end), ...seconds({ step, interval }) }
+      ? { start: String(start), end: String(end), ...durationParams({ step, interval }) }
       : { time: String(at) }),
   });
 }

@@ -1,4 +1,4 @@
-/** `--stats`: prints a query's statistics as logcli prints them, slips of its own included. */
+/** `--stats`: prints query statistics as logcli does, including its typos. */
 import { printSpacedByteSize } from "../../core/golang/bytes-size.ts";
 import { printGoDuration } from "../../core/golang/duration.ts";
 

@@ -1,12 +1,12 @@
-/** Flags of `query` that do not apply to what was asked. None is ignored silently. */
+/** Rejects or warns about flags of `query` that do not apply, so that none is silently ignored. */
 import { type Flags, UsageError } from "../common/flags.ts";
 import { warn } from "../common/warn.ts";
 
 interface Rule {
   readonly applies: boolean;
   readonly where: string;
-  /** Without these the result or the exit code would be wrong. */
-  readonly refused?: readonly string[];
+  /** Ignoring these flags would make the result or exit code wrong. */
+  readonly rejected?: readonly string[];
   readonly harmless?: readonly string[];
 }
 
@@ -24,7 +24,7 @@ export function checkUnusedFlags(
     {
       applies: source !== "files",
       where: `on a ${source}, only on files`,
-      refused: [
+      rejected: [
         "ignore-case",
         "word-regexp",
         "invert-match",
@@ -42,7 +42,7 @@ export function checkUnusedFlags(
     {
       applies: source === "bucket",
       where: "on a bucket",
-      refused: ["follow", "tail"],
+      rejected: ["follow", "tail"],
       harmless: ["addr"],
     },
     {
@@ -53,7 +53,7 @@ export function checkUnusedFlags(
     {
       applies: isFollowed,
       where: "with --follow",
-      refused: [...GATES, ...COUNTS, "explain", "analyze"],
+      rejected: [...GATES, ...COUNTS, "explain", "analyze"],
       harmless: [
         "stats",
         "strict",
@@ -69,9 +69,9 @@ export function checkUnusedFlags(
     {
       applies: ["explain", "analyze", "format"].some(flags.on),
       where: "when only the query is shown",
-      refused: GATES,
+      rejected: GATES,
     },
-    { applies: isParallel && !isMetric, where: "with --parallel-max-workers", refused: GATES },
+    { applies: isParallel && !isMetric, where: "with --parallel-max-workers", rejected: GATES },
     {
       applies: !isParallel,
       where: "without --parallel-max-workers",
@@ -92,7 +92,11 @@ export function checkUnusedFlags(
       where: "with -c and -l",
       harmless: ["output", "stats", "line-number", ...CONTEXT],
     },
-    { applies: flags.on("fail-on-empty"), where: "with --fail-on-empty", refused: ["allow-empty"] },
+    {
+      applies: flags.on("fail-on-empty"),
+      where: "with --fail-on-empty",
+      rejected: ["allow-empty"],
+    },
     { applies: flags.given("from"), where: "with --from", harmless: ["since"] },
     {
       applies: !flags.on("fail-on-match"),
@@ -100,10 +104,10 @@ export function checkUnusedFlags(
       harmless: ["allow-empty"],
     },
   ];
-  for (const { applies, where, refused = [], harmless = [] } of rules) {
+  for (const { applies, where, rejected = [], harmless = [] } of rules) {
     if (!applies) continue;
-    const name = refused.find(flags.on);
+    const name = rejected.find(flags.on);
     if (name !== undefined) throw new UsageError(`--${name} does not work ${where}`);
-    for (const each of harmless.filter(flags.given)) warn(`--${each} has no effect ${where}`);
+    for (const flag of harmless.filter(flags.given)) warn(`--${flag} has no effect ${where}`);
   }
 }

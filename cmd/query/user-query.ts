@@ -14,30 +14,30 @@ export interface UserQuery {
   /** Unix nanoseconds; undefined where the user set no bound. */
   readonly start: bigint | undefined;
   readonly end: bigint | undefined;
-  /** The moment of an instant query. */
+  /** The evaluation time of an instant query. */
   readonly at: bigint | undefined;
-  /** Nobody named that moment: of files it is the last that they have. */
+  /** The user gave no evaluation time, so files use their last timestamp. */
   readonly isAtEnd?: boolean;
   /** Nanoseconds. */
   readonly step: bigint | undefined;
-  /** Only entries this far apart of each stream; nanoseconds. */
+  /** The minimum distance between returned entries of a stream, in nanoseconds. */
   readonly interval: bigint;
-  /** Most lines; infinite for all. */
+  /** Maximum lines; Infinity for all. */
   readonly limit: number;
-  /** Lines that a server is asked for at once. */
+  /** Lines per request. */
   readonly batch: number;
   readonly direction: "forward" | "backward";
-  /** Of files: the last of a limited number of lines are wanted, in the direction all the same. */
+  /** For files: the limit keeps the last lines, which are still printed in `direction`. */
   readonly isLast?: boolean;
-  /** A server is asked to tell structured metadata from stream labels. */
+  /** Requests structured metadata separately from stream labels. */
   readonly categorize?: boolean;
-  /** Neighbours wanted of each line. */
+  /** Context lines around each match. */
   readonly around: Around | undefined;
   /** Show how the query is run, not its result. */
   readonly explain: "plan" | "analyze" | undefined;
 }
 
-/** Lines in order as they are found, the numbers of a metric query, or how either would be found. */
+/** A stream of log lines, a metric result or a query plan. */
 export type QueryResponse =
   | {
       readonly kind: "lines";
@@ -60,31 +60,40 @@ export type QueryResponse =
 /** Warnings and statistics, which go to stderr; complete once the lines have been read. */
 export interface Diagnostics {
   readonly warnings: readonly string[];
-  /** Of each request that was made, those of Loki's API; complete once the lines have been read. */
+  /**
+   * Returns each request's statistics in Loki's format. They are complete once the lines have been
+   * read.
+   */
   stats(): readonly WireStats[];
 }
 
-/** Points of a metric query without a step: Loki's rule. Nanoseconds. */
+/** Returns Loki's default step in nanoseconds. */
 export function defaultStep(start: bigint, end: bigint): bigint {
   const seconds = (end - start) / 250n / 1_000_000_000n;
   return (seconds < 1n ? 1n : seconds) * 1_000_000_000n;
 }
 
 /** Wider than any bucket, narrower than 64 bits with room to subtract. */
-export const EVER = { start: -(2n ** 62n), end: 2n ** 62n };
+export const ALL_TIME = { start: -(2n ** 62n), end: 2n ** 62n };
 
-/** In the form that a server's answer has them. */
-export function diagnosticsOf(warnings: readonly string[], stats: () => QueryStats): Diagnostics {
+/** Converts local statistics to the format of a server's response. */
+export function createDiagnostics(
+  warnings: readonly string[],
+  stats: () => QueryStats,
+): Diagnostics {
   return { warnings, stats: () => [JSON.parse(jsonStats(stats(), 0)) as WireStats] };
 }
 
 export function isMetric(text: string): boolean {
-  const expr = parsed(text);
+  const expr = tryParseQuery(text);
   return expr !== undefined && expr.kind !== "log";
 }
 
-/** What our parser does not know, the server is left to judge: it is asked as for lines, and may give numbers. */
-export function parsed(text: string): Expr | undefined {
+/**
+ * Returns undefined on a parse error. Such a query is sent to the server as a log query, and may
+ * return metrics.
+ */
+export function tryParseQuery(text: string): Expr | undefined {
   try {
     return parseQuery(text);
   } catch {

@@ -10,7 +10,7 @@ import { parseQuery } from "../../core/logql/syntax/parse.ts";
 import { printExpr, printStage } from "../../core/logql/syntax/print.ts";
 import { logsOf } from "../../core/logql/syntax/visit.ts";
 import type { Matcher } from "../../core/model/matcher.ts";
-import type { PlainText } from "./plain-text.ts";
+import type { InputFile } from "./input-file.ts";
 
 /** Runs stages on the line without what the patterns match, and then puts the line back. */
 export function onUnwrappedText(stages: string, patterns: readonly string[]): string {
@@ -22,24 +22,25 @@ export function onUnwrappedText(stages: string, patterns: readonly string[]): st
 }
 
 /** `{step="build"}` selects lines, and `| json` parses what follows a prefix. */
-export function forWrappedLogs(query: string, texts: readonly PlainText[]): string {
-  const [first] = texts;
+export function adaptToWrappedLogs(query: string, inputs: readonly InputFile[]): string {
+  const [first] = inputs;
   if (first === undefined) return query;
   const streamLabels = first.stream.labels.map(([name]) => name);
-  // For logcli any selector means standard input, so there it takes a log that has the label.
-  const isOfLine = ({ name }: Matcher) =>
+  // As in logcli, any selector matches standard input, so there the log must actually have the
+  // label.
+  const isLineLabel = ({ name }: Matcher) =>
     LINE_LABELS.includes(name) &&
     !streamLabels.includes(name) &&
     (!first.isAny || first.wrapping.labels.has(name));
-  const isWrapped = texts.some(({ wrapping }) => wrapping.hasPrefixes);
+  const isWrapped = inputs.some(({ wrapping }) => wrapping.hasPrefixes);
   const expr = structuredClone(parseQuery(query));
   let isChanged = false;
   for (const log of logsOf(expr)) {
-    const moved = log.matchers.filter(isOfLine);
+    const moved = log.matchers.filter(isLineLabel);
     const parser = log.stages.find(({ kind }) => kind === "json" || kind === "line-format");
     const wrapped = isWrapped && parser?.kind === "json" ? parser : undefined;
     if (moved.length === 0 && wrapped === undefined) continue;
-    const matchers = log.matchers.filter((matcher) => !isOfLine(matcher));
+    const matchers = log.matchers.filter((matcher) => !isLineLabel(matcher));
     if (moved.length > 0) matchers.push({ name: streamLabels[0]!, op: "=~", value: ".+" });
     const stages = [
       ...moved.map(

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { freePort } from "../../scripts/services/free-port.ts";
+import { eventually } from "../testing/external-programs.ts";
 import {
   inFolder,
   lokits,
@@ -9,7 +10,6 @@ import {
   type RunningServer,
   startServer,
 } from "../testing/process.ts";
-import { eventually } from "../testing/program.ts";
 
 const HOST = "127.0.0.1";
 

@@ -19,7 +19,7 @@ import { GossipRingStore, ringCodec } from "../../core/ring/gossip-store.ts";
 import { computeOwnership } from "../../core/ring/ownership.ts";
 import { parseFlags, UsageError } from "../common/flags.ts";
 import { print } from "../common/output.ts";
-import { textTable } from "../common/text-table.ts";
+import { formatTextTable } from "../common/text-table.ts";
 import { runtime } from "../wire/runtime.ts";
 
 const args: ArgsDef = {
@@ -117,12 +117,12 @@ function formatText({ nodes }: PushPull, ringList: RingList): string[] {
       ])
       .sort((a, b) => (a[0]! < b[0]! ? -1 : 1));
     const titles = ["INSTANCE", "STATE", "ADDRESS", "ZONE", " TOKENS", " OWNS", " HEARTBEAT"];
-    lines.push(key, ...textTable(titles, rows), "");
+    lines.push(key, ...formatTextTable(titles, rows), "");
   }
   const members = nodes
     .map(({ name, state, address }) => [name, state, toDialAddress(address)])
     .sort();
-  return [...lines, "memberlist", ...textTable(["MEMBER", "STATE", "ADDRESS"], members)];
+  return [...lines, "memberlist", ...formatTextTable(["MEMBER", "STATE", "ADDRESS"], members)];
 }
 
 function formatJson({ nodes }: PushPull, ringList: RingList): string {

@@ -14,11 +14,11 @@ import {
 } from "../../core/ruler/tools/backfill.ts";
 import { Client } from "../client/client.ts";
 import { CLIENT_ARGS, GLOBAL_ARGS } from "../client/client-flags.ts";
-import { bucketQuerier, printWarnings } from "../client/loki-api.ts";
+import { openBucketQuerier, printWarnings } from "../client/loki-api.ts";
 import { type Flags, UsageError } from "../common/flags.ts";
 import { Output } from "../common/output.ts";
 import { Progress } from "../common/progress.ts";
-import { windowOf } from "../common/times.ts";
+import { parseWindow } from "../common/time-flags.ts";
 import { STORE_ARGS, WINDOW_ARGS } from "../query/query-flags.ts";
 import { runtime } from "../wire/runtime.ts";
 import { createRemoteWriter, REMOTE_WRITE_ARGS } from "./remote-write.ts";
@@ -65,7 +65,7 @@ const REMOTE_WRITE_WINDOW_MS = 1_800_000;
 
 async function run(flags: Flags): Promise<number> {
   const now = runtime.clock.now();
-  const { start, end = now } = windowOf(flags, now);
+  const { start, end = now } = parseWindow(flags, now);
   if (start === undefined) throw new UsageError("--from or --since is wanted");
   const fullRange = { firstMs: msCeilOf(start), lastMs: msOf(end) };
   const write = createRemoteWriter(flags);
@@ -78,7 +78,7 @@ async function run(flags: Flags): Promise<number> {
   const runQuery = await createQuerier(flags);
   const progress = new Progress("backfill", {
     quiet: flags.on("quiet"),
-    things: "samples",
+    unit: "samples",
     showsRate: false,
   });
   let samples = 0;
@@ -153,7 +153,7 @@ async function createQuerier(
 ): Promise<(request: RangeRequest) => Promise<QueryAnswer>> {
   const [store, config] = [flags.text("store"), flags.text("config.file")];
   if (store !== undefined || config !== undefined) {
-    const { query, tenant } = await bucketQuerier(flags, { store, config });
+    const { query, tenant } = await openBucketQuerier(flags, { store, config });
     return (request) => query.prepare([tenant], request).run(new AbortController().signal);
   }
   const client = new Client(flags, "Query failed");

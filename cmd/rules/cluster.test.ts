@@ -8,8 +8,8 @@ import { test } from "node:test";
 import { freePort } from "../../scripts/services/free-port.ts";
 import { TEST_KEYS } from "../../scripts/services/s3-service.ts";
 import { startS3rver } from "../../scripts/services/s3rver.ts";
+import { eventually } from "../testing/external-programs.ts";
 import { inFolder, pushLines, type RunningServer, startServer } from "../testing/process.ts";
-import { eventually } from "../testing/program.ts";
 import {
   type ApiAlert,
   buildServerConfig,

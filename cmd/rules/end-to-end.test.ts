@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parseFragment } from "../page/state/url-fragment.ts";
+import { run, skipIfMissing } from "../testing/external-programs.ts";
 import { inFolder, lokits, pushLines, startServer } from "../testing/process.ts";
-import { run, without } from "../testing/program.ts";
 import {
   type ApiAlert,
   buildServerConfig,
@@ -31,7 +31,7 @@ const RULES = [
   { record: "pay:timeouts", expr },
 ];
 
-const skip = without("prometheus-alertmanager", "amtool", "prometheus");
+const skip = skipIfMissing("prometheus-alertmanager", "amtool", "prometheus");
 
 test(
   "an alert fires, survives a kill, is silenced and resolves, and its series go stale",

@@ -6,9 +6,9 @@ import type { RuleProblem } from "../../core/ruler/rules/group.ts";
 import { type RuleFile, readRuleFile } from "../../core/ruler/rules/parse.ts";
 import { CLIENT_ENVIRONMENT, CLIENT_REPEATABLE } from "../client/client-flags.ts";
 import { type Flags, parseFlags, UsageError } from "../common/flags.ts";
-import { annotation } from "../common/github-annotation.ts";
-import { terminalText } from "../common/terminal-text.ts";
-import { parseDuration } from "../common/times.ts";
+import { formatAnnotation } from "../common/github-annotation.ts";
+import { escapeForTerminal } from "../common/terminal-escape.ts";
+import { parseDuration } from "../common/time-flags.ts";
 import { readTextFile } from "../wire/text-file.ts";
 
 export const FILES_ARG = {
@@ -125,13 +125,13 @@ export function formatFinding(
       : `group '${group}'${rule ? `, rule '${rule}'` : ""}: `;
   const message = `${prefix}${text}${advice === undefined ? "" : `\n    ${advice}`}`;
   if (mode === "github")
-    return annotation({
+    return formatAnnotation({
       time: 0n,
       labels: Object.entries({ filename: file, level }),
       line: message,
       number: line,
     });
-  return terminalText(
+  return escapeForTerminal(
     `${file}:${line}:${column}: ${level === "warn" ? "warning: " : ""}${message}`,
   );
 }

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { run, skipIfMissing } from "../testing/external-programs.ts";
 import { inFolder, lokits, pushLines, startServer } from "../testing/process.ts";
-import { run, without } from "../testing/program.ts";
 import { eventuallyEquals, queryValues, withPrometheus, writeJson } from "./testing/services.ts";
 
 const COUNT = 'sum(count_over_time({app="a"}[1m]))';
@@ -111,7 +111,7 @@ test("sync changes what diff shows, and other namespaces only with --prune", () 
 
 test(
   "promtool and Prometheus accept the output of backfill",
-  { skip: without("promtool", "prometheus") },
+  { skip: skipIfMissing("promtool", "prometheus") },
   () =>
     inFolder(async (cwd) => {
       const start = Math.floor(Date.now() / 60_000) * 60 - 3 * 3600;

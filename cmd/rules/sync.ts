@@ -12,7 +12,7 @@ import { CLIENT_ARGS } from "../client/client-flags.ts";
 import { excerpt } from "../client/response.ts";
 import type { Flags } from "../common/flags.ts";
 import { print } from "../common/output.ts";
-import { terminalText } from "../common/terminal-text.ts";
+import { escapeForTerminal } from "../common/terminal-escape.ts";
 import { type Change, diffNamespaces, formatDiff, type Namespaces } from "./diff.ts";
 import {
   FILES_ARG,
@@ -163,6 +163,6 @@ async function printChange(
   if (flags.text("output") === "jsonl") await print([JSON.stringify(change)]);
   else
     await print(
-      [`${change.action} ${change.namespace}/${change.group}`, ...details].map(terminalText),
+      [`${change.action} ${change.namespace}/${change.group}`, ...details].map(escapeForTerminal),
     );
 }

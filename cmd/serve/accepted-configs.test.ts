@@ -1,4 +1,7 @@
-/** Configuration files that Loki starts with, and lokits did not: each starts, and says what it has to. */
+/**
+ * Regression tests for configuration files that Loki accepts: each must start and log the expected
+ * message.
+ */
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
@@ -7,8 +10,8 @@ import { inFolder, lokits, pushLines, startServer } from "../testing/process.ts"
 
 const FILES = resolve(import.meta.dirname, "../../fixtures/serving");
 
-/** Started, and asked for its log. */
-async function started(file: string, ...flags: string[]): Promise<string> {
+/** Starts and stops a server, and returns its log. */
+async function captureLog(file: string, ...flags: string[]): Promise<string> {
   return await inFolder(async (cwd) => {
     const server = await startServer([`-config.file=${join(FILES, file)}`, ...flags], { cwd });
     assert.equal(await server.stop(), 0);
@@ -16,13 +19,13 @@ async function started(file: string, ...flags: string[]): Promise<string> {
   });
 }
 
-function given(file: string, said: RegExp, ...flags: string[]): void {
-  test(`${file} starts`, async () => assert.match(await started(file, ...flags), said));
+function testStarts(file: string, expected: RegExp, ...flags: string[]): void {
+  test(`${file} starts`, async () => assert.match(await captureLog(file, ...flags), expected));
 }
 
-given("expand-env-default/comment.yaml", /lokits started/, "-config.expand-env");
-given("utf16-config/config.yaml", /lokits started/);
-given(
+testStarts("expand-env-default/comment.yaml", /lokits started/, "-config.expand-env");
+testStarts("utf16-config/config.yaml", /lokits started/);
+testStarts(
   "retention-silent/config.yaml",
   /msg="limits_config\.retention_period 720h deletes nothing: compactor\.retention_enabled is false"/,
 );
@@ -38,11 +41,11 @@ test("every file with a key that Loki does not document is valid", async () => {
     }),
   );
 });
-given("hidden-config-keys/frontend.address.yaml", /lokits started/);
+testStarts("hidden-config-keys/frontend.address.yaml", /lokits started/);
 
-test("Logs Drilldown has its labels and patterns from the first start on, and a file keeps its own", async () => {
+test("Logs Drilldown labels and patterns are on without a configuration file, and with -compatibility=3", async () => {
   await inFolder(async (cwd) => {
-    const askedOf = async (...args: string[]) => {
+    const listFeatures = async (...args: string[]) => {
       const server = await startServer(args, { cwd });
       const app = `app${Math.random()}`;
       await pushLines(server.url, { app }, [[BigInt(Date.now()) * 1_000_000n, "level=error no"]]);
@@ -58,10 +61,10 @@ test("Logs Drilldown has its labels and patterns from the first start on, and a 
       return patterns?.data === undefined ? names : `${names}, patterns`;
     };
     const all = "app detected_level service_name, patterns";
-    assert.equal(await askedOf(), all);
-    assert.equal(await askedOf(), all);
+    assert.equal(await listFeatures(), all);
+    assert.equal(await listFeatures(), all);
     const file = `-config.file=${join(FILES, "retention-silent/config.yaml")}`;
-    assert.equal(await askedOf(file), "app");
-    assert.equal(await askedOf(file, "-compatibility=3"), all);
+    assert.equal(await listFeatures(file), "app");
+    assert.equal(await listFeatures(file, "-compatibility=3"), all);
   });
 });

@@ -1,4 +1,7 @@
-/** What operators see of a process that is alone: its rings, its modules, what it is, and the stop that flushes. */
+/**
+ * Tests the admin routes of a single process: rings, services, build information and flush on
+ * shutdown.
+ */
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { hostname } from "node:os";
@@ -14,7 +17,7 @@ import {
 
 const now = () => BigInt(Date.now()) * 1_000_000n;
 
-async function given(
+async function testWithServer(
   name: string,
   args: readonly string[],
   check: (server: RunningServer, cwd: string) => Promise<void>,
@@ -33,35 +36,35 @@ async function get({ url }: RunningServer, path: string, accept = "*/*") {
   return { status: response.status, text: await response.text() };
 }
 
-async function membersOf(server: RunningServer, path: string) {
+async function fetchMembers(server: RunningServer, path: string) {
   return JSON.parse((await get(server, path, "application/json")).text).shards;
 }
 
-given("the rings of a process have it as their one member", [], async (server) => {
-  const [member, ...others] = await membersOf(server, "/ring");
+testWithServer("the rings of a process have it as their one member", [], async (server) => {
+  const [member, ...others] = await fetchMembers(server, "/ring");
   assert.deepEqual(others, []);
   assert.deepEqual([member.id, member.state, member.zone], [hostname(), "ACTIVE", ""]);
   assert.match(member.address, /^[\d.]+:9095$/);
   assert.equal(new Set(member.tokens).size, 128);
   assert.ok(member.tokens.every((token: number) => token >= 0 && token < 2 ** 32));
   for (const path of ["/distributor/ring", "/compactor/ring", "/scheduler/ring"]) {
-    const [own] = await membersOf(server, path);
-    assert.deepEqual([own.id, own.state, own.tokens.length], [hostname(), "ACTIVE", 1], path);
+    const [self] = await fetchMembers(server, path);
+    assert.deepEqual([self.id, self.state, self.tokens.length], [hostname(), "ACTIVE", 1], path);
   }
   for (const path of ["/indexgateway/ring", "/ruler/ring"])
     assert.equal((await get(server, path)).status, 404, path);
 
-  // Its page, which forgets nobody who lives.
+  // The ring page cannot forget a live member.
   const page = (await get(server, "/ring")).text;
   assert.match(page, new RegExp(`<td>${hostname()}</td>.*<td>128</td><td>100\\.0%</td>`));
   assert.doesNotMatch(page, /<button/);
   const body = new URLSearchParams({ forget: hostname() });
   const request = { method: "POST", body, redirect: "manual" } as const;
   assert.equal((await fetch(`${server.url}/ring`, request)).status, 302);
-  assert.equal((await membersOf(server, "/ring")).length, 1);
+  assert.equal((await fetchMembers(server, "/ring")).length, 1);
 });
 
-given(
+testWithServer(
   "a ring says what the configuration says of it",
   [
     ...[
@@ -74,7 +77,7 @@ given(
     "-distributor.ingestion-rate-limit-strategy=local",
   ],
   async (server) => {
-    const [{ id, address, zone, tokens }] = await membersOf(server, "/ring");
+    const [{ id, address, zone, tokens }] = await fetchMembers(server, "/ring");
     assert.deepEqual([id, address, zone, tokens.length], ["me", "10.1.2.3:7", "z", 4]);
     assert.match(
       (await get(server, "/distributor/ring")).text,
@@ -85,7 +88,7 @@ given(
   },
 );
 
-given(
+testWithServer(
   "the modules and the build are told as Loki's",
   ["-pattern-ingester.enabled"],
   async (server) => {
@@ -109,7 +112,7 @@ given(
 
 const PREPARE = "/ingester/prepare_shutdown";
 
-test("a process that is prepared for its shutdown flushes, over a kill in between, and only once", async () => {
+test("prepare_shutdown survives a kill, flushes at the next stop and is then cleared", async () => {
   await inFolder(async (cwd) => {
     const marker = join(cwd, "marker/shutdown-requested.txt");
     const args = ["-ingester.shutdown-marker-path=marker", "-ingester.flush-on-shutdown=false"];
@@ -137,10 +140,10 @@ test("a process that is prepared for its shutdown flushes, over a kill in betwee
   });
 });
 
-test("a marker outlives a stop without a flush, and goes with one by hand", async () => {
+test("the shutdown marker survives flush=false and is removed by flush=true", async () => {
   await inFolder(async (cwd) => {
     const marker = join(cwd, "lokits-data/shutdown-requested.txt");
-    const stopped = async (flush: boolean) => {
+    const removesMarker = async (flush: boolean) => {
       const server = await startServer([], { cwd });
       await fetch(server.url + PREPARE, { method: "POST" });
       const path = `/ingester/shutdown?terminate=false&flush=${flush}`;
@@ -148,12 +151,12 @@ test("a marker outlives a stop without a flush, and goes with one by hand", asyn
       assert.equal(await server.stop(), 0);
       return !existsSync(marker);
     };
-    assert.equal(await stopped(false), false);
-    assert.equal(await stopped(true), true);
+    assert.equal(await removesMarker(false), false);
+    assert.equal(await removesMarker(true), true);
   });
 });
 
-test("without a marker the stop leaves the lines to the WAL", async () => {
+test("without a shutdown marker, lines stay in the WAL", async () => {
   await inFolder(async (cwd) => {
     const server = await startServer([], { cwd });
     await pushLines(server.url, { app: "a" }, [[now(), "kept"]]);

@@ -1,4 +1,4 @@
-/** Loki's older index, boltdb-shipper: as the past beside tsdb, and as what is written today. */
+/** Tests boltdb-shipper as a past period before TSDB, and as the active index. */
 import assert from "node:assert/strict";
 import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
@@ -8,13 +8,13 @@ import { bbolt, WITHOUT_BBOLT } from "../../scripts/services/bbolt.ts";
 import { inFolder, lokits, pushLines, startServer } from "../testing/process.ts";
 
 const PAST = resolve(import.meta.dirname, "../../fixtures/serving/boltdb-past-period/config.yaml");
-const MORE = `
+const EXTRA_CONFIG = `
 limits_config: {reject_old_samples: false, max_query_length: 0}
 ingester: {wal: {flush_on_shutdown: true}}
 `;
-/** One that is written today, and the other with a period of tsdb after it. */
-const TEXT = await readFile(PAST, "utf8");
-const TODAY = TEXT.replace(/^.*from: 2024.*\n?/m, "").trimEnd();
+/** The first configuration ends with a TSDB period; the second omits it. */
+const MIXED_CONFIG = await readFile(PAST, "utf8");
+const BOLT_CONFIG = MIXED_CONFIG.replace(/^.*from: 2024.*\n?/m, "").trimEnd();
 
 const NS = 1_000_000n;
 const OLD_MS = Date.UTC(2023, 5, 1, 23, 59);
@@ -29,7 +29,7 @@ async function indexFiles(cwd: string): Promise<string[]> {
     .sort();
 }
 
-async function linesOf(url: string, start: string, end: string): Promise<string[]> {
+async function queryLines(url: string, start: string, end: string): Promise<string[]> {
   const query = new URLSearchParams({ query: '{app=~".+"}', start, end });
   const response = await fetch(`${url}/loki/api/v1/query_range?${query}`);
   const { data } = (await response.json()) as {
@@ -38,9 +38,9 @@ async function linesOf(url: string, start: string, end: string): Promise<string[
   return data.result.flatMap(({ values }) => values.map(([, line]) => line)).sort();
 }
 
-test("boltdb-shipper of today is written, restarted, compacted and expired; the start says how to move on", async () => {
+test("an active boltdb-shipper index supports writes, restarts, compaction and retention, and logs a migration hint", async () => {
   await inFolder(async (cwd) => {
-    await writeFile(join(cwd, "today.yaml"), TODAY + MORE);
+    await writeFile(join(cwd, "today.yaml"), BOLT_CONFIG + EXTRA_CONFIG);
     const nowMs = Date.now();
     const [start, end] = [String(nowMs - 3_600_000), String(nowMs + 60_000)].map(
       (ms) => `${ms}000000`,
@@ -59,7 +59,7 @@ test("boltdb-shipper of today is written, restarted, compacted and expired; the 
     assert.match((await indexFiles(cwd)).join(), /^index_\d{5}\/fake\/compactor-\d{10}\.gz$/);
 
     const server = await startServer(["-config.file=today.yaml"], { cwd });
-    assert.deepEqual(await linesOf(server.url, start!, end!), ["first", "second"]);
+    assert.deepEqual(await queryLines(server.url, start!, end!), ["first", "second"]);
     const values = await fetch(`${server.url}/loki/api/v1/label/team/values?start=${start}`);
     assert.deepEqual(((await values.json()) as { data: string[] }).data, ['a"b']);
     await server.stop();
@@ -68,7 +68,7 @@ test("boltdb-shipper of today is written, restarted, compacted and expired; the 
 compactor: {retention_enabled: true, retention_confirm: true, delete_request_store: filesystem}
 limits_config: {retention_stream: [{selector: '{app="first"}', priority: 1, period: 24h}]}`;
     await pushOld(cwd);
-    await writeFile(join(cwd, "keep.yaml"), TODAY + retention);
+    await writeFile(join(cwd, "keep.yaml"), BOLT_CONFIG + retention);
     const expired = await lokits(["compact", "--config.file", "keep.yaml"], { cwd });
     assert.equal(expired.code, 0, expired.stderr);
     assert.match(expired.stdout, /1 chunks went/);
@@ -89,7 +89,7 @@ limits_config: {retention_stream: [{selector: '{app="first"}', priority: 1, peri
   });
 });
 
-/** Lines before and after a midnight of two years ago. */
+/** Pushes old lines on both sides of midnight. */
 async function pushOld(cwd: string): Promise<void> {
   const server = await startServer(["-config.file=today.yaml"], { cwd });
   await pushLines(server.url, { app: "first" }, [
@@ -100,9 +100,9 @@ async function pushOld(cwd: string): Promise<void> {
   await server.stop();
 }
 
-test("a past of boltdb-shipper and a present of tsdb are one in queries, without a configuration too", async () => {
+test("queries span boltdb-shipper and TSDB periods, with or without a configuration", async () => {
   await inFolder(async (cwd) => {
-    await writeFile(join(cwd, "past.yaml"), TEXT + MORE);
+    await writeFile(join(cwd, "past.yaml"), MIXED_CONFIG + EXTRA_CONFIG);
     const server = await startServer(["-config.file=past.yaml"], { cwd });
     assert.ok(!/cannot be read|to move on/.test(server.log()));
     const borderMs = Date.UTC(2024, 0, 1);
@@ -113,10 +113,10 @@ test("a past of boltdb-shipper and a present of tsdb are one in queries, without
     await server.stop();
     const files = await indexFiles(cwd);
     assert.match(files.join(" "), /^index_19722\/\S+-\d{10}\.gz index_19723\/\S+\.tsdb\.gz$/);
-    const again = await startServer(["-config.file=past.yaml"], { cwd });
+    const restarted = await startServer(["-config.file=past.yaml"], { cwd });
     const time = ["2023-12-31T00:00:00Z", "2024-01-02T00:00:00Z"] as const;
-    assert.deepEqual(await linesOf(again.url, ...time), ["after", "before"]);
-    await again.stop();
+    assert.deepEqual(await queryLines(restarted.url, ...time), ["after", "before"]);
+    await restarted.stop();
     const args = ["--store", `file://${cwd}/scratch/chunks`, "--limit", "0", "--output", "raw"];
     const found = await lokits(["query", '{app="a"}', ...args], { cwd });
     assert.equal(found.stdout, "after\nbefore\n");
@@ -127,13 +127,13 @@ test("bbolt finds nothing wrong with the index files of a server", {
   skip: WITHOUT_BBOLT,
 }, async () => {
   await inFolder(async (cwd) => {
-    await writeFile(join(cwd, "today.yaml"), TODAY + MORE);
+    await writeFile(join(cwd, "today.yaml"), BOLT_CONFIG + EXTRA_CONFIG);
     await pushOld(cwd);
     const files = await indexFiles(cwd);
     assert.equal(files.length, 2);
     for (const file of files) {
-      const packed = await readFile(join(cwd, "scratch/chunks/index", file));
-      await writeFile(join(cwd, "index.db"), gunzipSync(packed));
+      const compressed = await readFile(join(cwd, "scratch/chunks/index", file));
+      await writeFile(join(cwd, "index.db"), gunzipSync(compressed));
       assert.equal(bbolt("check", join(cwd, "index.db")), "OK\n");
     }
   });

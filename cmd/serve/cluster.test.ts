@@ -1,4 +1,4 @@
-/** Roles as processes of their own: what is pushed through one is found through another. */
+/** Tests clusters in which each role is a separate process. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -9,16 +9,16 @@ import { HEALTH } from "../../core/rpc/methods.ts";
 import { recordedCorpus } from "../../fixtures/grpc/calls.ts";
 import { CONSUL, startConsul, startEtcd } from "../../scripts/services/key-value.ts";
 import { type ClusterOptions, TestCluster } from "../testing/cluster.ts";
+import { eventually, skipIfMissing } from "../testing/external-programs.ts";
 import type { Settings } from "../testing/member-settings.ts";
 import { inFolder, lokits } from "../testing/process.ts";
-import { eventually, without } from "../testing/program.ts";
 
 const LIMITS = { limits_config: { reject_old_samples: false, split_queries_by_interval: "15m" } };
 
-/** Pushes to the first role and asks the last; `more` looks at the cluster then. */
-async function findsLines(
+/** Pushes to the first role and queries the last, then runs `extraChecks`. */
+async function assertRoundTrip(
   options: Omit<ClusterOptions, "settings"> & { readonly settings?: Settings },
-  more = async (_: TestCluster) => {},
+  extraChecks = async (_: TestCluster) => {},
 ): Promise<void> {
   const cluster = new TestCluster({ ...options, settings: { ...LIMITS, ...options.settings } });
   try {
@@ -38,56 +38,59 @@ async function findsLines(
       assert.equal(pushed.status, 204, await pushed.text());
     });
 
-    const ask = async (path: string, params: Record<string, string>) => {
+    const getData = async (path: string, params: Record<string, string>) => {
       const window = { start: `${lines[0]!.time}`, end: `${lines.at(-1)!.time + 1n}` };
       const query = new URLSearchParams({ ...window, ...params });
       const url = `${reader}/loki/api/v1/${path}?${query}`;
-      let answer = await fetch(url);
-      // A querier hears of the ingesters a moment after it is ready.
-      for (let tries = 0; answer.status === 503 && tries < 100; tries++) {
+      let response = await fetch(url);
+      // A querier discovers the ingesters shortly after it becomes ready.
+      for (let tries = 0; response.status === 503 && tries < 100; tries++) {
         await sleep(100);
-        answer = await fetch(url);
+        response = await fetch(url);
       }
-      const text = await answer.text();
-      assert.equal(answer.status, 200, text);
+      const text = await response.text();
+      assert.equal(response.status, 200, text);
       return JSON.parse(text).data;
     };
-    const found = async () => {
-      const { result } = await ask("query_range", { query: '{cluster="myeks"}', limit: "1000" });
+    const queryLines = async () => {
+      const { result } = await getData("query_range", {
+        query: '{cluster="myeks"}',
+        limit: "1000",
+      });
       return result.flatMap(({ values }: { values: [string, string][] }) =>
         values.map(([time, line]) => `${time} ${line}`),
       );
     };
-    const wanted = lines.map(({ time, line }) => `${time} ${line}`).sort();
-    assert.deepEqual((await found()).sort(), wanted);
+    const expected = lines.map(({ time, line }) => `${time} ${line}`).sort();
+    assert.deepEqual((await queryLines()).sort(), expected);
     const counts = 'sum(count_over_time({cluster="myeks"}[10m]))';
-    const { result } = await ask("query_range", { query: counts, step: "600" });
+    const { result } = await getData("query_range", { query: counts, step: "600" });
     const total = result[0].values.reduce(
       (sum: number, [, n]: [number, string]) => sum + Number(n),
       0,
     );
     assert.equal(total, lines.length);
-    assert.deepEqual(await ask("label/stream/values", {}), ["stdout"]);
+    assert.deepEqual(await getData("label/stream/values", {}), ["stdout"]);
     const wrong = await fetch(`${reader}/loki/api/v1/query_range?query={`);
     assert.equal(wrong.status, 400);
-    await more(cluster);
+    await extraChecks(cluster);
   } finally {
     await cluster.stop("SIGKILL");
   }
 }
 
-test("what is pushed to one process is found through another", async () => {
+test("lines pushed to one process can be queried through another", async () => {
   const roles = ["write-0", "write-1", "querier", "query-frontend"];
-  await inFolder((folder) => findsLines({ folder, roles }));
+  await inFolder((folder) => assertRoundTrip({ folder, roles }));
 });
 
-test("write, backend and read gossip and call each other with certificates, and nobody else", {
+test("write, backend and read use mutual TLS and reject clients without a certificate", {
   skip: WITHOUT_OPENSSL,
 }, async () => {
   await inFolder(async (folder) => {
-    const made = new TestCertificates(folder);
-    made.authority("ca");
-    made.issue("member", "ca");
+    const certificates = new TestCertificates(folder);
+    certificates.authority("ca");
+    certificates.issue("member", "ca");
     const [ca, cert, key] = ["ca.pem", "member.pem", "member.key"].map(
       (name) => `${folder}/${name}`,
     );
@@ -106,27 +109,32 @@ test("write, backend and read gossip and call each other with certificates, and 
       ...{ query_scheduler: client, query_range: { cache_results: true } },
       storage_config: { tsdb_shipper: { index_gateway_client: client } },
     };
-    await findsLines({ folder, roles: ["write", "backend", "read"], settings }, async (cluster) => {
-      const metrics = async (name: string) =>
-        await (await fetch(`${cluster.url(name)}/metrics`)).text();
-      assert.match(
-        await metrics("backend"),
-        /^cortex_query_scheduler_queue_duration_seconds_count [1-9]/m,
-      );
-      assert.match(await metrics("read"), /^loki_cache_fetched_keys\{.*\} [1-9]/m);
-      const port = Number(new URL(cluster.url("write")).port);
-      const sizes = { receiveBytesMax: 1000, sendBytesMax: 1000 };
-      const guest = new GrpcDialer({ ...sizes, tls: { skipVerify: true } }).connect(
-        `127.0.0.1:${port + 1}`,
-      );
-      await assert.rejects(call(guest, HEALTH.check, {}), { name: "Unavailable" });
-      guest.close();
-      assert.equal((await lokits(["ring", "--join", `127.0.0.1:${port + 2}`])).code, 1);
-    });
+    await assertRoundTrip(
+      { folder, roles: ["write", "backend", "read"], settings },
+      async (cluster) => {
+        const metrics = async (name: string) =>
+          await (await fetch(`${cluster.url(name)}/metrics`)).text();
+        assert.match(
+          await metrics("backend"),
+          /^cortex_query_scheduler_queue_duration_seconds_count [1-9]/m,
+        );
+        assert.match(await metrics("read"), /^loki_cache_fetched_keys\{.*\} [1-9]/m);
+        const port = Number(new URL(cluster.url("write")).port);
+        const sizes = { receiveBytesMax: 1000, sendBytesMax: 1000 };
+        const guest = new GrpcDialer({ ...sizes, tls: { skipVerify: true } }).connect(
+          `127.0.0.1:${port + 1}`,
+        );
+        await assert.rejects(call(guest, HEALTH.check, {}), { name: "Unavailable" });
+        guest.close();
+        assert.equal((await lokits(["ring", "--join", `127.0.0.1:${port + 2}`])).code, 1);
+      },
+    );
   });
 });
 
-test("rings in etcd and in Consul, without gossip", { skip: without("etcd", CONSUL) }, async () => {
+test("rings work in etcd and Consul without gossip", {
+  skip: skipIfMissing("etcd", CONSUL),
+}, async () => {
   await inFolder(async (folder) => {
     const [etcd, consul] = await Promise.all([startEtcd(folder), startConsul()]);
     const kvstore = { store: "etcd", etcd: { endpoints: [`http://${etcd.address}`] } };
@@ -134,7 +142,7 @@ test("rings in etcd and in Consul, without gossip", { skip: without("etcd", CONS
       common: { replication_factor: 1, ring: { kvstore } },
       distributor: { ring: { kvstore: { store: "consul", consul: { host: consul.address } } } },
     };
-    await findsLines({ folder, roles: ["write", "querier"], settings }, async (cluster) => {
+    await assertRoundTrip({ folder, roles: ["write", "querier"], settings }, async (cluster) => {
       const keys = await fetch(`http://${consul.address}/v1/kv/?keys`);
       assert.deepEqual(await keys.json(), ["collectors/distributor"]);
       assert.equal(await cluster.end("write"), 0);

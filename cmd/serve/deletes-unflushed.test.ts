@@ -19,7 +19,7 @@ import { runtime } from "../wire/runtime.ts";
 const LOGGED_MS = Date.now() - 600_000;
 
 /** Without a working directory the server reads requests from the bucket, where the test can add one that is due. */
-async function given(cwd: string) {
+async function setUp(cwd: string) {
   await writeFile(
     `${cwd}/loki.yaml`,
     `
@@ -73,9 +73,9 @@ async function isOnDisk(folder: string, word: string): Promise<boolean> {
   return false;
 }
 
-test("lines in memory, and in the WAL of a server that was down, leave chunks, WAL and patterns", async () => {
+test("deleting unflushed lines removes them from chunks, WAL and patterns", async () => {
   await inFolder(async (cwd) => {
-    const { args, requests, request, settings } = await given(cwd);
+    const { args, requests, request, settings } = await setUp(cwd);
     const first = await startServer(args, { cwd });
     await push(first.url, "wal").finally(() => first.stop("SIGKILL"));
     await request("00000001", "wal");
@@ -85,7 +85,7 @@ test("lines in memory, and in the WAL of a server that was down, leave chunks, W
       ready.map(({ id }) => id),
       ["00000002"],
     );
-    // What a compactor on another machine does, which cannot see this WAL.
+    // Simulate a compactor on another machine, which cannot see this WAL.
     await requests.process(SINGLE_TENANT, "00000001", 0, {
       processedMs: Date.now(),
       linesMatched: 0,
@@ -129,14 +129,19 @@ test("lines in memory, and in the WAL of a server that was down, leave chunks, W
 
 test("without a compactor address, frontend and querier agree on a cache generation that follows requests", async () => {
   await inFolder(async (cwd) => {
-    const { request, settings } = await given(cwd);
+    const { request, settings } = await setUp(cwd);
     const metrics = new Metrics();
-    const told = { journal: SILENT, metrics, meter: metrics, signal: new AbortController().signal };
+    const telemetry = {
+      journal: SILENT,
+      metrics,
+      meter: metrics,
+      signal: new AbortController().signal,
+    };
     const seen = new Set<string>();
     for (const id of ["00000001", "00000002", "00000003"]) {
-      const frontend = await (await cacheGeneration(settings, told))!([SINGLE_TENANT]);
+      const frontend = await (await cacheGeneration(settings, telemetry))!([SINGLE_TENANT]);
       assert.equal(
-        await (await openDeletesElsewhere(settings, told)).generation?.([SINGLE_TENANT]),
+        await (await openDeletesElsewhere(settings, telemetry)).generation?.([SINGLE_TENANT]),
         frontend,
       );
       seen.add(frontend);

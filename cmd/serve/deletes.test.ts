@@ -1,4 +1,4 @@
-/** The delete API from outside: lines are gone at once, over a kill, and in the bucket without the server. */
+/** End-to-end tests of the delete API. */
 import assert from "node:assert/strict";
 import { readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -16,37 +16,42 @@ schema_config:
 compactor: {working_directory: ./data/compactor, retention_enabled: true, delete_request_store: filesystem}
 `;
 
-const second = () => Math.floor(Date.now() / 1000);
+const nowSeconds = () => Math.floor(Date.now() / 1000);
 
-test("a deletion holds at once, over a kill and a lost disk, and without the server; cancelled, the lines are back", async () => {
+test("a delete applies immediately, survives a kill and disk loss, holds without a server, and can be cancelled", async () => {
   await inFolder(async (cwd) => {
     await writeFile(join(cwd, "loki.yaml"), CONFIG);
     const start = () => startServer(["-config.file=loki.yaml"], { cwd });
-    const query = async (...place: string[]) => {
+    const query = async (...sourceArgs: string[]) => {
       const flags = ["--forward", "--output", "raw", "--since", "1h"];
-      const found = await lokits(["query", '{app="a"}', ...flags, ...place], { cwd });
+      const found = await lokits(["query", '{app="a"}', ...flags, ...sourceArgs], { cwd });
       assert.equal(found.code, 0, found.stderr);
       return found.stdout;
     };
     const first = await start();
-    const at = second() - 60;
+    const at = nowSeconds() - 60;
     const time = BigInt(at) * 1_000_000_000n;
     await pushLines(first.url, { app: "a" }, [
       [time, "one"],
       [time + 1n, "secret"],
       [time + 2n, "two"],
     ]);
-    const wish = new URLSearchParams({ query: '{app="a"} |= "secret"', start: `${at - 1}` });
-    const taken = await fetch(`${first.url}/loki/api/v1/delete?${wish}`, { method: "POST" });
-    assert.equal(taken.status, 204);
+    const deleteParams = new URLSearchParams({
+      query: '{app="a"} |= "secret"',
+      start: `${at - 1}`,
+    });
+    const created = await fetch(`${first.url}/loki/api/v1/delete?${deleteParams}`, {
+      method: "POST",
+    });
+    assert.equal(created.status, 204);
     assert.equal(await query("--addr", first.url), "one\ntwo\n");
     await first.stop("SIGKILL");
 
-    const again = await start();
-    assert.equal(await query("--addr", again.url), "one\ntwo\n");
+    const restarted = await start();
+    assert.equal(await query("--addr", restarted.url), "one\ntwo\n");
     const chunks = join(cwd, "data/chunks");
-    await flush(again.url, chunks);
-    await again.stop();
+    await flush(restarted.url, chunks);
+    await restarted.stop();
     assert.equal(await query("--store", `file://${chunks}`), "one\ntwo\n");
 
     await rm(join(cwd, "data/compactor"), { recursive: true });
@@ -62,22 +67,22 @@ test("a deletion holds at once, over a kill and a lost disk, and without the ser
   });
 });
 
-test("a request that cannot be read is told of in every answer, and an error under strict", async () => {
+test("an unreadable delete request causes a query warning, or an error in strict mode", async () => {
   await inFolder(async (cwd) => {
     await writeFile(join(cwd, "loki.yaml"), CONFIG);
     const first = await startServer(["-config.file=loki.yaml"], { cwd });
-    const at = second() - 60;
+    const at = nowSeconds() - 60;
     await pushLines(first.url, { app: "a" }, [[BigInt(at) * 1_000_000_000n, "secret"]]);
-    const wish = new URLSearchParams({ query: '{app="a"}', start: `${at - 1}` });
-    await fetch(`${first.url}/loki/api/v1/delete?${wish}`, { method: "POST" });
+    const deleteParams = new URLSearchParams({ query: '{app="a"}', start: `${at - 1}` });
+    await fetch(`${first.url}/loki/api/v1/delete?${deleteParams}`, { method: "POST" });
     await first.stop();
 
-    const home = join(cwd, "data/chunks/lokits/deletes/fake");
-    const [id] = await readdir(home);
-    const file = join(home, id!, "request.json");
-    const sound = await readFile(file, "utf8");
-    const ask = async (more = "") => {
-      // A new node: what it knows of requests is in the bucket.
+    const folder = join(cwd, "data/chunks/lokits/deletes/fake");
+    const [id] = await readdir(folder);
+    const file = join(folder, id!, "request.json");
+    const intact = await readFile(file, "utf8");
+    const restartAndQuery = async (more = "") => {
+      // Simulate a new node, which reads delete requests from the bucket.
       await rm(join(cwd, "data/compactor"), { recursive: true, force: true });
       const server = await startServer(["-config.file=loki.yaml"], { cwd });
       const query = `query_range?query=%7Bapp%3D%22a%22%7D&start=${at - 1}${more}`;
@@ -88,15 +93,15 @@ test("a request that cannot be read is told of in every answer, and an error und
     };
     for (const [body, why] of [
       ["", "0 characters that are no JSON"],
-      [sound.replace('app=\\"a\\"', 'app=\\"b\\"'), "its checksum is"],
+      [intact.replace('app=\\"a\\"', 'app=\\"b\\"'), "its checksum is"],
       [
-        sound.replace('"version":1', '"version":2').replace(/,"crc32c":"\w+"/, ""),
+        intact.replace('"version":1', '"version":2').replace(/,"crc32c":"\w+"/, ""),
         "it is of version 2",
       ],
     ] as const) {
-      assert.notEqual(body, sound);
+      assert.notEqual(body, intact);
       await writeFile(file, body);
-      const { status, text } = await ask();
+      const { status, text } = await restartAndQuery();
       const { warnings } = JSON.parse(text) as { warnings?: string[] };
       assert.equal(status, 200);
       assert.match(
@@ -105,10 +110,11 @@ test("a request that cannot be read is told of in every answer, and an error und
       );
       assert.ok(String(warnings).includes(why), String(warnings));
     }
-    assert.equal((await ask("&strict=true")).status, 500);
-    await writeFile(file, sound);
+    assert.equal((await restartAndQuery("&strict=true")).status, 500);
+    await writeFile(file, intact);
     assert.deepEqual(
-      (JSON.parse((await ask("&strict=true")).text) as { data: { result: [] } }).data.result,
+      (JSON.parse((await restartAndQuery("&strict=true")).text) as { data: { result: [] } }).data
+        .result,
       [],
     );
   });

@@ -1,4 +1,4 @@
-/** Lines that are older than the schema: acknowledged, so found, whatever is done to them. */
+/** Tests that acknowledged lines older than the first schema period stay queryable. */
 import assert from "node:assert/strict";
 import { readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -13,7 +13,7 @@ import {
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
-const AGES = [0, 30, 72, 150];
+const AGES_HOURS = [0, 30, 72, 150];
 
 function config(cwd: string, from: string): string {
   return `
@@ -30,7 +30,7 @@ schema_config:
 `;
 }
 
-async function found({ url }: RunningServer): Promise<string[]> {
+async function queryLines({ url }: RunningServer): Promise<string[]> {
   const query = "query_range?query=%7Bapp%3D%22a%22%7D&since=168h";
   const response = await fetch(`${url}/loki/api/v1/${query}`);
   const { data } = (await response.json()) as { data: { result: { values: string[][] }[] } };
@@ -39,17 +39,17 @@ async function found({ url }: RunningServer): Promise<string[]> {
 
 for (const days of [0, 1]) {
   const from = new Date(Date.now() + days * DAY_MS).toISOString().slice(0, 10);
-  test(`lines before the only period outlive a flush when it begins ${days === 0 ? "today" : "tomorrow"}`, async () => {
+  test(`old lines survive a flush when the only schema period begins ${days === 0 ? "today" : "tomorrow"}`, async () => {
     await inFolder(async (cwd) => {
       const file = join(cwd, "config.yaml");
       await writeFile(file, config(cwd, from));
-      const lines = AGES.map((hours) => `${hours} hours old`).sort();
+      const lines = AGES_HOURS.map((hours) => `${hours} hours old`).sort();
       const first = await startServer([`-config.file=${file}`], { cwd });
-      for (const hours of AGES) {
+      for (const hours of AGES_HOURS) {
         const ns = BigInt(Date.now() - hours * HOUR_MS) * 1_000_000n;
         await pushLines(first.url, { app: "a", age: `${hours}` }, [[ns, `${hours} hours old`]]);
       }
-      assert.deepEqual(await found(first), lines);
+      assert.deepEqual(await queryLines(first), lines);
       await first.stop();
       await writeFile(
         join(cwd, "flush.yaml"),
@@ -57,10 +57,10 @@ for (const days of [0, 1]) {
       );
       await (await startServer(["-config.file=flush.yaml"], { cwd })).stop();
       const second = await startServer([`-config.file=${file}`], { cwd });
-      assert.deepEqual(await found(second), lines);
+      assert.deepEqual(await queryLines(second), lines);
       await second.stop();
 
-      // An earlier release stored such chunks and named them nowhere.
+      // An earlier release stored such chunks without indexing them.
       const tables = join(cwd, "chunks/index");
       const old = (await readdir(tables)).sort().slice(0, -1);
       assert.equal(old.length, 3);
@@ -71,7 +71,7 @@ for (const days of [0, 1]) {
       const rebuilt = await lokits(["compact", "rebuild", "--config.file", file]);
       assert.equal(rebuilt.code, 0, rebuilt.stderr);
       const third = await startServer([`-config.file=${file}`], { cwd });
-      assert.deepEqual(await found(third), lines);
+      assert.deepEqual(await queryLines(third), lines);
       await third.stop();
     });
   });

@@ -1,4 +1,7 @@
-/** `-target=gateway` and nginx with the file that is to do the same, before the same roles: both answer alike. */
+/**
+ * Compares `-target=gateway` with the equivalent nginx configuration, in front of the same stub
+ * roles.
+ */
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
@@ -14,7 +17,7 @@ const ROLES = ["distributor", "querier", "query-frontend", "ruler", "compactor"]
 const NGINX_FILE = new URL("../../fixtures/gateway/nginx.conf", import.meta.url);
 const skip = spawnSync("nginx", ["-v"]).error === undefined ? false : "there is no nginx";
 
-/** Says who it is and what it was asked. */
+/** Starts a stub that echoes its name and the request. */
 function startRole(name: string) {
   return Bun.serve<string>({
     ...{ port: 0, hostname: "127.0.0.1" },
@@ -45,7 +48,9 @@ after(async () => {
   for (const role of roles.values()) await role.stop(true);
 });
 
-async function withBoth(run: (urls: readonly [ours: string, nginx: string]) => Promise<void>) {
+async function withBothGateways(
+  run: (urls: readonly [ours: string, nginx: string]) => Promise<void>,
+) {
   await inFolder(async (cwd) => {
     const port = await freePort();
     let text = await readFile(NGINX_FILE, "utf8");
@@ -65,11 +70,11 @@ async function withBoth(run: (urls: readonly [ours: string, nginx: string]) => P
       const flags = [...roles].map(
         ([name, { port }]) => `-gateway.${name}-url=http://127.0.0.1:${port}`,
       );
-      const here = "-server.http-listen-address=127.0.0.1";
-      ours = await startServer(["-target=gateway", here, ...flags], { cwd });
-      const other = `http://127.0.0.1:${port}`;
-      while (!(await fetch(other).catch(() => undefined))?.ok) await Bun.sleep(50);
-      await run([ours.url, other]);
+      const loopbackFlag = "-server.http-listen-address=127.0.0.1";
+      ours = await startServer(["-target=gateway", loopbackFlag, ...flags], { cwd });
+      const nginxUrl = `http://127.0.0.1:${port}`;
+      while (!(await fetch(nginxUrl).catch(() => undefined))?.ok) await Bun.sleep(50);
+      await run([ours.url, nginxUrl]);
     } finally {
       await ours?.stop();
       nginx.kill();
@@ -77,7 +82,7 @@ async function withBoth(run: (urls: readonly [ours: string, nginx: string]) => P
   });
 }
 
-const GETS = [
+const PATHS = [
   ...["/", "/loki/api/v1/query_range?query=%7Ba%3D%22b%22%7D&limit=5", "/loki/api/v1/labels"],
   ...[
     "/loki/api/v1/label/a%2Fb/values",
@@ -92,18 +97,20 @@ const GETS = [
   ...["/loki/api/v1/tail?query=x", "/api/prom/tail", "/metrics", "/config", "/flush", "/loki"],
 ];
 
-test("every path goes where nginx has it, with method, tenant and body", { skip }, async () => {
-  await withBoth(async (urls) => {
-    for (const path of GETS) {
+test("the gateway routes every path as nginx does, preserving method, tenant and body", {
+  skip,
+}, async () => {
+  await withBothGateways(async (urls) => {
+    for (const path of PATHS) {
       for (const method of ["GET", "POST", "DELETE"]) {
         const [ours, nginx] = await Promise.all(
           urls.map(async (url) => {
             const headers = { "X-Scope-OrgID": "one" };
             const body = method === "POST" ? { body: `a body for ${path}` } : {};
-            const answer = await fetch(url + path, { method, headers, ...body });
-            const text = await answer.text();
-            // Each says in its own words that there is no such route.
-            return [answer.status, answer.status === 404 ? "" : text];
+            const response = await fetch(url + path, { method, headers, ...body });
+            const text = await response.text();
+            // The 404 bodies differ.
+            return [response.status, response.status === 404 ? "" : text];
           }),
         );
         assert.deepEqual(ours, nginx, `${method} ${path}`);
@@ -112,8 +119,8 @@ test("every path goes where nginx has it, with method, tenant and body", { skip 
   });
 });
 
-test("a tail goes through, frame by frame, to its end", { skip }, async () => {
-  await withBoth(async (urls) => {
+test("the gateway proxies a tail's frames and close code", { skip }, async () => {
+  await withBothGateways(async (urls) => {
     for (const url of urls) {
       const headers = { "X-Scope-OrgID": "one" };
       const address = `${url.replace("http", "ws")}/loki/api/v1/tail?query=x`;
@@ -131,22 +138,26 @@ test("a tail goes through, frame by frame, to its end", { skip }, async () => {
   });
 });
 
-test("a role that is away or not named is told", async () => {
+test("the gateway reports an unreachable or unconfigured role", async () => {
   await inFolder(async (cwd) => {
-    const gone = await freePort();
-    const here = "-server.http-listen-address=127.0.0.1";
-    const flags = ["-target=gateway", here, `-gateway.distributor-url=http://127.0.0.1:${gone}`];
+    const closedPort = await freePort();
+    const loopbackFlag = "-server.http-listen-address=127.0.0.1";
+    const flags = [
+      "-target=gateway",
+      loopbackFlag,
+      `-gateway.distributor-url=http://127.0.0.1:${closedPort}`,
+    ];
     const { url, stop } = await startServer(flags, { cwd });
-    const said = async (path: string) => {
-      const answer = await fetch(url + path);
-      return `${answer.status} ${await answer.text()}`;
+    const get = async (path: string) => {
+      const response = await fetch(url + path);
+      return `${response.status} ${await response.text()}`;
     };
-    assert.equal(await said("/loki/api/v1/push"), "502 the distributor does not answer\n");
+    assert.equal(await get("/loki/api/v1/push"), "502 the distributor does not answer\n");
     assert.equal(
-      await said("/loki/api/v1/labels"),
+      await get("/loki/api/v1/labels"),
       "404 the gateway knows no query-frontend: set gateway.query_frontend_url\n",
     );
-    assert.equal(await said("/ready"), "200 ready\n");
+    assert.equal(await get("/ready"), "200 ready\n");
     assert.equal(await stop(), 0);
   });
 });

@@ -30,8 +30,12 @@ schema_config:
       index: {prefix: index_, period: 24h}
 `;
 
-/** A server in `inner`; whatever is in `outer` beside it came out of its data root. */
-async function given(run: (server: RunningServer, outer: string) => Promise<void>): Promise<void> {
+/**
+ * Runs a server in a subfolder of `outer`, so that files escaping its data root can be detected.
+ */
+async function withNestedServer(
+  run: (server: RunningServer, outer: string) => Promise<void>,
+): Promise<void> {
   await inFolder(async (outer) => {
     const inner = join(outer, "a", "b");
     await mkdir(inner, { recursive: true });
@@ -55,8 +59,8 @@ function push({ url }: RunningServer, tenant: string, line: string): Promise<Res
   });
 }
 
-/** The answer to bytes as they are; what the server closes without an answer is "". */
-async function raw({ url }: RunningServer, head: string | Buffer): Promise<string> {
+/** Sends raw bytes and returns the response, or "" if the server closes without one. */
+async function sendRaw({ url }: RunningServer, head: string | Buffer): Promise<string> {
   const { hostname, port } = new URL(url);
   return await new Promise((resolve, reject) => {
     let text = "";
@@ -66,25 +70,28 @@ async function raw({ url }: RunningServer, head: string | Buffer): Promise<strin
       text += bytes.toString("latin1");
     });
     socket.on("close", () => resolve(text));
-    // What is refused before it is read ends with a reset.
+    // A request that is rejected before it is fully read ends with a reset.
     socket.on("error", () => resolve(text));
   });
 }
 
-function get(path: string, ...headers: string[]): string {
+function buildGet(path: string, ...headers: string[]): string {
   return [`GET ${path} HTTP/1.1`, "Host: x", "Connection: close", ...headers, "", ""].join("\r\n");
 }
 
 const LABELS = "/loki/api/v1/label/app/values";
 
-async function filesBelow(folder: string): Promise<string[]> {
+async function listFiles(folder: string): Promise<string[]> {
   const items = await readdir(folder, { recursive: true, withFileTypes: true });
   return items.filter((item) => item.isFile()).map((item) => join(item.parentPath, item.name));
 }
 
-test("the victim's line is found by the victim, and by no raw request of another", async () => {
-  await given(async (server) => {
-    assert.match(await raw(server, get(LABELS, "X-Scope-OrgID: victim")), new RegExp(SECRET));
+test("malformed headers and paths cannot read another tenant's lines", async () => {
+  await withNestedServer(async (server) => {
+    assert.match(
+      await sendRaw(server, buildGet(LABELS, "X-Scope-OrgID: victim")),
+      new RegExp(SECRET),
+    );
     const headers = [
       ["X-Scope-OrgID: attacker", "X-Scope-OrgID: victim"],
       ["X-Scope-OrgID: victim", "X-Scope-OrgID: attacker"],
@@ -102,11 +109,11 @@ test("the victim's line is found by the victim, and by no raw request of another
       ["X_Scope_OrgID: victim"],
     ];
     for (const lines of headers) {
-      const answer = await raw(server, Buffer.from(get(LABELS, ...lines), "latin1"));
-      assert.ok(!answer.includes(SECRET), `${JSON.stringify(lines)}: ${answer.slice(0, 300)}`);
+      const response = await sendRaw(server, Buffer.from(buildGet(LABELS, ...lines), "latin1"));
+      assert.ok(!response.includes(SECRET), `${JSON.stringify(lines)}: ${response.slice(0, 300)}`);
     }
-    const smuggled = `${get(LABELS, "X-Scope-OrgID: attacker", "Content-Length: 0", "Transfer-Encoding: chunked")}0\r\n\r\n`;
-    assert.ok(!(await raw(server, smuggled)).includes(SECRET));
+    const smuggled = `${buildGet(LABELS, "X-Scope-OrgID: attacker", "Content-Length: 0", "Transfer-Encoding: chunked")}0\r\n\r\n`;
+    assert.ok(!(await sendRaw(server, smuggled)).includes(SECRET));
     const paths = [
       "/loki/api/v1/../../victim/labels",
       "/loki/api/v1/label/..%2f..%2fvictim/values",
@@ -117,14 +124,14 @@ test("the victim's line is found by the victim, and by no raw request of another
       "/loki/api/v1/label/app\\..\\victim/values",
     ];
     for (const path of paths) {
-      const answer = await raw(server, get(path, "X-Scope-OrgID: attacker"));
-      assert.ok(!answer.includes(SECRET), `${path}: ${answer.slice(0, 300)}`);
+      const response = await sendRaw(server, buildGet(path, "X-Scope-OrgID: attacker"));
+      assert.ok(!response.includes(SECRET), `${path}: ${response.slice(0, 300)}`);
     }
   });
 });
 
-test("hostile names leave nothing outside of the data root", async () => {
-  await given(async (server, outer) => {
+test("hostile tenant names write nothing outside the data root", async () => {
+  await withNestedServer(async (server, outer) => {
     for (const tenant of [
       "..",
       "../..",
@@ -141,34 +148,40 @@ test("hostile names leave nothing outside of the data root", async () => {
     }
     await fetch(`${server.url}/flush`, { method: "POST" });
     const stored = async () =>
-      (await filesBelow(outer)).filter((path) => path.includes(join("data", "chunks")));
+      (await listFiles(outer)).filter((path) => path.includes(join("data", "chunks")));
     await until("two files are flushed", async () => (await stored()).length >= 2);
     const inside = [join(outer, "a", "b", "data"), join(outer, "a", "b", "loki.yaml")];
-    for (const path of await filesBelow(outer)) {
+    for (const path of await listFiles(outer)) {
       assert.ok(
-        inside.some((place) => path.startsWith(place)),
+        inside.some((prefix) => path.startsWith(prefix)),
         path,
       );
     }
   });
 });
 
-test("a header of a megabyte and a very long URL are refused, and the server goes on", async () => {
-  await given(async (server) => {
+test("oversized headers and URLs are rejected, and the server keeps running", async () => {
+  await withNestedServer(async (server) => {
     const megabyte = "x".repeat(1 << 20);
-    const large = await raw(server, get(LABELS, `X-Scope-OrgID: ${megabyte}`));
+    const large = await sendRaw(server, buildGet(LABELS, `X-Scope-OrgID: ${megabyte}`));
     assert.ok(large === "" || / (400|413|431) /.test(large.slice(0, 40)), large.slice(0, 100));
-    const other = await raw(server, get(LABELS, "X-Scope-OrgID: victim", `Cookie: ${megabyte}`));
+    const other = await sendRaw(
+      server,
+      buildGet(LABELS, "X-Scope-OrgID: victim", `Cookie: ${megabyte}`),
+    );
     assert.ok(other === "" || / (200|400|413|431) /.test(other.slice(0, 40)), other.slice(0, 100));
-    const long = await raw(server, get(`${LABELS}?query=${megabyte}`, "X-Scope-OrgID: victim"));
+    const long = await sendRaw(
+      server,
+      buildGet(`${LABELS}?query=${megabyte}`, "X-Scope-OrgID: victim"),
+    );
     assert.ok(long === "" || / (400|414|431) /.test(long.slice(0, 40)), long.slice(0, 100));
     const many = Array.from({ length: 10_000 }, (_, index) => `X-H${index}: 1`);
-    const crowded = await raw(server, get(LABELS, ...many));
+    const crowded = await sendRaw(server, buildGet(LABELS, ...many));
     assert.ok(
       crowded === "" || / (400|401|413|431) /.test(crowded.slice(0, 40)),
       crowded.slice(0, 100),
     );
-    const fine = await raw(server, get(LABELS, "X-Scope-OrgID: victim"));
+    const fine = await sendRaw(server, buildGet(LABELS, "X-Scope-OrgID: victim"));
     assert.match(fine, new RegExp(SECRET));
   });
 });

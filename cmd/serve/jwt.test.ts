@@ -1,11 +1,18 @@
-/** Signed tokens from outside, with an identity provider whose keys change, go away, and are forged. */
+/** End-to-end tests of JWT authentication: key rotation, provider outages and forged tokens. */
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import { exportJWK, exportSPKI, generateKeyPair, type JWTPayload, SignJWT } from "jose";
 import { until } from "../../adapters/bun/testing/until.ts";
-import { type Answer, bearer, find, send, tailed, withServer } from "../testing/signed-in.ts";
+import {
+  bearer,
+  readFirstTailFrame,
+  sendPush,
+  sendQuery,
+  type TextResponse,
+  withServer,
+} from "../testing/auth-server.ts";
 
 const RS256 = { modulusLength: 2048, extractable: true } as const;
 const [first, second] = await Promise.all([
@@ -15,7 +22,7 @@ const [first, second] = await Promise.all([
 
 type Pair = typeof first;
 
-interface Made {
+interface TokenOptions {
   readonly claims?: JWTPayload;
   readonly issuer?: string;
   readonly audience?: string;
@@ -24,14 +31,14 @@ interface Made {
   readonly kid?: string;
 }
 
-/** An identity provider that publishes these keys, until it is told otherwise. */
-async function provider() {
+/** Starts a stub identity provider. */
+async function startProvider() {
   let keys: object[] = [];
   let isUp = true;
   const server = createServer((request, response) => {
-    const own = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
     const isConfiguration = request.url === "/.well-known/openid-configuration";
-    const body = isConfiguration ? { issuer: own, jwks_uri: `${own}/keys` } : { keys };
+    const body = isConfiguration ? { issuer: origin, jwks_uri: `${origin}/keys` } : { keys };
     response.writeHead(isUp ? 200 : 503, { "Content-Type": "application/json" });
     response.end(isUp ? JSON.stringify(body) : "down");
   });
@@ -49,14 +56,14 @@ async function provider() {
       isUp = false;
     },
     close: () => server.close(),
-    sign: async ({ privateKey }: Pair, own: Made = {}) => {
-      const { claims = { tenants: ["acme"] }, issuer = url, audience = "lokits" } = own;
+    sign: async ({ privateKey }: Pair, options: TokenOptions = {}) => {
+      const { claims = { tenants: ["acme"] }, issuer = url, audience = "lokits" } = options;
       const jwt = new SignJWT({ sub: "ci", ...claims })
-        .setProtectedHeader({ alg: "RS256", kid: own.kid ?? "k1" })
+        .setProtectedHeader({ alg: "RS256", kid: options.kid ?? "k1" })
         .setIssuer(issuer)
         .setAudience(audience)
-        .setExpirationTime(own.expires ?? "5m");
-      if (own.notBefore !== undefined) jwt.setNotBefore(own.notBefore);
+        .setExpirationTime(options.expires ?? "5m");
+      if (options.notBefore !== undefined) jwt.setNotBefore(options.notBefore);
       return await jwt.sign(privateKey);
     },
   };
@@ -68,29 +75,29 @@ const AUTH = (issuer: string, more = "") =>
 const unsigned = (header: object, claims: object) =>
   `${[header, claims].map((part) => Buffer.from(JSON.stringify(part)).toString("base64url")).join(".")}.`;
 
-test("a token of the provider opens its tenants, and each thing that is wrong with one closes all", async () => {
-  const idp = await provider();
+test("a valid JWT grants its tenants, and any invalid JWT is rejected", async () => {
+  const idp = await startProvider();
   await idp.publish({ k1: first });
   await withServer({ more: AUTH(idp.url) }, async ({ url, log }) => {
     const tokens: string[] = [];
-    const ask = async (token: string, tenant?: string): Promise<Answer> => {
+    const queryWith = async (token: string, tenant?: string): Promise<TextResponse> => {
       tokens.push(token);
-      return await find(url, { authorization: bearer(token), tenant });
+      return await sendQuery(url, { authorization: bearer(token), tenant });
     };
     const good = await idp.sign(first);
-    assert.equal((await send(url, "kept line", { authorization: bearer(good) })).status, 204);
-    assert.match((await ask(good)).text, /kept line/);
-    assert.match(await tailed(url, { authorization: bearer(good) }), /kept line/);
-    assert.equal((await ask(good, "other")).status, 403);
-    assert.equal((await ask(await idp.sign(first, { claims: {} }), "acme")).status, 403);
+    assert.equal((await sendPush(url, "kept line", { authorization: bearer(good) })).status, 204);
+    assert.match((await queryWith(good)).text, /kept line/);
+    assert.match(await readFirstTailFrame(url, { authorization: bearer(good) }), /kept line/);
+    assert.equal((await queryWith(good, "other")).status, 403);
+    assert.equal((await queryWith(await idp.sign(first, { claims: {} }), "acme")).status, 403);
     assert.equal(
-      (await ask(await idp.sign(first, { claims: { tenants: "x acme" } }), "acme")).status,
+      (await queryWith(await idp.sign(first, { claims: { tenants: "x acme" } }), "acme")).status,
       200,
     );
 
     const now = Math.floor(Date.now() / 1000);
     const claims = { sub: "ci", tenants: ["acme"], iss: idp.url, aud: "lokits", exp: now + 300 };
-    // The public key as a shared secret: whoever has it, which is everybody, could sign.
+    // Algorithm confusion: anyone could sign with the public key as an HMAC secret.
     const shared = await new SignJWT(claims)
       .setProtectedHeader({ alg: "HS256", kid: "k1" })
       .sign(new TextEncoder().encode(await exportSPKI(first.publicKey)));
@@ -124,10 +131,10 @@ test("a token of the provider opens its tenants, and each thing that is wrong wi
       "no token": "a.b.c",
     };
     for (const [name, token] of Object.entries(bad)) {
-      const { status, text } = await ask(token, "acme");
+      const { status, text } = await queryWith(token, "acme");
       assert.deepEqual([status, text], [401, "sign in to use this server\n"], name);
       assert.equal(
-        await tailed(url, { authorization: bearer(token), tenant: "acme" }),
+        await readFirstTailFrame(url, { authorization: bearer(token), tenant: "acme" }),
         "closed",
         name,
       );
@@ -138,13 +145,13 @@ test("a token of the provider opens its tenants, and each thing that is wrong wi
   idp.close();
 });
 
-test("keys may change, and a provider that is down is no fault of the client", async () => {
-  const idp = await provider();
+test("rotated keys are accepted, and an unavailable provider gives 503 unless keys are cached", async () => {
+  const idp = await startProvider();
   await idp.publish({ k1: first });
   await withServer({ more: AUTH(idp.url) }, async ({ url }) => {
     const status = async (token: string) =>
-      (await find(url, { authorization: bearer(token) })).status;
-    // A new key beside the old one before anybody has asked for keys: both are there.
+      (await sendQuery(url, { authorization: bearer(token) })).status;
+    // Both keys are published before the server first fetches the key set.
     await idp.publish({ k1: first, k2: second });
     assert.equal(await status(await idp.sign(first)), 200);
     assert.equal(await status(await idp.sign(second, { kid: "k2" })), 200);
@@ -154,7 +161,7 @@ test("keys may change, and a provider that is down is no fault of the client", a
   });
   await withServer({ more: AUTH(idp.url) }, async ({ url, log }) => {
     const token = await idp.sign(first);
-    const { status, text } = await find(url, { authorization: bearer(token) });
+    const { status, text } = await sendQuery(url, { authorization: bearer(token) });
     assert.equal(status, 503, text);
     await until("the failure to be told", () => /cannot be had/.test(log()));
     assert.ok(!log().includes(token) && !text.includes(token));

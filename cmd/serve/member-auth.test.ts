@@ -14,9 +14,9 @@ import { fetchMemberState } from "../../core/gossip/fetch-state.ts";
 import { callUnary as call } from "../../core/rpc/call.ts";
 import { HTTP } from "../../core/rpc/methods.ts";
 import { freePorts } from "../../scripts/services/free-port.ts";
-import { memberSettings, merged, type Settings } from "../testing/member-settings.ts";
+import { readFirstTailFrame, sendPush, sendQuery, sendRequest } from "../testing/auth-server.ts";
+import { memberSettings, mergeSettings, type Settings } from "../testing/member-settings.ts";
 import { flush, lokits, type RunningServer, startServer } from "../testing/process.ts";
-import { ask, find, send, tailed } from "../testing/signed-in.ts";
 
 const secret = "s".repeat(32);
 const GRANTS = {
@@ -29,7 +29,7 @@ const tokens = Object.entries(GRANTS).map(([name, grants]) => ({
   ...grants,
 }));
 const AUTH = { auth_enabled: true, auth: { tokens } };
-const as = (name: string) => ({ authorization: `Bearer ${name}`, tenant: "shop" });
+const credentials = (name: string) => ({ authorization: `Bearer ${name}`, tenant: "shop" });
 const LABELS = "/loki/api/v1/labels";
 const PRIVILEGED = ["GET /config", "POST /loki/api/v1/delete", "POST /ingester/shutdown"];
 
@@ -54,18 +54,24 @@ async function start(...args: string[]): Promise<RunningServer> {
 }
 
 /** The first of `roles` has HTTP, gRPC and gossip on `port` and the two after it. */
-function member(name: string, roles: string[], ...settings: Settings[]): Promise<RunningServer> {
+function startMember(
+  name: string,
+  roles: string[],
+  ...settings: Settings[]
+): Promise<RunningServer> {
   const placeOf = (role: string) => ({ host: "127.0.0.1", port: port + 5 * roles.indexOf(role) });
   const file = join(folder, `${name}.yaml`);
   mkdirSync(join(folder, "store"), { recursive: true });
   writeFileSync(
     file,
-    JSON.stringify(settings.reduce(merged, memberSettings(name, { folder, roles, placeOf }))),
+    JSON.stringify(
+      settings.reduce(mergeSettings, memberSettings(name, { folder, roles, placeOf })),
+    ),
   );
   return start(`-config.file=${file}`, `-server.http-listen-port=${placeOf(name).port}`);
 }
 
-async function overGrpc(
+async function requestOverGrpc(
   request: string,
   { headers = {}, key = "", host = "127.0.0.1" } = {},
 ): Promise<number> {
@@ -87,8 +93,11 @@ async function overGrpc(
 }
 
 async function assertClosed(): Promise<void> {
-  await assert.rejects(overGrpc(`GET ${LABELS}`), /Unauthenticated/);
-  await assert.rejects(overGrpc(`GET ${LABELS}`, { key: "w".repeat(32) }), /Unauthenticated/);
+  await assert.rejects(requestOverGrpc(`GET ${LABELS}`), /Unauthenticated/);
+  await assert.rejects(
+    requestOverGrpc(`GET ${LABELS}`, { key: "w".repeat(32) }),
+    /Unauthenticated/,
+  );
   const transport = await openTcpTransport({
     hosts: [],
     port: 0,
@@ -102,20 +111,22 @@ async function assertClosed(): Promise<void> {
   );
 }
 
-test("a single process serves nobody on its member ports, in either IP family", async () => {
-  const { url, log } = await member("all", ["all"], AUTH, { server: { grpc_listen_address: "" } });
+test("a single process rejects all callers on its member ports, over IPv4 and IPv6", async () => {
+  const { url, log } = await startMember("all", ["all"], AUTH, {
+    server: { grpc_listen_address: "" },
+  });
   await assertClosed();
   if (
     Object.values(networkInterfaces())
       .flat()
-      .some((each) => each?.address === "::1")
+      .some((nic) => nic?.address === "::1")
   )
-    await assert.rejects(overGrpc(`GET ${LABELS}`, { host: "[::1]" }), /Unauthenticated/);
-  assert.equal((await send(url, "kept", as("ops"))).status, 204);
-  assert.match(await tailed(url, as("reader")), /kept/);
+    await assert.rejects(requestOverGrpc(`GET ${LABELS}`, { host: "[::1]" }), /Unauthenticated/);
+  assert.equal((await sendPush(url, "kept", credentials("ops"))).status, 204);
+  assert.match(await readFirstTailFrame(url, credentials("reader")), /kept/);
   assert.doesNotMatch(log(), /without authentication/);
   for (const path of ["/ring", "/memberlist"]) {
-    const { headers } = await fetch(url + path, { headers: as("ops") });
+    const { headers } = await fetch(url + path, { headers: credentials("ops") });
     assert.match(headers.get("content-security-policy")!, /frame-ancestors 'none'/);
   }
 });
@@ -127,15 +138,19 @@ test("with a secret, -target=all works for a frontend, and members may only read
     frontend: { tail_proxy_url: `http://127.0.0.1:${port}` },
   };
   const [all, frontend] = await Promise.all(
-    roles.map((name) => member(name, roles, AUTH, settings)),
+    roles.map((name) => startMember(name, roles, AUTH, settings)),
   );
-  await send(all!.url, "queued", as("ops"));
-  assert.match((await find(frontend!.url, as("reader"))).text, /queued/);
-  assert.match(await tailed(frontend!.url, as("reader")), /queued/);
+  await sendPush(all!.url, "queued", credentials("ops"));
+  assert.match((await sendQuery(frontend!.url, credentials("reader"))).text, /queued/);
+  assert.match(await readFirstTailFrame(frontend!.url, credentials("reader")), /queued/);
   await assertClosed();
-  assert.equal(await overGrpc(`GET ${LABELS}`, { key: secret }), 200);
-  for (const request of PRIVILEGED) assert.equal(await overGrpc(request, { key: secret }), 401);
-  assert.doesNotMatch((await ask(`${all!.url}/config`, as("ops"))).text, new RegExp(secret));
+  assert.equal(await requestOverGrpc(`GET ${LABELS}`, { key: secret }), 200);
+  for (const request of PRIVILEGED)
+    assert.equal(await requestOverGrpc(request, { key: secret }), 401);
+  assert.doesNotMatch(
+    (await sendRequest(`${all!.url}/config`, credentials("ops"))).text,
+    new RegExp(secret),
+  );
   const ring = await lokits(["ring", `--join=127.0.0.1:${port + 2}`], {
     env: { LOKITS_CLUSTER_AUTH_SECRET: secret },
   });
@@ -146,7 +161,7 @@ test("a cluster without a secret runs with a warning, and a member that restarts
   const roles = ["all-0", "all-1"];
   const both = await Promise.all(
     roles.map((name) =>
-      member(name, roles, AUTH, {
+      startMember(name, roles, AUTH, {
         ruler: {
           evaluation: { mode: "remote", query_frontend: { address: `127.0.0.1:${port + 1}` } },
         },
@@ -157,21 +172,24 @@ test("a cluster without a secret runs with a warning, and a member that restarts
   assert.match(log(), new RegExp(`gRPC 127.0.0.1:${port + 1}, gossip .* cluster_auth.secret`));
   await until(
     "both are active",
-    async () => (await ask(`${url}/ring`, as("ops"))).text.split("ACTIVE").length === 3,
+    async () =>
+      (await sendRequest(`${url}/ring`, credentials("ops"))).text.split("ACTIVE").length === 3,
   );
   await until(
     "a push is replicated",
-    async () => (await send(url, "replicated", as("ops"))).status === 204,
+    async () => (await sendPush(url, "replicated", credentials("ops"))).status === 204,
   );
   const query = "POST /loki/api/v1/query?query=vector(1)";
   const ruler = { headers: { "X-Query-Tags": "source=ruler" } };
-  for (const request of PRIVILEGED) assert.equal(await overGrpc(request, ruler), 401);
-  assert.equal(await overGrpc(query), 401);
-  assert.equal(await overGrpc(query, ruler), 200);
-  assert.equal(await overGrpc(query, { headers: as("other") }), 403);
-  assert.equal(await overGrpc("GET /config", { headers: as("ops") }), 200);
+  for (const request of PRIVILEGED) assert.equal(await requestOverGrpc(request, ruler), 401);
+  assert.equal(await requestOverGrpc(query), 401);
+  assert.equal(await requestOverGrpc(query, ruler), 200);
+  assert.equal(await requestOverGrpc(query, { headers: credentials("other") }), 403);
+  assert.equal(await requestOverGrpc("GET /config", { headers: credentials("ops") }), 200);
   assert.equal(
-    await overGrpc("GET /config", { headers: { ...as("ops"), "X-Real-IP": "192.0.2.1" } }),
+    await requestOverGrpc("GET /config", {
+      headers: { ...credentials("ops"), "X-Real-IP": "192.0.2.1" },
+    }),
     403,
   );
 
@@ -179,50 +197,61 @@ test("a cluster without a secret runs with a warning, and a member that restarts
   const zoned = {
     ingester: { lifecycler: { availability_zone: "a", ring: { zone_awareness_enabled: true } } },
   };
-  const alone = await member("all-0", roles, AUTH, zoned);
+  const alone = await startMember("all-0", roles, AUTH, zoned);
   for (const { status, text } of [
-    await send(url, "lost", as("ops")),
-    await find(url, as("ops")),
-    await ask(url + LABELS, as("ops")),
+    await sendPush(url, "lost", credentials("ops")),
+    await sendQuery(url, credentials("ops")),
+    await sendRequest(url + LABELS, credentials("ops")),
   ]) {
     assert.equal(status, 503);
     assert.match(text, /at least 2 live replicas required.*could only find 1/);
   }
   await alone.stop("SIGKILL");
-  await member("all-0", roles, AUTH, { common: { replication_factor: 1 } });
-  assert.equal((await send(url, "scaled down", as("ops"))).status, 204);
-  assert.match((await find(url, as("ops"))).text, /scaled down.*replicated/);
+  await startMember("all-0", roles, AUTH, { common: { replication_factor: 1 } });
+  assert.equal((await sendPush(url, "scaled down", credentials("ops"))).status, 204);
+  assert.match((await sendQuery(url, credentials("ops"))).text, /scaled down.*replicated/);
 });
 
-test("a gateway authenticates for a server without a file, which refuses foreign host names", async () => {
+test("a gateway authenticates for a default server, which rejects foreign host names", async () => {
   const server = await start("-auth.no-auth-tenant=acme");
   const roles = ["distributor", "querier", "query_frontend", "ruler", "compactor"];
   const gateway = Object.fromEntries(roles.map((role) => [`${role}_url`, server.url]));
-  const { url } = await member("gateway", ["gateway"], AUTH, { gateway });
-  const callers = [{}, as("wrong"), as("other"), as("reader"), as("ops")];
+  const { url } = await startMember("gateway", ["gateway"], AUTH, { gateway });
+  const callers = [
+    {},
+    credentials("wrong"),
+    credentials("other"),
+    credentials("reader"),
+    credentials("ops"),
+  ];
   const statuses = (run: (caller: object) => Promise<{ status: number }>) =>
     Promise.all(callers.map(async (caller) => (await run(caller)).status));
   assert.deepEqual(
-    await statuses((caller) => send(url, "card", caller)),
+    await statuses((caller) => sendPush(url, "card", caller)),
     [401, 401, 403, 403, 204],
   );
-  assert.deepEqual(await statuses((caller) => find(url, caller)), [401, 401, 403, 200, 200]);
-  assert.equal(await tailed(url, as("other")), "closed");
-  assert.match(await tailed(url, as("reader")), /card/);
+  assert.deepEqual(await statuses((caller) => sendQuery(url, caller)), [401, 401, 403, 200, 200]);
+  assert.equal(await readFirstTailFrame(url, credentials("other")), "closed");
+  assert.match(await readFirstTailFrame(url, credentials("reader")), /card/);
   for (const path of ["v1/%70ush", "v1//push", "v1%2Fpush", "v1/delete", "v1/%72ules/query"])
     assert.equal(
-      (await ask(`${url}/loki/api/${path}`, { ...as("reader"), method: "POST" })).status,
+      (await sendRequest(`${url}/loki/api/${path}`, { ...credentials("reader"), method: "POST" }))
+        .status,
       403,
       path,
     );
-  assert.equal((await ask(`${url}/ready`)).status, 200);
+  assert.equal((await sendRequest(`${url}/ready`)).status, 200);
 
   for (const [Host, status] of [
     ["other.example", 403],
     ["localhost", 200],
     ["host.docker.internal", 200],
   ] as const)
-    assert.equal((await ask(server.url + LABELS, { headers: { Host } })).status, status, Host);
+    assert.equal(
+      (await sendRequest(server.url + LABELS, { headers: { Host } })).status,
+      status,
+      Host,
+    );
   const chunks = join(folder, "lokits-data/chunks");
   await flush(server.url, chunks);
   assert.ok(readdirSync(chunks).includes("acme"));

@@ -5,8 +5,8 @@ import { test } from "node:test";
 import { until } from "../../adapters/bun/testing/until.ts";
 import { inFolder, lokits, pushLines, startServer } from "../testing/process.ts";
 
-/** Metrics of the spec's table by its rows, with the labels that dashboards group by. */
-const WANTED: Readonly<Record<string, readonly string[]>> = {
+/** The metrics that Loki's dashboards use, with the labels that they group by. */
+const EXPECTED_METRICS: Readonly<Record<string, readonly string[]>> = {
   loki_request_duration_seconds: ["method", "route", "status_code", "ws"],
   loki_inflight_requests: ["method", "route"],
   loki_request_message_bytes: ["method", "route"],
@@ -127,10 +127,12 @@ const BUCKETS: Readonly<Record<string, string>> = {
   loki_ingester_chunk_bounds_hours: "1 2 3 4 5 6 7 8 +Inf",
 };
 
-/** promtool's advice on names: those of Loki are what dashboards ask for and cannot be other ones. */
+/** Ignores promtool's naming advice for Loki's metrics, whose names dashboards depend on. */
 const LOKIS_NAMES = /^(loki|cortex|logql)_\w+ (?!no help text)/;
 
-async function busyServer(run: (text: string, url: string) => void | Promise<void>): Promise<void> {
+async function withExercisedServer(
+  run: (text: string, url: string) => void | Promise<void>,
+): Promise<void> {
   await inFolder(async (cwd) => {
     const args = ["-distributor.max-line-size=100B", "-distributor.max-line-size-truncate=true"];
     const server = await startServer([...args, "-validation.max-label-names-per-series=2"], {
@@ -154,7 +156,7 @@ async function busyServer(run: (text: string, url: string) => void | Promise<voi
     await until("the stream has left memory", async () =>
       /^loki_ingester_streams_removed_total\{/m.test(await read()),
     );
-    // Now from the store.
+    // This query reads from the store.
     await lokits(["query", '{app="a"}', "--addr", server.url]);
     try {
       await run(await read(), server.url);
@@ -165,9 +167,9 @@ async function busyServer(run: (text: string, url: string) => void | Promise<voi
   });
 }
 
-test("the metrics of dashboards and alerts are there with their labels and buckets, and promtool takes them", async (t) => {
-  await busyServer(async (text, url) => {
-    for (const [name, labels] of Object.entries(WANTED)) {
+test("dashboard and alert metrics have their labels and buckets, and pass promtool", async (t) => {
+  await withExercisedServer(async (text, url) => {
+    for (const [name, labels] of Object.entries(EXPECTED_METRICS)) {
       const line = text.match(new RegExp(`^${name}(_bucket)?(\\{.*\\})? .*$`, "m"))?.[0];
       assert.ok(line !== undefined, `${name} is not printed`);
       for (const label of labels) assert.ok(line.includes(`${label}="`), `${line} has no ${label}`);
@@ -175,8 +177,10 @@ test("the metrics of dashboards and alerts are there with their labels and bucke
     for (const [name, bounds] of Object.entries(BUCKETS)) {
       const [, series] = text.match(new RegExp(`^${name}_bucket\\{(.*)le="`, "m")) ?? [];
       const lines = [...text.matchAll(new RegExp(`^${name}_bucket\\{(.*)le="(.*?)"\\}`, "gm"))];
-      const own = lines.filter(([, labels]) => labels === series).map(([, , bound]) => bound);
-      assert.equal(own.join(" "), bounds, name);
+      const actualBounds = lines
+        .filter(([, labels]) => labels === series)
+        .map(([, , bound]) => bound);
+      assert.equal(actualBounds.join(" "), bounds, name);
     }
     const value = (series: string) =>
       Number(
@@ -215,10 +219,12 @@ test("the metrics of dashboards and alerts are there with their labels and bucke
     assert.ok(status === 0 || status === 3, `promtool leaves with ${status}`);
 
     const accept = "application/openmetrics-text;version=1.0.0,text/plain;q=0.5";
-    const open = await (await fetch(`${url}/metrics`, { headers: { Accept: accept } })).text();
+    const openMetrics = await (
+      await fetch(`${url}/metrics`, { headers: { Accept: accept } })
+    ).text();
     await inFolder(async (cwd) => {
       // promtool reads OpenMetrics only for blocks, whose samples have times.
-      await Bun.write(`${cwd}/in.txt`, open.replace(/^[^#].*$/gm, "$& 1700000000"));
+      await Bun.write(`${cwd}/in.txt`, openMetrics.replace(/^[^#].*$/gm, "$& 1700000000"));
       const blocks = ["tsdb", "create-blocks-from", "openmetrics", "in.txt", "blocks"];
       const { status, stderr } = spawnSync("promtool", blocks, { cwd });
       assert.equal(status, 0, String(stderr));

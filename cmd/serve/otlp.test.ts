@@ -51,21 +51,21 @@ for (const [name, Exporter] of Object.entries(EXPORTERS)) {
         ["first line", "second line", '{"event":"third","n":[1,2.5]}'],
         found.stderr,
       );
-      const where = async (filter: string) => {
+      const queryFiltered = async (filter: string) => {
         const query = `{service_name="${name}"} ${filter}`;
         const args = ["query", query, "--addr", `${server.url}/logs`, "-o", "raw"];
         return (await lokits(args)).stdout;
       };
-      assert.equal(await where('| severity_text="INFO"'), "first line\n");
-      assert.equal(await where('| user_id="7" | nested_deep="true"'), "second line\n");
+      assert.equal(await queryFiltered('| severity_text="INFO"'), "first line\n");
+      assert.equal(await queryFiltered('| user_id="7" | nested_deep="true"'), "second line\n");
       const all = '| host_name="h1" | scope_name="my.lib" | scope_version="1.2.3"';
-      assert.equal((await where(all)).split("\n").length, 4);
+      assert.equal((await queryFiltered(all)).split("\n").length, 4);
       assert.equal(await server.stop(), 0);
     });
   });
 }
 
-test("bodies may be packed; what is wrong is answered with google.rpc.Status", async () => {
+test("OTLP accepts compressed bodies and returns errors as google.rpc.Status", async () => {
   await inFolder(async (cwd) => {
     const server = await startServer([], { cwd });
     const body = new TextEncoder().encode(
@@ -79,10 +79,10 @@ test("bodies may be packed; what is wrong is answered with google.rpc.Status", a
         headers: { "Content-Type": "application/json", ...headers },
         body: new Uint8Array(bytes),
       });
-      const answer = new Uint8Array(await response.arrayBuffer());
-      if (answer.length === 0) return String(response.status);
+      const responseBody = new Uint8Array(await response.arrayBuffer());
+      if (responseBody.length === 0) return String(response.status);
       assert.equal(response.headers.get("content-type"), "application/octet-stream");
-      const field = new ProtoReader(answer);
+      const field = new ProtoReader(responseBody);
       assert.ok(field.next() && field.number === 2);
       return `${response.status} ${field.string()}`;
     };
@@ -105,7 +105,7 @@ test("bodies may be packed; what is wrong is answered with google.rpc.Status", a
   });
 });
 
-test("a tenant may name its labels; one without structured metadata gets Loki's refusal", async () => {
+test("OTLP applies per-tenant label rules, and rejects a tenant without structured metadata", async () => {
   await inFolder(async (cwd) => {
     const file = join(cwd, "config.yaml");
     await Bun.write(
@@ -149,20 +149,20 @@ runtime_config: {file: ${cwd}/overrides.yaml}
       });
     assert.equal((await push("with")).status, 204);
     const query = new URLSearchParams({ query: '{team="team"}' });
-    const answer = await fetch(`${server.url}/loki/api/v1/query_range?${query}`, {
+    const queryResponse = await fetch(`${server.url}/loki/api/v1/query_range?${query}`, {
       headers: { "X-Scope-OrgID": "with" },
     });
-    const { data } = (await answer.json()) as { data: { result: { stream: object }[] } };
+    const { data } = (await queryResponse.json()) as { data: { result: { stream: object }[] } };
     assert.deepEqual(data.result[0]?.stream, {
       severity_text: "WARN",
       severity_text_extracted: "WARN",
       team: "team",
       service_name: "service.name",
     });
-    const refused = await push("without");
-    assert.equal(refused.status, 400);
+    const rejected = await push("without");
+    assert.equal(rejected.status, 400);
     assert.match(
-      await refused.text(),
+      await rejected.text(),
       /stream '\{service_name="service.name"\}' includes structured metadata, but this feature is disallowed/,
     );
     assert.equal(await server.stop(), 0);

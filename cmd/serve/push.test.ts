@@ -1,36 +1,36 @@
-/** Pushes over real connections: a client that stops in the middle, and one that sends more than it may. */
+/** Tests stalled, aborted and oversized pushes over real connections. */
 import assert from "node:assert/strict";
 import { connect } from "node:net";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { inFolder, lokits, pushLines, startServer } from "../testing/process.ts";
 
-/** Sends a text as it stands, and gives what came back until the server closed the connection. */
-async function raw(url: string, text: string): Promise<string> {
+/** Sends raw text and returns everything received until the server closes the connection. */
+async function sendRaw(url: string, text: string): Promise<string> {
   const { hostname, port } = new URL(url);
   return await new Promise((resolve, reject) => {
     const socket = connect(Number(port), hostname, () => socket.write(text));
-    let answer = "";
+    let reply = "";
     socket.on("data", (bytes) => {
-      answer += bytes.toString();
+      reply += bytes.toString();
     });
-    socket.on("close", () => resolve(answer));
+    socket.on("close", () => resolve(reply));
     socket.on("error", reject);
   });
 }
 
-test("a push that stalls is cut off; the pushes of others are taken meanwhile", async () => {
+test("a stalled push times out without blocking other pushes", async () => {
   await inFolder(async (cwd) => {
     const server = await startServer(["-server.http-read-timeout=1s"], { cwd });
     const head = "POST /loki/api/v1/push HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n";
     const stalled = [
-      raw(server.url, `${head}Content-Length: 1000\r\n\r\n{"streams":[`),
-      raw(server.url, `${head}Transfer-Encoding: chunked\r\n\r\n5\r\n{"str\r\n`),
+      sendRaw(server.url, `${head}Content-Length: 1000\r\n\r\n{"streams":[`),
+      sendRaw(server.url, `${head}Transfer-Encoding: chunked\r\n\r\n5\r\n{"str\r\n`),
     ];
     await pushLines(server.url, { app: "other" }, [[BigInt(Date.now()) * 1_000_000n, "taken"]]);
-    for (const answer of await Promise.all(stalled)) {
-      assert.match(answer, /^HTTP\/1.1 503 /);
-      assert.match(answer, /did not come within 1s \(server.http_server_read_timeout\)/);
+    for (const reply of await Promise.all(stalled)) {
+      assert.match(reply, /^HTTP\/1.1 503 /);
+      assert.match(reply, /did not come within 1s \(server.http_server_read_timeout\)/);
     }
     const found = await lokits(["query", '{app="other"}', "--addr", server.url, "-o", "raw"]);
     assert.equal(found.stdout, "taken\n");
@@ -38,7 +38,7 @@ test("a push that stalls is cut off; the pushes of others are taken meanwhile", 
   });
 });
 
-/** Sends a text, and goes away: at once, or when the other side would say something. */
+/** Sends raw text, then closes or resets the connection. */
 async function hangUp(url: string, text: string, how: "end" | "reset"): Promise<void> {
   const { hostname, port } = new URL(url);
   await new Promise<void>((resolve) => {
@@ -53,7 +53,7 @@ async function hangUp(url: string, text: string, how: "end" | "reset"): Promise<
   });
 }
 
-test("a push whose client goes away before its end stores nothing, though what came is whole JSON", async () => {
+test("an aborted push stores nothing, even if the received part is valid JSON", async () => {
   await inFolder(async (cwd) => {
     const server = await startServer([], { cwd });
     const now = BigInt(Date.now()) * 1_000_000n;
@@ -80,15 +80,18 @@ test("a push whose client goes away before its end stores nothing, though what c
   });
 });
 
-test("a tenant that is named twice is neither of the two", async () => {
+test("a push with two tenant headers is stored for neither tenant", async () => {
   await inFolder(async (cwd) => {
     const server = await startServer(["-auth.enabled=true"], { cwd });
     const now = String(BigInt(Date.now()) * 1_000_000n);
     const body = JSON.stringify({ streams: [{ stream: { app: "a" }, values: [[now, "x"]] }] });
     const head =
       "POST /loki/api/v1/push HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nConnection: close\r\n";
-    const named = "X-Scope-OrgID: one\r\nx-scope-orgid: two\r\n";
-    await raw(server.url, `${head}${named}Content-Length: ${body.length}\r\n\r\n${body}`);
+    const tenantHeaders = "X-Scope-OrgID: one\r\nx-scope-orgid: two\r\n";
+    await sendRaw(
+      server.url,
+      `${head}${tenantHeaders}Content-Length: ${body.length}\r\n\r\n${body}`,
+    );
     for (const tenant of ["one", "two"]) {
       const headers = { "X-Scope-OrgID": tenant };
       const response = await fetch(`${server.url}/loki/api/v1/labels`, { headers });
@@ -98,7 +101,7 @@ test("a tenant that is named twice is neither of the two", async () => {
   });
 });
 
-test("bodies over their size are 413, as they come and unpacked", async () => {
+test("a body over the compressed or decompressed limit gets 413", async () => {
   await inFolder(async (cwd) => {
     const limits = [
       "-distributor.max-recv-msg-size=2000",
@@ -129,16 +132,16 @@ test("bodies over their size are 413, as they come and unpacked", async () => {
       status: 413,
       text: "request body too large: 2001 bytes, limit 2000 (distributor.max_recv_msg_size)\n",
     });
-    // Far over it, and told before it has come.
+    // A huge Content-Length is rejected before the body arrives.
     const head = "POST /loki/api/v1/push HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n";
-    const large = await raw(server.url, `${head}Content-Length: 9000000000\r\n\r\n{`);
+    const large = await sendRaw(server.url, `${head}Content-Length: 9000000000\r\n\r\n{`);
     assert.match(large, /^HTTP\/1.1 413 [\s\S]* 9000000000 bytes, limit 2000 /);
     assert.equal((await push(new TextEncoder().encode("{}"))).status, 204);
     assert.equal(await server.stop(), 0);
   });
 });
 
-test("shard_streams: a stream that comes too fast is stored as several, each found by its label", async () => {
+test("shard_streams splits a fast stream into labelled shards without losing lines", async () => {
   await inFolder(async (cwd) => {
     const flags = ["-shard-streams.enabled=true", "-shard-streams.desired-rate=1KB"];
     const server = await startServer(flags, { cwd });
@@ -157,8 +160,8 @@ test("shard_streams: a stream that comes too fast is stored as several, each fou
       await new Promise((resolve) => setTimeout(resolve, 100));
     }
     const query = 'sum(count_over_time({app="fast"}[1h]))';
-    const answer = await get(`query?${new URLSearchParams({ query })}`);
-    const { data } = answer as { data: { result: { value: [number, string] }[] } };
+    const reply = await get(`query?${new URLSearchParams({ query })}`);
+    const { data } = reply as { data: { result: { value: [number, string] }[] } };
     assert.equal(data.result[0]?.value[1], String(count));
     const metrics = await (await fetch(`${server.url}/metrics`)).text();
     assert.match(metrics, /^loki_stream_sharding_count [1-9]/m);

@@ -1,4 +1,4 @@
-/** Requests and commands that were put to real Loki (fixtures/api), put to lokits. */
+/** Replays requests and commands recorded against real Loki (fixtures/api). */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -7,14 +7,14 @@ import { difference, type Kind } from "../../fixtures/api/compare.ts";
 import { type CorpusLine, corpus } from "../../fixtures/api/corpus.ts";
 import { whyDifferent } from "../../fixtures/api/differences.ts";
 import { type Recorded, readRecords } from "../../fixtures/api/records.ts";
-import { manyCommands } from "../testing/many-commands.ts";
+import { runCommands } from "../testing/many-commands.ts";
 import { inFolder, lokits, type RunningServer, startServer } from "../testing/process.ts";
 import { rawRequest } from "../testing/raw-request.ts";
 
 const START_MS = 1_699_999_200_000;
 const VERSIONS = ["both", "2.9.1", "3.7.6"] as const;
 
-/** The limits under which all was recorded; what 3.x adds to lines is on for one tenant. */
+/** The limits of the recordings. Loki 3.x's label discovery is enabled for one tenant. */
 const CONFIG = `
 common: {path_prefix: ./data, replication_factor: 1, instance_addr: 127.0.0.1, ring: {kvstore: {store: inmemory}}}
 storage_config: {filesystem: {directory: ./data/chunks}}
@@ -54,11 +54,11 @@ async function withServer(auth: boolean, run: (server: RunningServer) => Promise
 
 type Metadata = Readonly<Record<string, string>>;
 type Entry = readonly [time: string, line: string, metadata?: Metadata];
-interface Pushed {
+interface PushBody {
   readonly streams: readonly { stream: Metadata; values: readonly Entry[] }[];
 }
 
-async function push(url: string, body: Pushed, tenant = ""): Promise<void> {
+async function push(url: string, body: PushBody, tenant = ""): Promise<void> {
   const response = await fetch(`${url}/loki/api/v1/push`, {
     method: "POST",
     headers: { "Content-Type": "application/json", "X-Scope-OrgID": tenant },
@@ -67,9 +67,12 @@ async function push(url: string, body: Pushed, tenant = ""): Promise<void> {
   assert.equal(response.status, 204, await response.text());
 }
 
-/** What differs must be on the list of fixtures/api/differences.ts. */
-function judge(file: string, found: ReadonlyMap<string, string | undefined>): void {
-  const different = [...found].flatMap(([name, text]) =>
+/** Every difference must be listed as known. */
+function assertKnownDifferences(
+  file: string,
+  differences: ReadonlyMap<string, string | undefined>,
+): void {
+  const different = [...differences].flatMap(([name, text]) =>
     text === undefined ? [] : [{ name, text }],
   );
   const unknown = different.filter(({ name }) => whyDifferent(file, name) === undefined);
@@ -79,11 +82,11 @@ function judge(file: string, found: ReadonlyMap<string, string | undefined>): vo
   );
 }
 
-/** The first one has the data. */
+/** The first record holds the data to push. */
 type Records<T> = [T, ...T[]];
 
 interface EdgeRecord extends Partial<Record<(typeof VERSIONS)[number], Recorded>> {
-  readonly data?: Pushed;
+  readonly data?: PushBody;
   readonly method: string;
   readonly path: string;
   readonly headers?: Record<string, string>;
@@ -91,45 +94,45 @@ interface EdgeRecord extends Partial<Record<(typeof VERSIONS)[number], Recorded>
   readonly auth?: boolean;
 }
 
-test("HTTP: methods, paths, parameters, headers, tenants", async () => {
+test("HTTP methods, paths, parameters, headers and tenants are handled as in Loki", async () => {
   const [{ data }, ...records] = readRecords<EdgeRecord>("http-edges") as Records<EdgeRecord>;
-  const found = new Map<string, string | undefined>();
-  async function askAll(url: string, auth: boolean) {
-    for (const record of records.filter((each: EdgeRecord) => (each.auth ?? false) === auth)) {
+  const differences = new Map<string, string | undefined>();
+  async function replayAll(url: string, auth: boolean) {
+    for (const record of records.filter((other: EdgeRecord) => (other.auth ?? false) === auth)) {
       const { method, path, headers, body } = record;
       const { status, text, headers: got } = await rawRequest(url, record);
-      const wanted = VERSIONS.flatMap((version) => record[version] ?? []);
+      const expected = VERSIONS.flatMap((version) => record[version] ?? []);
       const kind: Kind = path.includes("/index/volume") ? "volumes" : "exact";
-      const answer = { status, text, type: got.get("content-type"), location: got.get("location") };
+      const actual = { status, text, type: got.get("content-type"), location: got.get("location") };
       const more = [auth ? "auth" : "", headers ? JSON.stringify(headers) : "", body ?? ""];
       const name = [method, path, ...more.filter((part) => part !== "")].join(" ");
-      found.set(name, difference(wanted, answer, kind));
+      differences.set(name, difference(expected, actual, kind));
     }
   }
   await withServer(false, async ({ url }) => {
     await push(url, data!);
     await rawRequest(url, { method: "POST", path: "/log_level?log_level=warn" });
-    await askAll(url, false);
+    await replayAll(url, false);
   });
-  await withServer(true, ({ url }) => askAll(url, true));
-  judge("http-edges", found);
+  await withServer(true, ({ url }) => replayAll(url, true));
+  assertKnownDifferences("http-edges", differences);
 });
 
-/** The lines of a part of the corpus by their streams. */
-function pushed(lines: readonly CorpusLine[], metadata?: (at: number) => Metadata): Pushed {
+/** Groups corpus lines by stream. */
+function toPushBody(lines: readonly CorpusLine[], metadata?: (at: number) => Metadata): PushBody {
   const streams = new Map<object, Entry[]>();
   for (const [at, { labels, time, line }] of lines.entries()) {
     const entry: Entry = metadata ? [String(time), line, metadata(at)] : [String(time), line];
-    const known = streams.get(labels);
-    if (known === undefined) streams.set(labels, [entry]);
-    else known.push(entry);
+    const entries = streams.get(labels);
+    if (entries === undefined) streams.set(labels, [entry]);
+    else entries.push(entry);
   }
   return {
     streams: [...streams].map(([stream, values]) => ({ stream: stream as Metadata, values })),
   };
 }
 
-function metadataOf(index: number): Metadata {
+function createMetadata(index: number): Metadata {
   return { request_id: `r${index % 97}`, shard: String(index % 3) };
 }
 
@@ -140,18 +143,18 @@ interface DrilldownRecord extends Recorded {
   readonly params: Record<string, string>;
 }
 
-test("Logs Drilldown: patterns, fields, labels, volumes", async () => {
-  const found = new Map<string, string | undefined>();
+test("Logs Drilldown patterns, fields, labels and volumes match Loki's", async () => {
+  const differences = new Map<string, string | undefined>();
   await withServer(true, async ({ url }) => {
     const lines = [...corpus({ seed: 7, lines: 6000, pods: 3, startMs: START_MS, span: 3000 })];
     for (let from = 0; from < lines.length; from += 1000) {
       const part = lines.slice(from, from + 1000);
       await push(
         url,
-        pushed(part, (at) => metadataOf(from + at)),
+        toPushBody(part, (at) => createMetadata(from + at)),
         "drilldown-3.7.6",
       );
-      await push(url, pushed(part), "drilldown-2.9.1");
+      await push(url, toPushBody(part), "drilldown-2.9.1");
     }
     const records = readRecords<DrilldownRecord>("drilldown");
     for (const record of records) {
@@ -160,25 +163,25 @@ test("Logs Drilldown: patterns, fields, labels, volumes", async () => {
       const search = new URLSearchParams(params);
       const response = await fetch(`${url}${path}?${search}`, { method, headers });
       const { status } = response;
-      const answer = {
+      const actual = {
         status,
         type: response.headers.get("content-type"),
         text: await response.text(),
       };
       const name = `${version} ${method} ${path}?${decodeURIComponent(String(search))}`;
-      // Either version is right.
-      const others = records.filter((each) => isSameRequest(each, record) && each !== record);
-      found.set(name, difference([record, ...others], answer, kindOf(record)));
+      // The response of either Loki version is acceptable.
+      const others = records.filter((other) => isSameRequest(other, record) && other !== record);
+      differences.set(name, difference([record, ...others], actual, chooseComparison(record)));
     }
   });
-  judge("drilldown", found);
+  assertKnownDifferences("drilldown", differences);
 });
 
 function isSameRequest(a: DrilldownRecord, b: DrilldownRecord): boolean {
   return a.path === b.path && JSON.stringify(a.params) === JSON.stringify(b.params);
 }
 
-function kindOf({ path, params }: DrilldownRecord): Kind {
+function chooseComparison({ path, params }: DrilldownRecord): Kind {
   if (path.includes("/volume")) return "volumes";
   if (path.includes("patterns")) return "patterns";
   const isLimited = (params["limit"] ?? params["field_limit"]) !== undefined;
@@ -186,7 +189,7 @@ function kindOf({ path, params }: DrilldownRecord): Kind {
 }
 
 interface CommandRecord {
-  readonly data?: Pushed;
+  readonly data?: PushBody;
   readonly args: readonly string[];
   readonly env?: Record<string, string>;
   readonly stdin?: string;
@@ -197,34 +200,39 @@ interface CommandRecord {
   readonly clock?: boolean;
 }
 
-test("logcli: commands, output, exit codes", async () => {
+test("command output and exit codes match logcli's", async () => {
   const [{ data }, ...records] = readRecords<CommandRecord>("logcli") as Records<CommandRecord>;
-  const found = new Map<string, string | undefined>();
+  const differences = new Map<string, string | undefined>();
   await withServer(false, async ({ url }) => {
     await push(url, data!);
     const env = { LOKI_ADDR: url, TZ: "UTC" };
-    const alone = records.filter(({ stdin }) => stdin === undefined);
-    const got = await manyCommands(
-      alone.map((record) => ({ args: record.args, env: { ...env, ...record.env } })),
+    const withoutStdin = records.filter(({ stdin }) => stdin === undefined);
+    const got = await runCommands(
+      withoutStdin.map((record) => ({ args: record.args, env: { ...env, ...record.env } })),
     );
-    for (const [at, record] of alone.entries()) {
-      found.set(nameOf(record), differentCommand(record, got[at]!));
+    for (const [at, record] of withoutStdin.entries()) {
+      differences.set(describeCommand(record), diffCommand(record, got[at]!));
     }
     for (const record of records) {
       if (record.stdin === undefined) continue;
       const { args, stdin } = record;
-      found.set(nameOf(record), differentCommand(record, await lokits(args, { stdin, env })));
+      differences.set(
+        describeCommand(record),
+        diffCommand(record, await lokits(args, { stdin, env })),
+      );
     }
   });
-  judge("logcli", found);
+  assertKnownDifferences("logcli", differences);
 });
 
-function nameOf({ env = {}, args, stdin = "" }: CommandRecord): string {
+function describeCommand({ env = {}, args, stdin = "" }: CommandRecord): string {
   return [...Object.values(env), ...args, stdin].join(" ").trim();
 }
 
-/** What it says beside the data is free: logcli tells its requests, of which it makes one more than it needs. */
-function differentCommand(
+/**
+ * Does not compare stderr text: logcli logs its requests there, and makes one more than it needs.
+ */
+function diffCommand(
   want: CommandRecord,
   got: { code: number; stdout: string; stderr: string },
 ): string | undefined {
@@ -233,11 +241,11 @@ function differentCommand(
     return `code ${got.code}, want ${want.code}: ${short(got.stderr)}`;
   }
   if (want.stderr === "" && got.stderr !== "") return `not quiet: ${short(got.stderr)}`;
-  const wanted = want.stdout.split("{{time}}");
+  const expected = want.stdout.split("{{time}}");
   const isSeries = want.args.includes("series");
-  const [wantOut, gotOut] = [wanted.join(""), got.stdout].map((text) =>
-    // The order of series is open, and a time that is not known is any.
-    isSeries ? text.split("\n").sort().join("\n") : text.slice(wanted.length > 1 ? -30 : 0),
+  const [wantOut, gotOut] = [expected.join(""), got.stdout].map((text) =>
+    // Series order is unspecified, and a {{time}} placeholder matches any time.
+    isSeries ? text.split("\n").sort().join("\n") : text.slice(expected.length > 1 ? -30 : 0),
   );
   return wantOut === gotOut ? undefined : `${short(gotOut!)}, want\n      ${short(wantOut!)}`;
 }

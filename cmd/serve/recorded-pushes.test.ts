@@ -1,7 +1,4 @@
-/**
- * Pushes over OTLP as real Loki answered and stored them (fixtures/api/otlp.jsonl.gz), under the limits that
- * each was recorded with.
- */
+/** Replays OTLP pushes recorded against real Loki, each under its recorded limits. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { loadConfig } from "../../core/config/load.ts";
@@ -12,7 +9,7 @@ import { differenceOfPush, type PushRecord } from "../../fixtures/api/pushed.ts"
 import { readRecords } from "../../fixtures/api/records.ts";
 import { Served } from "../../fixtures/http/served.ts";
 
-/** What the recorded servers were set to, where Loki 3.7.6 has no such default. */
+/** The limits of the servers that were recorded. */
 const RECORDED_LIMITS = {
   allow_structured_metadata: true,
   reject_old_samples: false,
@@ -39,8 +36,8 @@ const SCHEMA = {
   ],
 };
 
-async function limitsOf(own: PushRecord["limits"]): Promise<Limits> {
-  const limits = { ...RECORDED_LIMITS, ...own };
+async function loadLimits(overrides: PushRecord["limits"]): Promise<Limits> {
+  const limits = { ...RECORDED_LIMITS, ...overrides };
   const text = JSON.stringify({ schema_config: SCHEMA, limits_config: limits });
   const loaded = await loadConfig({
     args: ["-config.file=recorded.yaml"],
@@ -50,15 +47,16 @@ async function limitsOf(own: PushRecord["limits"]): Promise<Limits> {
   return limitsFrom(loaded.config);
 }
 
-test("pushes are answered and stored as Loki does it, but for those on the list", async () => {
+test("push responses and stored lines match Loki's, except for the listed differences", async () => {
   const records = readRecords<PushRecord>("otlp");
   const tenants: Record<string, Limits> = {};
-  for (const [at, { limits }] of records.entries()) tenants[`t${at}`] = await limitsOf(limits);
+  for (const [index, { limits }] of records.entries())
+    tenants[`t${index}`] = await loadLimits(limits);
   const served = await new Served({ tenants, http: { authEnabled: true } }).start();
   const unexpected: string[] = [];
   const differing = new Set<string>();
-  for (const [at, record] of records.entries()) {
-    const difference = await differenceOfPush(served, `t${at}`, record);
+  for (const [index, record] of records.entries()) {
+    const difference = await differenceOfPush(served, `t${index}`, record);
     if (difference === undefined) continue;
     differing.add(record.name);
     if (!(record.name in PUSH_DIFFERENCES)) unexpected.push(`${record.name}: ${difference}`);

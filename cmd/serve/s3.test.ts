@@ -1,4 +1,4 @@
-/** The whole path over S3: a Helm chart's configuration, a server we did not write, and the bucket without our server. */
+/** End-to-end tests against third-party S3 servers. */
 import assert from "node:assert/strict";
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -17,7 +17,7 @@ process.env["AWS_ACCESS_KEY_ID"] = TEST_KEYS.accessKeyId;
 process.env["AWS_SECRET_ACCESS_KEY"] = TEST_KEYS.secretAccessKey;
 
 test("serve keeps its lines in S3, and query and compact work on the bucket", async (t) => {
-  // Not s3rver: it lists no folder any more from which an object was deleted, whatever else is in it.
+  // s3rver is unsuitable: it stops listing a folder once any object in it is deleted.
   const s3 = await startMoto();
   if (s3 === undefined) {
     t.skip("moto (PyPI) is not installed");
@@ -48,13 +48,13 @@ storage_config:
       [start + 1n, "two"],
     ]);
     await fetch(`${server.url}/flush`, { method: "POST" });
-    const ask = async () =>
+    const queryBucket = async () =>
       (await lokits(["query", '{app="a"}', "--store", store, "--forward", "-o", "raw"])).stdout;
-    await until("the bucket answers", async () => (await ask()) !== "");
-    assert.equal(await ask(), "one\ntwo\n");
+    await until("the bucket answers", async () => (await queryBucket()) !== "");
+    assert.equal(await queryBucket(), "one\ntwo\n");
     const compacted = await lokits(["compact", "--store", store]);
     assert.equal(compacted.code, 0, compacted.stderr);
-    assert.equal(await ask(), "one\ntwo\n");
+    assert.equal(await queryBucket(), "one\ntwo\n");
     await server.stop();
   });
   await s3.close();

@@ -1,6 +1,6 @@
 /**
- * Random texts in every secret of the schema, and in blocks of others that have such: none of them shows on a
- * page, in the log, among metrics, in an answer or an error, whatever is asked and however it fails.
+ * Fills every secret setting with random text and checks that none leaks into a page, log, metric,
+ * response or error.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
@@ -25,21 +25,21 @@ schema_config:
 
 type Tree = { [name: string]: unknown };
 
-function place(root: Tree, path: string, value: unknown): void {
+function setPath(root: Tree, path: string, value: unknown): void {
   const names = path.split(".");
   let block = root;
   for (const name of names.slice(0, -1)) block = (block[name] ??= {}) as Tree;
   block[names.at(-1)!] = value;
 }
 
-/** Shapes that a secret must have for the configuration to be taken at all; still without meaning. */
-const SHAPED: Readonly<Record<string, (secret: string) => unknown>> = {
+/** Formats that some secrets need in order to pass validation. */
+const SECRET_FORMATS: Readonly<Record<string, (secret: string) => unknown>> = {
   password_hash: (secret) => `$argon2id$v=19$m=65536,t=2,p=1$${secret}$${secret}`,
   sha256: (secret) => Buffer.from(secret.padEnd(32)).toString("hex").slice(0, 64),
 };
 
-/** A file in which everything that may be secret is `next()`, and the texts that stand there. */
-function secretFile(next: () => string): { root: Tree; secrets: string[] } {
+/** Builds a configuration with `next()` in every secret, and returns those secrets too. */
+function buildSecretConfig(next: () => string): { root: Tree; secrets: string[] } {
   const root: Tree = {};
   const secrets: string[] = [];
   const keep = (text: string) => {
@@ -50,56 +50,58 @@ function secretFile(next: () => string): { root: Tree; secrets: string[] } {
     // The path of a webhook is its secret.
     if (type === "secret" && path.endsWith("_url")) return `https://localhost/${keep(next())}`;
     if (type === "secret") {
-      const shape = SHAPED[path.split(".").at(-1)!] ?? ((text: string) => text);
+      const shape = SECRET_FORMATS[path.split(".").at(-1)!] ?? ((text: string) => text);
       return keep(String(shape(next())));
     }
     if (type === "url") return `https://user:${keep(next())}@localhost/x`;
-    // As people write tokens into addresses: instead of a user, and as a parameter.
+    // Tokens appear in URLs as the user name and as a query parameter.
     if (type === "string" && path.endsWith("_url")) {
       return `https://${keep(encodeURIComponent(next()))}@localhost/x?token=${keep(encodeURIComponent(next()))}`;
     }
     return undefined;
   };
-  const itemOf = (rows: readonly Row[]): Tree => {
+  const buildItem = (rows: readonly Row[]): Tree => {
     const item: Tree = {};
     for (const key of keysIn(treeOf(rows))) {
       const value = secretValue(key);
-      if (value !== undefined) place(item, key.path, value);
+      if (value !== undefined) setPath(item, key.path, value);
     }
     return item;
   };
   for (const key of KEYS.values()) {
-    // The listener would have to use this one as its key.
+    // The listener would try to load the value as its TLS key.
     if (key.path.includes("http_tls_config")) continue;
-    // Of the stores in `common` one can be meant.
+    // `common.storage` allows only one store.
     if (/^common\.storage\.(?!s3\.)/.test(key.path)) continue;
     const { path, type } = key;
     const value = secretValue(key);
-    if (value !== undefined) place(root, path, value);
+    if (value !== undefined) setPath(root, path, value);
     else if (typeof type === "object" && "map" in type) {
-      const item = itemOf(type.map);
-      if (Object.keys(item).length > 0) place(root, path, { [`of ${path}`]: item });
+      const item = buildItem(type.map);
+      if (Object.keys(item).length > 0) setPath(root, path, { [`of ${path}`]: item });
     }
   }
   const grants = { read: ["*"] };
-  place(root, "auth.users", [
-    { name: "u", password_hash: keep(String(SHAPED["password_hash"]!(next()))), ...grants },
+  setPath(root, "auth.users", [
+    { name: "u", password_hash: keep(String(SECRET_FORMATS["password_hash"]!(next()))), ...grants },
   ]);
-  place(root, "auth.tokens", [{ sha256: keep(String(SHAPED["sha256"]!(next()))), ...grants }]);
-  place(root, "auth.jwt.issuer", "https://issuer.example");
-  place(root, "auth.jwt.audience", ["a"]);
-  place(root, "ruler.remote_write.clients", {
+  setPath(root, "auth.tokens", [
+    { sha256: keep(String(SECRET_FORMATS["sha256"]!(next()))), ...grants },
+  ]);
+  setPath(root, "auth.jwt.issuer", "https://issuer.example");
+  setPath(root, "auth.jwt.audience", ["a"]);
+  setPath(root, "ruler.remote_write.clients", {
     one: { url: `http://u:${keep(next())}@h/`, basic_auth: { password: keep(next()) } },
   });
-  place(root, "storage_config.azure", { account_key: keep(next()) });
-  place(root, "storage_config.swift", { password: keep(next()) });
-  place(root, "storage_config.gcs", { service_account: keep(next()) });
-  place(root, "kafka_config", { sasl_password: keep(next()) });
-  place(root, "chunk_store_config.chunk_cache_config.redis", { password: keep(next()) });
+  setPath(root, "storage_config.azure", { account_key: keep(next()) });
+  setPath(root, "storage_config.swift", { password: keep(next()) });
+  setPath(root, "storage_config.gcs", { service_account: keep(next()) });
+  setPath(root, "kafka_config", { sasl_password: keep(next()) });
+  setPath(root, "chunk_store_config.chunk_cache_config.redis", { password: keep(next()) });
   return { root, secrets };
 }
 
-/** Whole, as a URL writes it, and by a piece that is long enough to be told from chance. */
+/** Checks each secret verbatim, URL-encoded, in base64 and as a 12-character substring. */
 function assertHidden(text: string, secrets: readonly string[], where: string): void {
   for (const secret of secrets) {
     for (const shown of [secret, encodeURIComponent(secret), btoa(secret), secret.slice(2, 14)]) {
@@ -113,18 +115,19 @@ function assertHidden(text: string, secrets: readonly string[], where: string): 
 
 const SECRET = fc.stringMatching(/^[A-Za-z0-9*&!%@`|>#?:,{}[\]"'-][A-Za-z0-9+/=*&%]{16,24}$/);
 
-test("printed configurations and every error hide what is secret", async () => {
+test("printed configurations and errors redact secrets", async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.infiniteStream(SECRET),
       fc.constantFrom("", "servr: {a: 1}\n", "server: {log_level: loud}\n", "target: [1]\n"),
       fc.constantFrom("quoted", "raw"),
       async (stream, wrong, form) => {
-        const { root, secrets } = secretFile(() => stream.next().value);
+        const { root, secrets } = buildSecretConfig(() => stream.next().value);
         let text = BASE + wrong;
-        // BASE and this share blocks: what is there already goes below them.
+        // Merge instead of concatenating, because both have some of the same blocks.
         text = stringify(merge(parseBase(text), root), { lineWidth: 0 });
-        // Without quotes many secrets are no YAML, or another value: the errors have to be as silent.
+        // Unquoted, many secrets are invalid YAML or another type. Those errors must not leak them
+        // either.
         if (form === "raw") text = text.replace(/: "([^"\\]*)"$/gm, ": $1");
         try {
           const loaded = await loadConfig({
@@ -148,9 +151,9 @@ test("printed configurations and every error hide what is secret", async () => {
   );
 });
 
-test("a running server shows no secret on any page, in its log, or in what it refuses", async () => {
+test("a running server leaks no secret in pages, logs or error responses", async () => {
   const texts = fc.sample(fc.stringMatching(/^[A-Za-z0-9]{24}$/), { seed: SEED, numRuns: 300 });
-  const { root, secrets } = secretFile(() => texts.pop()!);
+  const { root, secrets } = buildSecretConfig(() => texts.pop()!);
   await inFolder(async (cwd) => {
     const file = join(cwd, "c.yaml");
     await Bun.write(file, stringify(merge(parseBase(BASE), root), { lineWidth: 0 }));
@@ -190,8 +193,8 @@ test("a running server shows no secret on any page, in its log, or in what it re
           ...presented.flatMap((text) => [`Bearer ${text}`, `Basic ${btoa(`u:${text}`)}`]),
         ]) {
           const headers = authorization === undefined ? {} : { Authorization: authorization };
-          const answer = await fetch(server.url + path, { method, headers });
-          const shown = [...answer.headers].join() + (await answer.text());
+          const response = await fetch(server.url + path, { method, headers });
+          const shown = [...response.headers].join() + (await response.text());
           assertHidden(shown, secrets, `${method} ${path}`);
         }
       }
@@ -208,22 +211,22 @@ function parseBase(text: string): Tree {
   return Bun.YAML.parse(text) as Tree;
 }
 
-/** The second over the first, block by block. */
+/** Deep-merges `right` over `left`. */
 function merge(left: Tree, right: Tree): Tree {
   const out = { ...left };
   for (const [name, value] of Object.entries(right)) {
-    const own = out[name];
-    const both = [own, value].every(
+    const existing = out[name];
+    const both = [existing, value].every(
       (side) => typeof side === "object" && side !== null && !Array.isArray(side),
     );
-    out[name] = both ? merge(own as Tree, value as Tree) : value;
+    out[name] = both ? merge(existing as Tree, value as Tree) : value;
   }
   return out;
 }
 
-test("a store by a URL with secrets, that cannot be reached, shows none of them however it fails", async () => {
+test("errors from an unreachable store do not leak the secrets in its URL", async () => {
   const texts = fc.sample(fc.stringMatching(/^[A-Za-z0-9]{24}$/), { seed: SEED + 1, numRuns: 20 });
-  const [key, secret, token, signature, asked, proxy, flag] = texts as [
+  const [key, secret, token, signature, requestToken, proxy, flag] = texts as [
     string,
     string,
     string,
@@ -232,11 +235,11 @@ test("a store by a URL with secrets, that cannot be reached, shows none of them 
     string,
     string,
   ];
-  const secrets = [secret, token, signature, asked, proxy, flag];
+  const secrets = [secret, token, signature, requestToken, proxy, flag];
   await inFolder(async (cwd) => {
     const file = join(cwd, "c.yaml");
     const base = parseBase(BASE.replace("object_store: filesystem", "object_store: s3"));
-    const own = {
+    const overrides = {
       storage_config: {
         aws: {
           s3: `s3://${key}:${secret}@127.0.0.1:1/bucket`,
@@ -248,13 +251,13 @@ test("a store by a URL with secrets, that cannot be reached, shows none of them 
       frontend: { downstream_url: `http://${token}@127.0.0.1:1/?sig=${signature}` },
       analytics: { proxy_url: `http://user:${proxy}@127.0.0.1:1` },
     };
-    await Bun.write(file, stringify(merge(base, own), { lineWidth: 0 }));
+    await Bun.write(file, stringify(merge(base, overrides), { lineWidth: 0 }));
     const flags = ["-print-config-stderr", "-log.level=debug", "-log.format=json"];
     const byFlag = ["-ruler.storage.s3.secret-access-key", flag];
     const server = await startServer([`-config.file=${file}`, ...flags, ...byFlag], { cwd });
     await pushLines(server.url, { a: "b" }, [[BigInt(Date.now()) * 1_000_000n, "x"]]);
     await fetch(`${server.url}/flush`, { method: "POST" });
-    const params = `access_token=${asked}&X-Amz-Signature=${asked}&api_key=${asked}`;
+    const params = `access_token=${requestToken}&X-Amz-Signature=${requestToken}&api_key=${requestToken}`;
     for (const path of [
       ...["/config", "/config?mode=diff", "/metrics", "/services", "/ready", "/ring"],
       ...["/debug/pprof/", "/debug/pprof/cmdline", "/debug/pprof/heap?debug=1"],
@@ -265,11 +268,14 @@ test("a store by a URL with secrets, that cannot be reached, shows none of them 
       `/loki/api/v1/tail?query={a&${params}`,
       `/none?${params}`,
     ]) {
-      const headers = { Authorization: `Bearer ${asked}`, "Proxy-Authorization": `Basic ${asked}` };
-      const answer = await fetch(server.url + path, { headers });
-      assertHidden([...answer.headers].join() + (await answer.text()), secrets, path);
+      const headers = {
+        Authorization: `Bearer ${requestToken}`,
+        "Proxy-Authorization": `Basic ${requestToken}`,
+      };
+      const response = await fetch(server.url + path, { headers });
+      assertHidden([...response.headers].join() + (await response.text()), secrets, path);
     }
-    // A query of the store fails, and so does the flush: both are told.
+    // Both the store query and the flush fail and are logged.
     const failed = () =>
       server
         .log()

@@ -1,4 +1,7 @@
-/** The daemon from outside: zero config, a stop and a kill, its answers, the agents that push to it. */
+/**
+ * End-to-end tests of the server: default configuration, restarts, flush, tail and client
+ * libraries.
+ */
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { readdir } from "node:fs/promises";
@@ -12,7 +15,7 @@ import { flush, inFolder, lokits, pushLines, startServer } from "../testing/proc
 
 const now = () => BigInt(Date.now()) * 1_000_000n;
 
-test("serve without a configuration takes a line, keeps it over a restart and a kill, and finds it", async () => {
+test("serve without a configuration keeps pushed lines across a kill and a restart", async () => {
   await inFolder(async (cwd) => {
     const first = await startServer([], { cwd });
     assert.match(first.log(), /keeps its data in \.\/lokits-data/);
@@ -41,7 +44,7 @@ test("serve without a configuration takes a line, keeps it over a restart and a 
   });
 });
 
-test("flush puts chunks and an index into the bucket, and the bucket answers without the server", async () => {
+test("flush writes chunks and an index that can be queried without the server", async () => {
   await inFolder(async (cwd) => {
     const server = await startServer([], { cwd });
     const time = now();
@@ -139,7 +142,7 @@ test("pino-loki and winston-loki push to it and their lines are found", async ()
   });
 });
 
-test("verify-config tells every problem and exits with 1, or says that all is well", async () => {
+test("-verify-config reports every problem and exits with 1, or with 0 if there are none", async () => {
   await inFolder(async (cwd) => {
     const file = join(cwd, "bad.yaml");
     await Bun.write(

@@ -35,22 +35,22 @@ export async function serve(
   rawArgs: readonly string[],
   onStart?: (url: string) => Promise<void>,
 ): Promise<number> {
-  // Whoever read our log may have gone, and a stop in order matters more than its last lines.
+  // The log pipe may be closed, which must not prevent a graceful shutdown.
   process.stderr.on("error", () => {});
-  const settings = await loadSettings(rawArgs).catch(refused);
+  const settings = await loadSettings(rawArgs).catch(reportConfigError);
   if (typeof settings === "number") return settings;
   const { health } = settings.loaded;
   if (health !== undefined) return (await import("./health.ts")).health(settings, health);
-  if (settings.verifyOnly) return checked(settings);
+  if (settings.verifyOnly) return verifyConfig(settings);
   const missing = targetProblem(settings.target);
-  if (missing !== undefined) return failed(new Error(missing), settings.logFormat);
+  if (missing !== undefined) return reportFailure(new Error(missing), settings.logFormat);
   const started = performance.now();
   const isGateway = settings.target.includes("gateway");
   const start = isGateway ? startGateway : startApp;
-  const app = await start(settings).catch((error) => failed(error, settings.logFormat));
+  const app = await start(settings).catch((error) => reportFailure(error, settings.logFormat));
   if (typeof app === "number") return app;
-  // Before anybody is told that it has started: a supervisor may ask it to stop right then.
-  const asked = untilAskedToStop(app);
+  // Install the handlers before announcing the start, since a supervisor may signal immediately.
+  const stopRequested = waitForStopRequest(app);
   if (onStart !== undefined) {
     await onStart(app.url).catch(async (error) => {
       await app.stop();
@@ -62,48 +62,48 @@ export async function serve(
     url: app.url,
     startup_ms: Math.round(performance.now() - started),
   });
-  await asked;
+  await stopRequested;
   app.journal.log("info", "stopping", { delay_ms: settings.shutdownDelayMs });
   app.leave();
-  // Whoever routes requests here sees it at /ready and has this long to send them elsewhere.
+  // Give load balancers time to see /ready fail and route requests elsewhere.
   if (settings.shutdownDelayMs > 0) await sleep(settings.shutdownDelayMs);
   try {
     await app.stop();
   } catch (error) {
-    // The log of writes has what was not stored, and the next start takes it up.
+    // Unflushed data is in the WAL, and the next start replays it.
     app.journal.log("error", "lokits stopped, and not all was done that a stop does", {
       err: error,
     });
-    return left(1);
+    return exitSoon(1);
   }
   app.journal.log("info", "lokits stopped");
-  return left(0);
+  return exitSoon(0);
 }
 
-/** What still waits for somebody who hangs keeps the process for no longer. */
-function left(code: number): number {
+/** Forces an exit shortly, so that hung connections cannot keep the process alive. */
+function exitSoon(code: number): number {
   setTimeout(() => process.exit(code), 200).unref();
   return code;
 }
 
-/** Tells what is wrong as Loki does, and gives the exit code: 2 for a flag, 1 for the rest. */
-function refused(error: unknown): number {
-  if (!(error instanceof ConfigError)) return failed(error);
+/** Reports the error as Loki does. Returns exit code 2 for a flag and 1 otherwise. */
+function reportConfigError(error: unknown): number {
+  if (!(error instanceof ConfigError)) return reportFailure(error);
   if (error.kind === "values") {
     stderrJournal().log("error", "validating config", { err: error.message });
   } else console.error(error.message);
   return error.kind === "flag" ? 2 : 1;
 }
 
-/** Told as everything else is: whoever gathers the log of a process looks for its level. */
-function failed(error: unknown, format?: "logfmt" | "json"): number {
+/** Uses the logger, because log collectors expect a level on every line. */
+function reportFailure(error: unknown, format?: "logfmt" | "json"): number {
   stderrJournal("error", format).log("error", "error running lokits", {
     err: error instanceof Error ? error.message : String(error),
   });
   return 1;
 }
 
-async function checked(settings: VerifiedSettings): Promise<number> {
+async function verifyConfig(settings: VerifiedSettings): Promise<number> {
   const { loaded, warnings, limits, logFormat } = settings;
   const journal = stderrJournal("info", logFormat);
   if (loaded.listTargets) {
@@ -121,9 +121,9 @@ async function checked(settings: VerifiedSettings): Promise<number> {
   return 0;
 }
 
-async function untilAskedToStop(app: App): Promise<void> {
+async function waitForStopRequest(app: App): Promise<void> {
   await new Promise<void>((resolve) => {
-    // Loki is killed by SIGHUP: files that change are read again without being told to.
+    // SIGHUP also terminates Loki. Changed files are reloaded without a signal.
     onStop(["SIGINT", "SIGTERM", "SIGHUP"], resolve);
     void app.asked.then(resolve);
   });

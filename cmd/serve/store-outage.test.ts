@@ -1,4 +1,4 @@
-/** What a server does while its bucket is away, and afterwards. */
+/** Tests a server during and after an object store outage. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -7,14 +7,14 @@ import { failure, MockS3 } from "../../scripts/services/mock-s3.ts";
 import { bucketConfig } from "../testing/bucket-config.ts";
 import { inFolder, pushLines, type RunningServer, startServer } from "../testing/process.ts";
 
-interface Answered {
+interface QueryOutcome {
   readonly status: number;
   readonly lines: readonly string[];
   readonly warnings: readonly string[];
 }
 
-/** A server on a bucket that is empty, and as `fault` says from the start. */
-async function serving(
+/** Runs a server on an empty bucket, with `fault` active from the start. */
+async function withMockS3Server(
   run: (server: RunningServer, s3: MockS3) => Promise<void>,
   { fault = () => undefined }: { fault?: MockS3["fault"] } = {},
 ): Promise<void> {
@@ -38,7 +38,7 @@ async function serving(
   }
 }
 
-async function ask(server: RunningServer, app: string): Promise<Answered> {
+async function queryApp(server: RunningServer, app: string): Promise<QueryOutcome> {
   const query = new URLSearchParams({ query: `{app="${app}"}`, direction: "forward" });
   const response = await fetch(`${server.url}/loki/api/v1/query_range?${query}`);
   if (response.status !== 200) {
@@ -59,7 +59,7 @@ const faulty = (fault: MockS3["fault"]) => ({
   go: (s3: MockS3): unknown => Object.assign(s3, { fault }),
   come: (s3: MockS3): unknown => Object.assign(s3, { fault: () => undefined }),
 });
-const MODES: Readonly<Record<string, ReturnType<typeof faulty>>> = {
+const OUTAGES: Readonly<Record<string, ReturnType<typeof faulty>>> = {
   "refuses connections": { go: (s3) => s3.close(), come: (s3) => s3.listen() },
   hangs: faulty(() => "silence"),
   "answers after eight seconds": faulty(async () => void (await Bun.sleep(8000))),
@@ -67,22 +67,26 @@ const MODES: Readonly<Record<string, ReturnType<typeof faulty>>> = {
   breaks: faulty(() => failure(500, "InternalError")),
 };
 
-for (const [what, { go, come }] of Object.entries(MODES)) {
-  test(`a bucket that ${what}: what is known is answered, pushes go on, and then all is there`, async () => {
-    await serving(async (server, s3) => {
+for (const [what, { go, come }] of Object.entries(OUTAGES)) {
+  test(`while the bucket ${what}, pushes and cached queries work, and all data is there after recovery`, async () => {
+    await withMockS3Server(async (server, s3) => {
       await push(server, "stored", "one");
       await push(server, "unread", "none yet");
       await fetch(`${server.url}/flush`, { method: "POST" });
       await until("the index is stored", async () =>
         [...s3.buckets.get("logs")!.keys()].some((key) => key.startsWith("index/")),
       );
-      assert.deepEqual(await ask(server, "stored"), { status: 200, lines: ["one"], warnings: [] });
+      assert.deepEqual(await queryApp(server, "stored"), {
+        status: 200,
+        lines: ["one"],
+        warnings: [],
+      });
 
       await go(s3);
       await push(server, "fresh", "two");
-      // Listings are good for a second here, and for another while the next is on its way.
+      // A listing is fresh for one second here, and is served for another while it is refreshed.
       await Bun.sleep(2500);
-      const fresh = await ask(server, "fresh");
+      const fresh = await queryApp(server, "fresh");
       assert.deepEqual([fresh.status, fresh.lines], [200, ["two"]], String(fresh.warnings));
       assert.match(
         fresh.warnings.join(),
@@ -95,31 +99,45 @@ for (const [what, { go, come }] of Object.entries(MODES)) {
         "unread",
       ]);
       // What an earlier query fetched is still in memory.
-      assert.deepEqual((await ask(server, "stored")).lines, ["one"]);
-      const unread = await ask(server, "unread");
+      assert.deepEqual((await queryApp(server, "stored")).lines, ["one"]);
+      const unread = await queryApp(server, "unread");
       assert.deepEqual([unread.status, unread.lines], [200, []]);
       assert.match(unread.warnings.join(), /does not answer/);
       await push(server, "fresh", "three");
-      assert.deepEqual((await ask(server, "fresh")).lines, ["two", "three"]);
+      assert.deepEqual((await queryApp(server, "fresh")).lines, ["two", "three"]);
 
       await come(s3);
-      await until("the bucket is back", async () => (await ask(server, "unread")).lines.length > 0);
-      assert.deepEqual(await ask(server, "stored"), { status: 200, lines: ["one"], warnings: [] });
+      await until(
+        "the bucket is back",
+        async () => (await queryApp(server, "unread")).lines.length > 0,
+      );
+      assert.deepEqual(await queryApp(server, "stored"), {
+        status: 200,
+        lines: ["one"],
+        warnings: [],
+      });
       const back = { status: 200, lines: ["two", "three"], warnings: [] };
-      assert.deepEqual(await ask(server, "fresh"), back);
+      assert.deepEqual(await queryApp(server, "fresh"), back);
     });
   });
 }
 
-test("a bucket that was away from the start: a query says so, and all is well when it comes", async () => {
+test("queries fail while the bucket is unavailable from the start, and recover with it", async () => {
   const run = async (server: RunningServer, s3: MockS3) => {
     await push(server, "fresh", "one");
-    const first = await ask(server, "fresh");
+    const first = await queryApp(server, "fresh");
     assert.ok(first.status >= 500, String(first.status));
     assert.match(first.warnings.join(), /the object store does not answer since 20.*Z: /);
     s3.fault = () => undefined;
-    await until("the bucket is there", async () => (await ask(server, "fresh")).status === 200);
-    assert.deepEqual(await ask(server, "fresh"), { status: 200, lines: ["one"], warnings: [] });
+    await until(
+      "the bucket is there",
+      async () => (await queryApp(server, "fresh")).status === 200,
+    );
+    assert.deepEqual(await queryApp(server, "fresh"), {
+      status: 200,
+      lines: ["one"],
+      warnings: [],
+    });
   };
-  await serving(run, { fault: () => "silence" });
+  await withMockS3Server(run, { fault: () => "silence" });
 });

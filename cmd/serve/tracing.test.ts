@@ -1,4 +1,4 @@
-/** Traces of requests, taken by a receiver of OTLP, within the trace that the client began. */
+/** Tests that requests are exported as OTLP spans within the client's trace. */
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -24,11 +24,11 @@ interface Export {
   }[];
 }
 
-async function receiver() {
+async function startReceiver() {
   const bodies: string[] = [];
   const server = createServer((request, response) => {
     let text = "";
-    request.on("data", (piece) => (text += piece));
+    request.on("data", (bytes) => (text += bytes));
     request.on("end", () => {
       bodies.push(`${request.url} ${text}`);
       response.writeHead(200, { "Content-Type": "application/json" }).end("{}");
@@ -43,7 +43,7 @@ const TRACE = "0af7651916cd43dd8448eb211c80319c";
 const PARENT = "b7ad6b7169203331";
 
 test("requests become spans of the client's trace", async () => {
-  const { url, bodies, close } = await receiver();
+  const { url, bodies, close } = await startReceiver();
   await inFolder(async (cwd) => {
     const server = await startServer([`-tracing.otlp-endpoint=${url}`, "-log.level=debug"], {
       cwd,
@@ -65,15 +65,15 @@ test("requests become spans of the client's trace", async () => {
   const resources = exports.flatMap(({ resourceSpans }) => resourceSpans);
   const spans = resources.flatMap(({ scopeSpans }) => scopeSpans.flatMap(({ spans }) => spans));
   const value = (span: { attributes: Span["attributes"] }, key: string) =>
-    Object.values(span.attributes.find((each) => each.key === key)?.value ?? {})[0];
+    Object.values(span.attributes.find((attribute) => attribute.key === key)?.value ?? {})[0];
   assert.equal(value(resources[0]!.resource, "service.name"), "lokits-all");
 
   const named = (name: string) => spans.filter((span) => span.name === name);
   const [push] = named("POST loki_api_v1_push");
   assert.equal(value(push!, "http.response.status_code"), 204);
-  assert.equal(push!.kind, 2); // A server's.
+  assert.equal(push!.kind, 2); // SPAN_KIND_SERVER.
   assert.ok(!push!.parentSpanId);
-  // The second of the two was not sampled by whoever asked.
+  // The client marked the second request as not sampled.
   const [range, ...others] = named("GET loki_api_v1_query_range");
   assert.deepEqual([range!.traceId, range!.parentSpanId, others.length], [TRACE, PARENT, 0]);
   const [wrong] = named("GET loki_api_v1_query");

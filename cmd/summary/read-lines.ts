@@ -8,8 +8,8 @@ import { msOf } from "../../core/model/time.ts";
 import type { SummaryLine } from "../../core/summary/summarizer.ts";
 import { type Flags, UsageError } from "../common/flags.ts";
 import type { Progress } from "../common/progress.ts";
-import type { Window } from "../common/times.ts";
-import type { PlainText } from "../query/plain-text.ts";
+import type { Window } from "../common/time-flags.ts";
+import type { InputFile } from "../query/input-file.ts";
 import { queryServer } from "../query/server.ts";
 import type { QueryResponse, UserQuery } from "../query/user-query.ts";
 import { isMetric } from "../query/user-query.ts";
@@ -21,7 +21,7 @@ export const READ_SIZE_BYTES = 1 << 16;
 
 /** A log without timestamps is read in full, regardless of the window. */
 export async function* readFileLines(
-  texts: readonly PlainText[],
+  texts: readonly InputFile[],
   { start, end }: Partial<Window>,
   progress?: Progress,
 ): Batches {
@@ -85,7 +85,8 @@ export type QueryRunner = (query: UserQuery) => Promise<QueryResponse>;
 
 /** Opens the bucket or server that the flags name. */
 export async function openRemote(flags: Flags): Promise<QueryRunner> {
-  if (hasBucketFlag(flags)) return await (await import("../query/bucket.ts")).openToQuery(flags);
+  if (hasBucketFlag(flags))
+    return await (await import("../query/bucket.ts")).openBucketForQueries(flags);
   const quiet: Flags = { ...flags, on: (name) => name === "quiet" || flags.on(name) };
   return (query) => queryServer(query, quiet);
 }

@@ -6,7 +6,7 @@ import { nsOf } from "../../core/model/time.ts";
 import type { PatternCount } from "../../core/patterns/comparison.ts";
 import type { TextLine } from "../../core/summary/excerpt.ts";
 import type { Finding, Summary } from "../../core/summary/summarizer.ts";
-import { terminalText } from "../common/terminal-text.ts";
+import { escapeForTerminal } from "../common/terminal-escape.ts";
 
 export interface RenderOptions {
   /** The maximum number of rows in each list. */
@@ -190,7 +190,7 @@ function buildSections(summary: Summary, { top, zone, width }: RenderOptions): R
     .map(({ title, rows }) => ({
       title,
       rows: rows.map((row) =>
-        terminalText(stripColours(row).replaceAll("\n", " ")).replaceAll("\x1b", "^["),
+        escapeForTerminal(stripColours(row).replaceAll("\n", " ")).replaceAll("\x1b", "^["),
       ),
     }));
 }

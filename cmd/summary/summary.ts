@@ -7,17 +7,23 @@ import {
   CLIENT_REPEATABLE,
   GLOBAL_ARGS,
 } from "../client/client-flags.ts";
-import { withBraces } from "../common/angle-selectors.ts";
+import { expandAngleSelectors } from "../common/angle-selectors.ts";
 import { type Flags, parseFlags, UsageError } from "../common/flags.ts";
 import { print, wantsColour } from "../common/output.ts";
 import { Progress } from "../common/progress.ts";
-import { lastHour, parseDuration, parseTime, type Window, windowOf } from "../common/times.ts";
+import {
+  defaultToLastHour,
+  parseDuration,
+  parseTime,
+  parseWindow,
+  type Window,
+} from "../common/time-flags.ts";
+import { resolveTimezone } from "../common/timezone.ts";
 import { warn } from "../common/warn.ts";
-import { zoneOf } from "../common/zones.ts";
-import { openFiles } from "../query/plain-files.ts";
-import type { PlainText } from "../query/plain-text.ts";
+import type { InputFile } from "../query/input-file.ts";
+import { openFiles } from "../query/input-files.ts";
 import { STORE_ARGS, TIME_FIELD_ARG, TIME_FORMAT_ARG, WINDOW_ARGS } from "../query/query-flags.ts";
-import { guessedTimeRemarks, hasNoTimes } from "../query/time-remarks.ts";
+import { guessedTimeRemarks, hasNoTimes } from "../query/timestamp-notes.ts";
 import { runtime } from "../wire/runtime.ts";
 import {
   buildUnlimitedQuery,
@@ -111,10 +117,11 @@ async function run(flags: Flags): Promise<number> {
   const top = flags.count("top", 1)!;
   if (top > TOP_MAX) throw new UsageError(`--top is ${top}, the limit is ${TOP_MAX}`);
   const query = parseQueryArgument(flags);
-  const zone = zoneOf(flags);
+  const zone = resolveTimezone(flags);
   const now = runtime.clock.now();
-  const requested = windowOf(flags, now);
-  const window = query === undefined || hasBucketFlag(flags) ? requested : lastHour(requested, now);
+  const requested = parseWindow(flags, now);
+  const window =
+    query === undefined || hasBucketFlag(flags) ? requested : defaultToLastHour(requested, now);
   const earlier = parseBaselineWindow(flags, window, now);
   const progress = new Progress("summary", { quiet: flags.on("quiet") });
   const notes: string[] = [];
@@ -123,8 +130,8 @@ async function run(flags: Flags): Promise<number> {
     notes.push(text);
   };
   let isIncomplete = false;
-  const open = async (patterns: readonly string[]): Promise<readonly PlainText[]> => {
-    const { texts, unread } = await openFiles(patterns, {
+  const open = async (patterns: readonly string[]): Promise<readonly InputFile[]> => {
+    const { inputs, unread } = await openFiles(patterns, {
       labels: [],
       zone: zone.name,
       layout: flags.text("time-format"),
@@ -134,7 +141,7 @@ async function run(flags: Flags): Promise<number> {
       onRemark: warn,
     });
     isIncomplete ||= unread > 0;
-    return texts;
+    return inputs;
   };
   const texts = query === undefined ? await open(flags.positionals) : [];
   const runQuery = query === undefined ? undefined : await openRemote(flags);
@@ -172,7 +179,11 @@ async function run(flags: Flags): Promise<number> {
 /** Returns undefined if the input is files or standard input. */
 function parseQueryArgument(flags: Flags): string | undefined {
   const [first, second] = flags.positionals;
-  if (first !== undefined && /\{\s*(\w+\s*[=!]|\})/.test(withBraces(first)) && !existsSync(first)) {
+  if (
+    first !== undefined &&
+    /\{\s*(\w+\s*[=!]|\})/.test(expandAngleSelectors(first)) &&
+    !existsSync(first)
+  ) {
     if (second !== undefined)
       throw new UsageError(
         "either a query or files; to filter files, pipe lokits query -o raw into summary",
@@ -180,7 +191,7 @@ function parseQueryArgument(flags: Flags): string | undefined {
     if (!flags.given("baseline"))
       for (const name of ["time-format", "timestamp-field"].filter(flags.given))
         warn(`--${name} has no effect on a query`);
-    return withBraces(first);
+    return expandAngleSelectors(first);
   }
   if (flags.given("addr") || hasBucketFlag(flags))
     throw new UsageError('a bucket or server needs a query, such as {app="shop"}');
@@ -202,7 +213,7 @@ function parseBaselineWindow(
   if (offset === undefined && from === undefined) return undefined;
   if (start === undefined) throw new UsageError("an earlier time range needs --since or --from");
   const length = (end ?? now) - start;
-  const timeContext = { zone: zoneOf(flags), now, isPast: true };
+  const timeContext = { zone: resolveTimezone(flags), now, isPast: true };
   const first =
     offset === undefined
       ? parseTime("baseline-from", from!, timeContext)

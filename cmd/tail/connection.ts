@@ -1,20 +1,20 @@
 /** One WebSocket connection of `tail`, and why it ended. */
 
 import type { Client } from "../client/client.ts";
-import { connectionFailure, excerpt } from "../client/response.ts";
-import { fetchBy, openWebSocket } from "../common/network.ts";
+import { describeConnectionError, excerpt } from "../client/response.ts";
+import { fetchWithTransport, openWebSocket } from "../common/network.ts";
 
 export const NORMAL = 1000;
-/** What a server says that is stopped in order; the next one may be there soon. */
+/** Sent on a graceful shutdown, so a reconnect may soon succeed. */
 export const GOING_AWAY = 1001;
 export const ABNORMAL = 1006;
 
-/** How long it has to say why it does not talk. */
-const WHY_MS = 5000;
-/** How long a server has to say good-bye. */
-const GOODBYE_MS = 1000;
+/** The timeout of the HTTP request that diagnoses a failed connection. */
+const DIAGNOSE_TIMEOUT_MS = 5000;
+/** The timeout of the closing handshake. */
+const CLOSE_TIMEOUT_MS = 1000;
 
-export interface Closed {
+export interface CloseInfo {
   readonly code: number;
   readonly reason: string;
   /** False when there never was a connection. */
@@ -23,9 +23,9 @@ export interface Closed {
 
 export interface TailListener {
   readonly signal: AbortSignal;
-  /** Comes before the first frame is given. */
+  /** Completes before the first frame is delivered. */
   readonly onOpen: () => Promise<void>;
-  /** Frames are given one after the other. When it throws, listening ends with that. */
+  /** Called for one frame at a time. An error ends the connection and is rethrown. */
   readonly onFrame: (text: string) => Promise<void>;
 }
 
@@ -37,36 +37,36 @@ export async function listen(
   client: Client,
   target: string,
   { signal, onOpen, onFrame }: TailListener,
-): Promise<Closed> {
+): Promise<CloseInfo> {
   const options = { headers: client.headers, ...client.transport };
   const socket = await openWebSocket(webSocketBase(client) + target, options);
   return await new Promise((resolve, reject) => {
     let opened = false;
-    let showing = Promise.resolve();
-    let leaving: ReturnType<typeof setTimeout> | undefined;
+    let queue = Promise.resolve();
+    let closeTimer: ReturnType<typeof setTimeout> | undefined;
     const onStop = () => {
       socket.close(NORMAL);
-      const gone = { code: NORMAL, reason: "", opened };
-      leaving = setTimeout(() => resolve(gone), opened ? GOODBYE_MS : 0);
+      const closeInfo = { code: NORMAL, reason: "", opened };
+      closeTimer = setTimeout(() => resolve(closeInfo), opened ? CLOSE_TIMEOUT_MS : 0);
     };
     if (signal.aborted) onStop();
     signal.addEventListener("abort", onStop, { once: true });
-    const inTurn = (work: () => Promise<void>) => {
-      showing = showing.then(work);
-      showing.catch((error) => {
+    const enqueue = (work: () => Promise<void>) => {
+      queue = queue.then(work);
+      queue.catch((error) => {
         socket.close(NORMAL);
         reject(error);
       });
     };
     socket.onopen = () => {
       opened = true;
-      inTurn(onOpen);
+      enqueue(onOpen);
     };
-    socket.onmessage = ({ data }) => inTurn(() => onFrame(String(data)));
+    socket.onmessage = ({ data }) => enqueue(() => onFrame(String(data)));
     socket.onclose = ({ code, reason }) => {
       signal.removeEventListener("abort", onStop);
-      clearTimeout(leaving);
-      void showing.then(() => resolve({ code, reason, opened }), reject);
+      clearTimeout(closeTimer);
+      void queue.then(() => resolve({ code, reason, opened }), reject);
     };
   });
 }
@@ -88,25 +88,25 @@ const CODES: Readonly<Record<number, string>> = {
 };
 
 /** `close 1011 (internal server error): the reason`. */
-export function closeText({ code, reason }: Closed): string {
+export function formatClose({ code, reason }: CloseInfo): string {
   const name = CODES[code] === undefined ? "" : ` (${CODES[code]})`;
   return `close ${code}${name}${reason === "" ? "" : `: ${reason}`}`;
 }
 
-/** Why there was no connection: a WebSocket is not told, so the same is asked without one. */
-export async function connectionProblem(client: Client, target: string): Promise<string> {
+/** Repeats the request over plain HTTP, because the WebSocket API does not expose why it failed. */
+export async function diagnoseConnection(client: Client, target: string): Promise<string> {
   try {
-    const signal = AbortSignal.timeout(WHY_MS);
+    const signal = AbortSignal.timeout(DIAGNOSE_TIMEOUT_MS);
     const request = { headers: client.headers, ...client.transport, signal };
-    const response = await fetchBy(client.base + target, request);
+    const response = await fetchWithTransport(client.base + target, request);
     const text = excerpt(await response.text());
     return `${client.base} answers ${response.status} and no WebSocket${text === "" ? "" : `: ${text}`}`;
   } catch (error) {
-    return `no connection to ${client.base}: ${connectionFailure(error)}`;
+    return `no connection to ${client.base}: ${describeConnectionError(error)}`;
   }
 }
 
-/** Waits, but not after the signal. */
+/** Sleeps, and returns early on abort. */
 export async function sleep(ms: number, signal: AbortSignal): Promise<void> {
   await new Promise<void>((resolve) => {
     const timer = setTimeout(resolve, ms);

@@ -1,20 +1,23 @@
-/** Prints a tail's lines and remembers them: after a broken connection what came meanwhile follows, and nothing twice. */
+/**
+ * Prints tailed lines and remembers recent ones, so that a reconnect can fill the gap without
+ * duplicates.
+ */
 import { labelsOf, printLabels } from "../../core/labels/labels.ts";
 import { Shown } from "../../core/model/shown.ts";
 import { NS_PER_SECOND } from "../../core/model/time.ts";
-import { labelsAsSent } from "../client/query-result.ts";
+import { parseResponseLabels } from "../client/query-result.ts";
 import { excerpt } from "../client/response.ts";
 import type { Flags } from "../common/flags.ts";
 import { LineFormat } from "../common/line-format.ts";
-import { Output, type OutputEntry, writerOf } from "../common/output.ts";
+import { getWriter, Output, type OutputEntry } from "../common/output.ts";
 import { logToStderr } from "../common/stderr-log.ts";
-import { lastHour, windowOf } from "../common/times.ts";
+import { defaultToLastHour, parseWindow } from "../common/time-flags.ts";
 import { labelFilterNotes, lineOptions } from "../query/query-flags.ts";
 import { runtime } from "../wire/runtime.ts";
 
-/** Lines that are known again when a server sends them a second time. */
+/** The number of recent lines kept for deduplication. */
 const RECENT_MAX = 20_000;
-/** Senders gather lines for a while, so that some come after others that are younger. */
+/** Senders batch lines, so a line may arrive this long after newer ones. */
 const LATE_NS = 10n * NS_PER_SECOND;
 
 interface Frame {
@@ -38,85 +41,88 @@ interface Recent {
 export class TailPrinter {
   readonly #output: Output;
   readonly #format: LineFormat;
-  readonly #told: string[];
-  /** The time of the newest line; before the first, that from which lines are wanted. */
+  readonly #pendingNotes: string[];
+  /** The timestamp of the newest line, or initially the start of the requested range. */
   #start: bigint;
-  /** In the order in which they were shown. */
+  /** Recent lines in print order. */
   #recent: Recent[] = [];
-  /** What this connection may send again. */
-  #again = new Shown();
+  /** Printed lines that this connection may send again. */
+  #duplicates = new Shown();
   /** The time from which lines may be missing. */
-  #missing: bigint | undefined;
+  #gapStart: bigint | undefined;
 
   constructor(flags: Flags) {
     const options = lineOptions(flags);
-    this.#output = new Output(writerOf(options.mode));
+    this.#output = new Output(getWriter(options.mode));
     this.#format = new LineFormat({ ...options, commonLabels: true });
     const now = runtime.clock.now();
-    this.#start = lastHour({ start: windowOf(flags, now).start, end: undefined }, now).start;
-    this.#told = flags.on("quiet") ? [] : labelFilterNotes(options);
+    this.#start = defaultToLastHour(
+      { start: parseWindow(flags, now).start, end: undefined },
+      now,
+    ).start;
+    this.#pendingNotes = flags.on("quiet") ? [] : labelFilterNotes(options);
   }
 
   get start(): string {
     return String(this.#start);
   }
 
-  /** The connection is there again. `linesFrom` asks for the lines since a time, oldest first. */
+  /**
+   * Fills the gap after a reconnect. `linesFrom` fetches the lines since a timestamp, oldest first.
+   */
   async catchUp(
     linesFrom: (start: bigint) => Promise<AsyncIterable<readonly OutputEntry[]>>,
   ): Promise<void> {
-    this.#missing ??= this.#knownFrom();
-    this.#again = this.#shown();
-    for await (const entries of await linesFrom(this.#missing)) {
-      for (const entry of entries) await this.#line(entry);
+    this.#gapStart ??= this.#findGapStart();
+    this.#duplicates = this.#collectPrinted();
+    for await (const entries of await linesFrom(this.#gapStart)) {
+      for (const entry of entries) await this.#printEntry(entry);
       await this.#output.flush();
     }
-    this.#missing = undefined;
+    this.#gapStart = undefined;
   }
 
-  /** From here on frames come, which begin with lines of the past. */
+  /** Prepares for the frames of a new connection, which begin with past lines. */
   resume(): void {
-    this.#again = this.#shown();
+    this.#duplicates = this.#collectPrinted();
   }
 
   async show(text: string): Promise<void> {
-    const frame = frameOf(text);
-    for (const each of this.#told.splice(0)) logToStderr(each);
+    const frame = parseFrame(text);
+    for (const note of this.#pendingNotes.splice(0)) logToStderr(note);
     for (const { stream, values } of frame.streams ?? []) {
-      const labels = labelsAsSent(stream);
-      for (const [time, line] of values) await this.#line({ time: BigInt(time), labels, line });
+      const labels = parseResponseLabels(stream);
+      for (const [time, line] of values)
+        await this.#printEntry({ time: BigInt(time), labels, line });
     }
     await this.#output.flush();
     reportDropped(frame);
   }
 
-  async #line(entry: OutputEntry): Promise<void> {
+  async #printEntry(entry: OutputEntry): Promise<void> {
     const key = `${entry.time} ${printLabels(entry.labels)} ${entry.line}`;
-    if (this.#again.takes(key)) return;
+    if (this.#duplicates.takes(key)) return;
     if (entry.time > this.#start) this.#start = entry.time;
     this.#recent.push({ time: entry.time, key });
     if (this.#recent.length >= 2 * RECENT_MAX) this.#recent = this.#recent.slice(-RECENT_MAX);
     for (const text of this.#format.print([entry], [])) await this.#output.line(text);
   }
 
-  #shown(): Shown {
+  #collectPrinted(): Shown {
     const shown = new Shown();
     for (const { key } of this.#recent) shown.add(key);
     return shown;
   }
 
-  /** Lines before it were shown, or were older than what was asked for. */
-  #knownFrom(): bigint {
-    const first = this.#recent.reduce(
-      (least, { time }) => (time < least ? time : least),
-      this.#start,
-    );
+  /** Lines before the returned timestamp were already printed or precede the requested range. */
+  #findGapStart(): bigint {
+    const first = this.#recent.reduce((min, { time }) => (time < min ? time : min), this.#start);
     const late = this.#start - LATE_NS;
     return this.#recent.length > 0 && late > first ? late : first;
   }
 }
 
-function frameOf(text: string): Frame {
+function parseFrame(text: string): Frame {
   try {
     return JSON.parse(text) as Frame;
   } catch {

@@ -1,4 +1,4 @@
-/** `tail` against a server that does what a test says. */
+/** Tests `tail` against scripted WebSocket servers and a restarting server. */
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
 import { resolve } from "node:path";
@@ -16,7 +16,7 @@ interface Opened {
 }
 
 /** Runs `step` for each connection, counted from 0. */
-async function given<T>(
+async function withTailServer<T>(
   step: (opened: Opened, index: number) => void,
   run: (addr: string[], opened: Opened[]) => Promise<T>,
 ): Promise<T> {
@@ -49,7 +49,7 @@ const frame = (...lines: [bigint, string][]) =>
     dropped_entries: null,
   });
 
-test("asks as logcli, keeps labels whole, and goes on after the last time when the connection breaks", async () => {
+test("tail sends logcli's parameters, prints all labels and resumes at the last timestamp after a disconnect", async () => {
   const step = ({ socket }: Opened, index: number) => {
     if (index === 0) {
       // The last two differ in metadata that the query dropped.
@@ -63,7 +63,7 @@ test("asks as logcli, keeps labels whole, and goes on after the last time when t
       socket.close(1011, "enough");
     }
   };
-  await given(step, async (addr, opened) => {
+  await withTailServer(step, async (addr, opened) => {
     const flags = ["--from", String(T0 - 5n), "--limit", "7", "--delay-for", "2", "-z", "UTC"];
     const run = await lokits([
       "query",
@@ -76,23 +76,23 @@ test("asks as logcli, keeps labels whole, and goes on after the last time when t
     ]);
     const line = (text: string) => `2026-11-23T06:55:45Z {a="b"} ${text}\n`;
     assert.equal(run.stdout, ["one", "two", "two", "two", "other", "three"].map(line).join(""));
-    const asked = { delay_for: "2", limit: "7", query: '{a="b"}', start: String(T0 - 5n) };
-    assert.equal(String(opened[0]!.params), String(new URLSearchParams(asked)));
+    const expectedParams = { delay_for: "2", limit: "7", query: '{a="b"}', start: String(T0 - 5n) };
+    assert.equal(String(opened[0]!.params), String(new URLSearchParams(expectedParams)));
     assert.equal(opened[1]!.params.get("start"), String(T0 + 1n));
     assert.match(run.stderr, /^\S+ \S+ ws:\/\/\S+\/loki\/api\/v1\/tail\?delay_for=2&/);
-    for (const said of [
+    for (const pattern of [
       /\nRemote websocket connection closed unexpectedly \(close 1006 \(abnormal closure\).*\)\. Connecting again\.\n/,
       /\nServer dropped following entries due to slow client\n2026-11-23T06:55:46Z \{a="lost"\}\n/,
       /Ignoring labels key: x\n/,
       /Error reading stream: websocket: close 1011 \(internal server error\): enough\n$/,
     ])
-      assert.match(run.stderr, said);
+      assert.match(run.stderr, pattern);
     assert.equal(run.code, 1);
   });
 });
 
 for (const signal of ["SIGKILL", "SIGTERM"] as const) {
-  test(`after ${signal} to the server it prints all that came until the next, once, whatever --limit says`, async () => {
+  test(`after ${signal} and a server restart, tail prints every missed line once, regardless of --limit`, async () => {
     await inFolder(async (cwd) => {
       const first = await startServer([], { cwd });
       const port = `-server.http-listen-port=${new URL(first.url).port}`;
@@ -123,17 +123,17 @@ for (const signal of ["SIGKILL", "SIGTERM"] as const) {
       tail.kill("SIGINT");
       await second.stop();
       const lines = text.trimEnd().split("\n");
-      const wanted = [
+      const expected = [
         ...Array.from({ length: 2515 }, (_, index) => `a ${10 + index}`),
         ...["b 15", "b 16", "b 17"],
       ];
-      assert.deepEqual(lines.sort(), wanted.sort());
+      assert.deepEqual(lines.sort(), expected.sort());
     });
   });
 }
 
-/** Sends Ctrl-C once `ready` holds of what it wrote; gives the exit code. */
-async function interrupted(args: string[], ready: (text: string) => boolean): Promise<number> {
+/** Sends SIGINT once the output satisfies `ready`, and returns the exit code. */
+async function runAndInterrupt(args: string[], ready: (text: string) => boolean): Promise<number> {
   const launch = resolve(import.meta.dirname, "../launch.mjs");
   const child: ChildProcess = spawn("node", [launch, ...args]);
   let text = "";
@@ -147,8 +147,8 @@ async function interrupted(args: string[], ready: (text: string) => boolean): Pr
   return await new Promise((done) => child.once("exit", (code) => done(code ?? -1)));
 }
 
-test("Ctrl-C says good-bye and ends with 0, also while it waits to connect again", async () => {
-  const ends: number[] = [];
+test("Ctrl-C closes the socket normally and exits with 0, also between reconnects", async () => {
+  const closeCodes: number[] = [];
   const server = Bun.serve({
     port: 0,
     fetch: (request, upgrading) =>
@@ -156,13 +156,13 @@ test("Ctrl-C says good-bye and ends with 0, also while it waits to connect again
     websocket: {
       open: (socket) => void socket.send(frame([T0, "one"])),
       message: () => {},
-      close: (_, code) => void ends.push(code),
+      close: (_, code) => void closeCodes.push(code),
     },
   });
   try {
     const addr = ["--addr", server.url.href.replace(/\/$/, "")];
-    assert.equal(await interrupted(["tail", "{}", ...addr], (text) => text.includes("one")), 0);
-    assert.deepEqual(ends, [1000]);
+    assert.equal(await runAndInterrupt(["tail", "{}", ...addr], (text) => text.includes("one")), 0);
+    assert.deepEqual(closeCodes, [1000]);
   } finally {
     await server.stop(true);
   }
@@ -174,11 +174,11 @@ test("Ctrl-C says good-bye and ends with 0, also while it waits to connect again
     "--retries",
     "9",
   ];
-  assert.equal(await interrupted(nowhere, (text) => text.includes("Connecting again")), 0);
+  assert.equal(await runAndInterrupt(nowhere, (text) => text.includes("Connecting again")), 0);
 });
 
-test("a frame that is no JSON, a server that refuses, and standard input", async () => {
-  await given(
+test("tail reports an invalid frame, a rejected upgrade and --stdin", async () => {
+  await withTailServer(
     ({ socket }) => void socket.send("<html>"),
     async (addr) => {
       const run = await lokits(["tail", "{}", ...addr, "-q"]);
@@ -186,13 +186,13 @@ test("a frame that is no JSON, a server that refuses, and standard input", async
       assert.match(run.stderr, /^lokits tail: a frame of the tail is no JSON: <html>\n$/);
     },
   );
-  const refusing = Bun.serve({ port: 0, fetch: () => new Response("no org id", { status: 401 }) });
+  const rejecting = Bun.serve({ port: 0, fetch: () => new Response("no org id", { status: 401 }) });
   try {
-    const run = await lokits(["tail", "{}", "--addr", refusing.url.href, "-q"]);
+    const run = await lokits(["tail", "{}", "--addr", rejecting.url.href, "-q"]);
     assert.match(run.stderr, /Tailing logs failed: \S+ answers 401 and no WebSocket: no org id\n$/);
     assert.equal(run.code, 1);
   } finally {
-    await refusing.stop(true);
+    await rejecting.stop(true);
   }
   const stdin = await lokits(["query", "-t", "{}", "--stdin"]);
   assert.deepEqual([stdin.code, /piped input is followed anyway/.test(stdin.stderr)], [2, true]);

@@ -1,21 +1,24 @@
-/** `lokits tail`: follows a query over WebSocket, comes back after a broken connection, says what was dropped. */
+/**
+ * `lokits tail`: follows a query over WebSocket, reconnects after failures and reports dropped
+ * lines.
+ */
 
 import { type ArgsDef, defineCommand } from "citty";
 import { NS_PER_SECOND } from "../../core/model/time.ts";
 import { Client, withParams } from "../client/client.ts";
 import { CLIENT_ARGS, CLIENT_ENVIRONMENT, CLIENT_REPEATABLE } from "../client/client-flags.ts";
-import { withBraces } from "../common/angle-selectors.ts";
-import { type Flags, parseFlags, refuseMore, UsageError } from "../common/flags.ts";
+import { expandAngleSelectors } from "../common/angle-selectors.ts";
+import { type Flags, parseFlags, rejectExtraArgs, UsageError } from "../common/flags.ts";
 import { logToStderr } from "../common/stderr-log.ts";
 import { onStop } from "../common/stop-signals.ts";
-import { withAdvice } from "../query/advice.ts";
 import { LINE_ARGS, LINE_REPEATABLE } from "../query/query-flags.ts";
-import { linesOfServer } from "../query/server.ts";
+import { fetchLines } from "../query/server.ts";
+import { withSyntaxHint } from "../query/syntax-hints.ts";
 import { runtime } from "../wire/runtime.ts";
 import {
   ABNORMAL,
-  closeText,
-  connectionProblem,
+  diagnoseConnection,
+  formatClose,
   GOING_AWAY,
   listen,
   NORMAL,
@@ -64,7 +67,7 @@ Examples:
 
 const PATH = "/loki/api/v1/tail";
 
-/** Broken connections in a row after which we give up. */
+/** Maximum consecutive reconnects. */
 const RECONNECTS_MAX = 5;
 
 async function tail(rawArgs: readonly string[]): Promise<number> {
@@ -75,18 +78,18 @@ async function tail(rawArgs: readonly string[]): Promise<number> {
   });
   const [query] = flags.positionals;
   if (query === undefined) throw new UsageError("a query is wanted");
-  refuseMore(flags, args);
+  rejectExtraArgs(flags, args);
   return await follow(flags, query).catch((error) => {
-    throw withAdvice(error, query);
+    throw withSyntaxHint(error, query);
   });
 }
 
-/** Prints lines as they come until Ctrl-C; the exit code. `query --tail` is this too. */
+/** Prints lines until Ctrl-C and returns the exit code. `query --tail` uses this too. */
 export async function follow(flags: Flags, query: string): Promise<number> {
   if (flags.on("stdin")) throw new UsageError("--stdin is not supported here, only by query");
   const printer = new TailPrinter(flags);
   const params = {
-    query: withBraces(query),
+    query: expandAngleSelectors(query),
     limit: flags.text("limit")!,
     delay_for: flags.text("delay-for")!,
   };
@@ -94,28 +97,28 @@ export async function follow(flags: Flags, query: string): Promise<number> {
   onStop(["SIGINT"], () => stop.abort());
   const client = new Client(flags);
   let everOpen = false;
-  for (let broken = 0; ; ) {
+  for (let failures = 0; ; ) {
     const target = withParams(PATH, new URLSearchParams({ ...params, start: printer.start }));
-    if (broken === 0 && !flags.on("quiet")) logToStderr(webSocketBase(client) + target);
+    if (failures === 0 && !flags.on("quiet")) logToStderr(webSocketBase(client) + target);
     const closed = await listen(client, target, {
       signal: stop.signal,
       onOpen: async () => {
-        if (everOpen && (await catchUp(client, params.query, printer))) broken = 0;
+        if (everOpen && (await catchUp(client, params.query, printer))) failures = 0;
       },
       onFrame: async (text) => {
-        broken = 0;
+        failures = 0;
         await printer.show(text);
       },
     });
     if (closed.code === NORMAL || stop.signal.aborted) return 0;
     everOpen ||= closed.opened;
     if (closed.code !== ABNORMAL && closed.code !== GOING_AWAY) {
-      throw new Error(`Error reading stream: websocket: ${closeText(closed)}`);
+      throw new Error(`Error reading stream: websocket: ${formatClose(closed)}`);
     }
-    // A server that was never there is another thing than one that went away.
+    // The first connection is retried only as often as --retries allows.
     const tries = everOpen ? RECONNECTS_MAX : client.retries;
-    const reason = closed.opened ? closeText(closed) : await connectionProblem(client, target);
-    if (broken++ >= tries) {
+    const reason = closed.opened ? formatClose(closed) : await diagnoseConnection(client, target);
+    if (failures++ >= tries) {
       throw new Error(
         everOpen
           ? `no connection after ${RECONNECTS_MAX} tries: ${reason}`
@@ -123,14 +126,14 @@ export async function follow(flags: Flags, query: string): Promise<number> {
       );
     }
     console.error(`Remote websocket connection closed unexpectedly (${reason}). Connecting again.`);
-    await sleep(Math.min(1000 * broken, 10_000), stop.signal);
+    await sleep(Math.min(1000 * failures, 10_000), stop.signal);
     if (stop.signal.aborted) return 0;
   }
 }
 
 /**
- * Asks for all that came while there was no connection: a tail itself begins with a few lines of the past. Says whether
- * there was an answer.
+ * Queries the lines missed while disconnected, since a new tail replays only a few. Returns whether
+ * the query succeeded.
  */
 async function catchUp(client: Client, text: string, printer: TailPrinter): Promise<boolean> {
   const userQuery = {
@@ -146,9 +149,9 @@ async function catchUp(client: Client, text: string, printer: TailPrinter): Prom
   };
   try {
     await printer.catchUp(async (start) => {
-      // The server's clock may go before ours.
+      // The server's clock may be ahead of ours.
       const end = runtime.clock.now() + 60n * NS_PER_SECOND;
-      return (await linesOfServer(client, { ...userQuery, start, end }, true)).lines;
+      return (await fetchLines(client, { ...userQuery, start, end }, true)).lines;
     });
     return true;
   } catch (error) {
@@ -160,5 +163,5 @@ async function catchUp(client: Client, text: string, printer: TailPrinter): Prom
   }
 }
 
-/** Lines of an answer; Loki's limit is 5000 unless it is set. */
+/** Lines per request; Loki's default limit is 5000. */
 const BATCH = 1000;

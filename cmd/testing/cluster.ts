@@ -6,26 +6,31 @@ import { join } from "node:path";
 import { parse, stringify } from "yaml";
 import { freePorts } from "../../scripts/services/free-port.ts";
 import { SERVER_ENGINE } from "../program.mjs";
-import { memberSettings, merged, type Place, type Settings } from "./member-settings.ts";
+import {
+  type MemberAddress,
+  memberSettings,
+  mergeSettings,
+  type Settings,
+} from "./member-settings.ts";
 import { program } from "./process.ts";
 
 export interface ClusterOptions {
   /** For data, settings and logs. */
   readonly folder: string;
-  /** The first of five for each role; free ones when left out. */
+  /** The base port. Each role uses five ports; free ones are chosen by default. */
   readonly port?: number;
-  /** By name; the target is the name without its number. */
+  /** Member names. A member's target is its name without the numeric suffix. */
   readonly roles: readonly string[];
-  /** What all have, as YAML or values: it is merged over what a cluster on one machine needs. */
+  /** Settings for all members, as YAML or values. They override the generated ones. */
   readonly settings?: string | Settings;
-  /** Lies below that: a configuration for many machines. */
+  /** A base configuration, such as a production one, that the generated settings override. */
   readonly base?: Settings;
-  /** What stands before a member's command. */
+  /** Returns a prefix for the member's command line. */
   readonly before?: (name: string) => readonly string[];
-  /** Where members have networks of their own. */
+  /** Set if each member has its own network. */
   readonly network?: {
     hostOf(name: string): string;
-    /** What stands before a command that is to run there. */
+    /** Returns the command prefix that enters the member's network. */
     enter(name: string): readonly string[];
   };
 }
@@ -52,7 +57,7 @@ export class TestCluster {
     this.#options = options;
   }
 
-  /** All at once, until all are ready. */
+  /** Starts all members concurrently and waits until they are ready. */
   async start(): Promise<this> {
     this.#firstPort = this.#options.port ?? (await freePorts(5 * this.#options.roles.length));
     await Promise.all(this.#options.roles.map((name) => this.run(name)));
@@ -61,25 +66,33 @@ export class TestCluster {
   }
 
   url(name: string): string {
-    const { host, port } = this.#place(name);
+    const { host, port } = this.#address(name);
     return `http://${host}:${port}`;
   }
 
-  logOf(name: string): string {
+  logPath(name: string): string {
     return join(this.#options.folder, `${name}.log`);
   }
 
-  /** Starts one, also again. */
+  /** Starts or restarts one member. */
   async run(name: string): Promise<Member> {
     const { folder, roles, network, base = {}, settings = "" } = this.#options;
     const data = join(folder, name);
     await mkdir(join(folder, "store"), { recursive: true });
     await mkdir(data, { recursive: true });
     const file = join(folder, `${name}.yaml`);
-    const own = memberSettings(name, { folder, roles, placeOf: (role) => this.#place(role) });
-    const all = [base, own, typeof settings === "string" ? (parse(settings) ?? {}) : settings];
-    await writeFile(file, stringify(all.reduce(merged), { aliasDuplicateObjects: false }));
-    const log = await open(this.logOf(name), "a");
+    const generated = memberSettings(name, {
+      folder,
+      roles,
+      placeOf: (role) => this.#address(role),
+    });
+    const all = [
+      base,
+      generated,
+      typeof settings === "string" ? (parse(settings) ?? {}) : settings,
+    ];
+    await writeFile(file, stringify(all.reduce(mergeSettings), { aliasDuplicateObjects: false }));
+    const log = await open(this.logPath(name), "a");
     const before = this.#options.before?.(name) ?? [];
     const [command, ...first] = [...(network?.enter(name) ?? []), ...before, ...program()];
     const child = spawn(command!, [...first, "serve", `-config.file=${file}`], {
@@ -95,32 +108,34 @@ export class TestCluster {
 
   async ready(name: string): Promise<void> {
     const { child, url } = this.members.get(name)!;
-    for (const until = Date.now() + READY_MS; ; ) {
+    for (const deadline = Date.now() + READY_MS; ; ) {
       if (child.exitCode !== null)
-        throw new Error(`${name} left with ${child.exitCode}: see ${this.logOf(name)}`);
-      const answer = await fetch(`${url}/ready`).catch(() => undefined);
-      if (answer?.ok) return;
-      if (Date.now() > until) {
-        throw new Error(`${name} is not ready: ${await answer?.text()}; see ${this.logOf(name)}`);
+        throw new Error(`${name} left with ${child.exitCode}: see ${this.logPath(name)}`);
+      const response = await fetch(`${url}/ready`).catch(() => undefined);
+      if (response?.ok) return;
+      if (Date.now() > deadline) {
+        throw new Error(
+          `${name} is not ready: ${await response?.text()}; see ${this.logPath(name)}`,
+        );
       }
       await new Promise((done) => setTimeout(done, 100));
     }
   }
 
-  /** Ends one and waits for it. */
+  /** Stops one member and waits for its exit. */
   async end(name: string, signal: NodeJS.Signals = "SIGTERM"): Promise<number | null> {
     const { child } = this.members.get(name)!;
     if (child.exitCode !== null || child.signalCode !== null) return child.exitCode;
-    const gone = new Promise<number | null>((done) => child.once("exit", done));
+    const exited = new Promise<number | null>((done) => child.once("exit", done));
     child.kill(signal);
-    return await gone;
+    return await exited;
   }
 
   async stop(signal: NodeJS.Signals = "SIGTERM"): Promise<void> {
     await Promise.all([...this.members.keys()].map((name) => this.end(name, signal)));
   }
 
-  #place(name: string): Place {
+  #address(name: string): MemberAddress {
     const { network, roles } = this.#options;
     return {
       host: network?.hostOf(name) ?? "127.0.0.1",

@@ -14,10 +14,18 @@ export interface CorpusOptions {
 }
 
 /** Arguments that print every line of a bucket, oldest first. */
-export const ALL = ["query", '{app=~".+"}', "--limit", "0", "--forward", "--output", "jsonl"];
+export const QUERY_ALL_ARGS = [
+  "query",
+  '{app=~".+"}',
+  "--limit",
+  "0",
+  "--forward",
+  "--output",
+  "jsonl",
+];
 
 /** What a recorded bucket holds, by its name (fixtures/golden/README.md). */
-export function corpusOf(bucket: string): CorpusOptions {
+export function getCorpusOptions(bucket: string): CorpusOptions {
   if (bucket.startsWith("multi-tenant")) return { seed: 4, lines: 2400, pods: 2, span: 259_200 };
   return { seed: 3, lines: 900, pods: 1, meta: bucket.startsWith("v13") };
 }
@@ -26,13 +34,13 @@ export function corpusOf(bucket: string): CorpusOptions {
 export function corpusEntries({ meta = false, ...options }: CorpusOptions): string[] {
   return recordedLines(options)
     .map(({ labels, ts, line }, index) => {
-      const own = meta ? { request_id: `r${index % 97}`, shard: String(index % 3) } : {};
-      return entryText({ ...labels, ...own }, ts, line);
+      const metadata = meta ? { request_id: `r${index % 97}`, shard: String(index % 3) } : {};
+      return entryText({ ...labels, ...metadata }, ts, line);
     })
     .sort();
 }
 
-/** The same of what `--output jsonl` printed. */
+/** Converts `--output jsonl` to the same comparable form. */
 export function printedEntries(jsonl: string): string[] {
   return jsonl
     .split("\n")

@@ -1,39 +1,39 @@
-/** A server that answers as a test says and keeps what it was asked. */
+/** A stub Loki server that responds through a test's handler and records its requests. */
 
-export interface Asked {
+export interface RecordedRequest {
   readonly method: string;
   readonly path: string;
-  /** As it came, undecoded. */
+  /** The raw query string. */
   readonly search: string;
-  /** Those of a form included. */
+  /** Query and form parameters. */
   readonly params: URLSearchParams;
   readonly headers: Headers;
 }
 
-export async function fakeLoki<T>(
-  answer: (asked: Asked) => Response | Promise<Response>,
-  run: (addr: readonly string[], asked: readonly Asked[]) => Promise<T>,
+export async function withFakeLoki<T>(
+  handler: (recorded: RecordedRequest) => Response | Promise<Response>,
+  run: (addr: readonly string[], recorded: readonly RecordedRequest[]) => Promise<T>,
 ): Promise<T> {
-  const all: Asked[] = [];
+  const requests: RecordedRequest[] = [];
   const server = Bun.serve({
     port: 0,
     fetch: async (request) => {
       const { pathname: path, search, searchParams } = new URL(request.url);
       const form = request.method === "POST" ? new URLSearchParams(await request.text()) : [];
       const params = new URLSearchParams([...searchParams, ...form]);
-      const asked = { method: request.method, path, search, params, headers: request.headers };
-      all.push(asked);
-      return answer(asked);
+      const recorded = { method: request.method, path, search, params, headers: request.headers };
+      requests.push(recorded);
+      return handler(recorded);
     },
   });
   try {
-    return await run(["--addr", server.url.href.replace(/\/$/, "")], all);
+    return await run(["--addr", server.url.href.replace(/\/$/, "")], requests);
   } finally {
     await server.stop(true);
   }
 }
 
-/** Loki's JSON of lines: streams, each with its entries. */
+/** Builds a Loki `streams` response. */
 export function streamsJson(
   ...list: readonly (readonly [Record<string, string>, ...(readonly [bigint, string])[]])[]
 ): Response {

@@ -7,7 +7,7 @@ import type { RpcPeer } from "../../core/ports/rpc.ts";
 import { freePorts } from "../../scripts/services/free-port.ts";
 import { type App, startApp } from "../wire/app.ts";
 import { type AppSettings, loadSettings } from "../wire/config.ts";
-import { memberSettings, merged, type Settings } from "./member-settings.ts";
+import { memberSettings, mergeSettings, type Settings } from "./member-settings.ts";
 
 const QUIET = {
   server: { log_level: "error", graceful_shutdown_timeout: "5s" },
@@ -26,10 +26,10 @@ export async function inProcessCluster(roles: readonly string[], settings: Setti
   });
   const running = new Map<string, App>();
   const peers: RpcPeer[] = [];
-  const load = async (name: string, own: Settings = {}) => {
+  const load = async (name: string, overrides: Settings = {}) => {
     const file = join(folder, `${name}.yaml`);
-    const layers = [memberSettings(name, { folder, roles, placeOf }), QUIET, settings, own];
-    await writeFile(file, JSON.stringify(layers.reduce(merged)));
+    const layers = [memberSettings(name, { folder, roles, placeOf }), QUIET, settings, overrides];
+    await writeFile(file, JSON.stringify(layers.reduce(mergeSettings)));
     return (await loadSettings([`-config.file=${file}`])) as AppSettings;
   };
   const stop = async (name: string) => {
@@ -41,8 +41,8 @@ export async function inProcessCluster(roles: readonly string[], settings: Setti
     load,
     stop,
     /** Gives the member's URL. */
-    async start(name: string, own?: Settings): Promise<string> {
-      const app = await startApp(await load(name, own));
+    async start(name: string, overrides?: Settings): Promise<string> {
+      const app = await startApp(await load(name, overrides));
       running.set(name, app);
       return app.url;
     },

@@ -1,17 +1,17 @@
-/** What has to differ between the members of a cluster on one machine: names, addresses, folders. */
+/** Generates the per-member settings of a cluster on one machine: names, addresses and folders. */
 
 export type Settings = Readonly<Record<string, unknown>>;
 
 /** The port is that of HTTP; gRPC and memberlist have the next two. */
-export interface Place {
+export interface MemberAddress {
   readonly host: string;
   readonly port: number;
 }
 
-interface Machine {
+interface ClusterLayout {
   readonly folder: string;
   readonly roles: readonly string[];
-  readonly placeOf: (name: string) => Place;
+  readonly placeOf: (name: string) => MemberAddress;
 }
 
 const MESSAGE_BYTES = 8_938_360;
@@ -20,14 +20,14 @@ const PERIOD = {
   index: { prefix: "index_", period: "24h" },
 };
 
-export function memberSettings(name: string, { folder, roles, placeOf }: Machine): Settings {
+export function memberSettings(name: string, { folder, roles, placeOf }: ClusterLayout): Settings {
   const { host, port } = placeOf(name);
   const data = `${folder}/${name}`;
-  /** "" for a role that is not there. */
-  const at = (role: string, offset = 1) =>
+  /** Returns "" if the cluster lacks the role. */
+  const address = (role: string, offset = 1) =>
     roles.includes(role) ? `${placeOf(role).host}:${placeOf(role).port + offset}` : "";
-  const url = (role: string) => at(role) && `http://${at(role, 0)}`;
-  const scheduler_address = at("query-scheduler");
+  const url = (role: string) => address(role) && `http://${address(role, 0)}`;
+  const scheduler_address = address("query-scheduler");
   const ring = { instance_id: name };
   return {
     target: name.replace(/-\d+$/, ""),
@@ -40,11 +40,11 @@ export function memberSettings(name: string, { folder, roles, placeOf }: Machine
     },
     common: {
       ...{ path_prefix: data, instance_addr: host },
-      ...{ compactor_address: url("compactor"), compactor_grpc_address: at("backend") },
+      ...{ compactor_address: url("compactor"), compactor_grpc_address: address("backend") },
     },
     memberlist: {
       ...{ bind_addr: [host], bind_port: port + 2, advertise_addr: host, advertise_port: port + 2 },
-      join_members: [at(roles[0]!, 2), at(roles[3] ?? roles.at(-1)!, 2)],
+      join_members: [address(roles[0]!, 2), address(roles[3] ?? roles.at(-1)!, 2)],
     },
     ingester: { lifecycler: { id: name, min_ready_duration: "0s" }, wal: { dir: `${data}/wal` } },
     distributor: { ring },
@@ -60,7 +60,7 @@ export function memberSettings(name: string, { folder, roles, placeOf }: Machine
     frontend_worker: {
       id: name,
       scheduler_address,
-      frontend_address: scheduler_address ? "" : at("query-frontend"),
+      frontend_address: scheduler_address ? "" : address("query-frontend"),
     },
     frontend: { scheduler_address, address: host, tail_proxy_url: url("querier") },
     gateway: {
@@ -73,20 +73,20 @@ export function memberSettings(name: string, { folder, roles, placeOf }: Machine
       filesystem: { directory: `${folder}/store` },
       tsdb_shipper: {
         ...{ active_index_directory: `${data}/index`, cache_location: `${data}/cache` },
-        index_gateway_client: { server_address: at("index-gateway") || at("backend") },
+        index_gateway_client: { server_address: address("index-gateway") || address("backend") },
       },
     },
     analytics: { reporting_enabled: false },
   };
 }
 
-/** Blocks key by key; everything else of `over` replaces what is below. */
-export function merged(below: Settings, over: Settings): Settings {
+/** Merges objects recursively; any other value of `overrides` replaces that of `base`. */
+export function mergeSettings(base: Settings, overrides: Settings): Settings {
   const isBlock = (value: unknown): value is Settings => value?.constructor === Object;
-  const all = { ...below };
-  for (const [key, value] of Object.entries(over)) {
-    const known = all[key];
-    all[key] = isBlock(known) && isBlock(value) ? merged(known, value) : value;
+  const all = { ...base };
+  for (const [key, value] of Object.entries(overrides)) {
+    const existing = all[key];
+    all[key] = isBlock(existing) && isBlock(value) ? mergeSettings(existing, value) : value;
   }
   return all;
 }

@@ -7,19 +7,22 @@ import { until } from "../../adapters/bun/testing/until.ts";
 
 const root = resolve(import.meta.dirname, "../..");
 
-/** What is run: the sources on Bun; or an executable or script that LOKITS_BINARY names, a script on TESTED_RUNTIME. */
+/**
+ * Returns the command that runs lokits: the sources, or LOKITS_BINARY if set. Scripts run on
+ * TESTED_RUNTIME.
+ */
 export function program(): string[] {
   const { LOKITS_BINARY = join(root, "cmd/lokits.ts") } = process.env;
   return /\.m?[jt]s$/.test(LOKITS_BINARY) ? [...testedRuntime(), LOKITS_BINARY] : [LOKITS_BINARY];
 }
 
-/** The words before a script's name. */
+/** Returns the runtime's executable and flags. */
 export function testedRuntime(name = process.env["TESTED_RUNTIME"] ?? "bun"): string[] {
   const flags = name === "deno" ? ["run", "-A", "--no-check", "--no-lock"] : [];
   return [join(root, "node_modules/.bin", name), ...flags];
 }
 
-export interface Finished {
+export interface CommandResult {
   readonly code: number;
   readonly stdout: string;
   readonly stderr: string;
@@ -28,9 +31,9 @@ export interface Finished {
 export async function lokits(
   args: readonly string[],
   options: { cwd?: string; stdin?: string | Uint8Array; env?: Record<string, string> } = {},
-): Promise<Finished> {
-  const [command, ...first] = program();
-  const child = spawn(command!, [...first, ...args], {
+): Promise<CommandResult> {
+  const [command, ...prefixArgs] = program();
+  const child = spawn(command!, [...prefixArgs, ...args], {
     cwd: options.cwd,
     env: { ...process.env, NO_COLOR: "1", ...options.env },
     stdio: ["pipe", "pipe", "pipe"],
@@ -52,10 +55,13 @@ export interface RunningServer {
   stop(signal?: NodeJS.Signals): Promise<number>;
 }
 
-/** A command that goes on until it is stopped; it may write to a file descriptor of the test's. */
-export function begin(args: readonly string[], output: "ignore" | number = "ignore"): ChildProcess {
-  const [command, ...first] = program();
-  return spawn(command!, [...first, ...args], { stdio: ["ignore", output, output] });
+/** Spawns a long-running command, optionally writing to a file descriptor. */
+export function spawnLokits(
+  args: readonly string[],
+  output: "ignore" | number = "ignore",
+): ChildProcess {
+  const [command, ...prefixArgs] = program();
+  return spawn(command!, [...prefixArgs, ...args], { stdio: ["ignore", output, output] });
 }
 
 /** Starts `lokits serve` on a free port and waits until it is ready. */
@@ -63,8 +69,8 @@ export async function startServer(
   args: readonly string[],
   options: { cwd: string },
 ): Promise<RunningServer> {
-  const [command, ...first] = program();
-  const child = spawn(command!, [...first, "serve", "-server.http-listen-port=0", ...args], {
+  const [command, ...prefixArgs] = program();
+  const child = spawn(command!, [...prefixArgs, "serve", "-server.http-listen-port=0", ...args], {
     cwd: options.cwd,
     stdio: ["ignore", "ignore", "pipe"],
   });
@@ -82,9 +88,9 @@ export async function startServer(
     child,
     log: () => log,
     stop: async (signal = "SIGTERM") => {
-      const gone = new Promise<number>((done) => child.once("close", (code) => done(code ?? -1)));
+      const exited = new Promise<number>((done) => child.once("close", (code) => done(code ?? -1)));
       child.kill(signal);
-      return await gone;
+      return await exited;
     },
   };
 }
@@ -113,7 +119,7 @@ export async function pushLines(
   if (response.status !== 204) throw new Error(`push: ${response.status} ${await response.text()}`);
 }
 
-/** Has what is in memory put into the store, this folder, and waits until an index file names it. */
+/** Flushes the server and waits until an index file appears in the `chunks` folder. */
 export async function flush(url: string, chunks: string): Promise<void> {
   await fetch(`${url}/flush`, { method: "POST" });
   await until("an index file is stored", async () => {
@@ -123,7 +129,7 @@ export async function flush(url: string, chunks: string): Promise<void> {
 }
 
 async function collect(stream: AsyncIterable<Buffer>): Promise<string> {
-  const pieces: Buffer[] = [];
-  for await (const piece of stream) pieces.push(piece);
-  return Buffer.concat(pieces).toString();
+  const buffers: Buffer[] = [];
+  for await (const buffer of stream) buffers.push(buffer);
+  return Buffer.concat(buffers).toString();
 }

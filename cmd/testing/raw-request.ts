@@ -1,4 +1,4 @@
-/** A request as it stands: clients tidy up what they send, and some of what they tidy up is what is tested. */
+/** Sends HTTP requests verbatim, for tests of input that normal clients would normalize. */
 import { connect } from "node:net";
 
 export interface RawRequest {
@@ -9,13 +9,13 @@ export interface RawRequest {
   readonly body?: string | undefined;
 }
 
-export interface RawAnswer {
+export interface RawResponse {
   readonly status: number;
   readonly headers: Headers;
   readonly text: string;
 }
 
-export async function rawRequest(url: string, request: RawRequest): Promise<RawAnswer> {
+export async function rawRequest(url: string, request: RawRequest): Promise<RawResponse> {
   const { hostname, port, host } = new URL(url);
   const { method, path, headers = {}, body = "" } = request;
   const all = { Host: host, Connection: "close", ...headers };
@@ -23,18 +23,18 @@ export async function rawRequest(url: string, request: RawRequest): Promise<RawA
   const lines = Object.entries(all).map(([name, value]) => `${name}: ${value}\r\n`);
   if (size > 0 || method === "POST") lines.push(`Content-Length: ${size}\r\n`);
   const bytes = await new Promise<Buffer>((resolve, reject) => {
-    const pieces: Buffer[] = [];
+    const buffers: Buffer[] = [];
     const socket = connect(Number(port), hostname, () => {
       socket.write(`${method} ${path} HTTP/1.1\r\n${lines.join("")}\r\n${body}`);
     });
-    socket.on("data", (piece: Buffer) => pieces.push(piece));
-    socket.on("close", () => resolve(Buffer.concat(pieces)));
+    socket.on("data", (buffer: Buffer) => buffers.push(buffer));
+    socket.on("close", () => resolve(Buffer.concat(buffers)));
     socket.on("error", reject);
   });
-  return answerOf(bytes);
+  return parseResponse(bytes);
 }
 
-function answerOf(bytes: Buffer): RawAnswer {
+function parseResponse(bytes: Buffer): RawResponse {
   const end = bytes.indexOf("\r\n\r\n");
   const [first = "", ...lines] = bytes.subarray(0, end).toString("latin1").split("\r\n");
   const headers = new Headers(
@@ -45,18 +45,18 @@ function answerOf(bytes: Buffer): RawAnswer {
   );
   const body = bytes.subarray(end + 4);
   const isChunked = headers.get("transfer-encoding")?.toLowerCase() === "chunked";
-  const text = (isChunked ? joined(body) : body).toString("utf8");
+  const text = (isChunked ? decodeChunked(body) : body).toString("utf8");
   return { status: Number(first.split(" ")[1]), headers, text };
 }
 
-function joined(chunked: Buffer): Buffer {
-  const pieces: Buffer[] = [];
-  for (let at = 0; at < chunked.length; ) {
-    const line = chunked.indexOf("\r\n", at);
-    const size = Number.parseInt(chunked.subarray(at, line).toString("latin1"), 16);
+function decodeChunked(chunked: Buffer): Buffer {
+  const buffers: Buffer[] = [];
+  for (let offset = 0; offset < chunked.length; ) {
+    const line = chunked.indexOf("\r\n", offset);
+    const size = Number.parseInt(chunked.subarray(offset, line).toString("latin1"), 16);
     if (!(size > 0)) break;
-    pieces.push(chunked.subarray(line + 2, line + 2 + size));
-    at = line + 2 + size + 2;
+    buffers.push(chunked.subarray(line + 2, line + 2 + size));
+    offset = line + 2 + size + 2;
   }
-  return Buffer.concat(pieces);
+  return Buffer.concat(buffers);
 }

@@ -16,7 +16,7 @@ import { moveAdvice, schemaOf, unreadOf } from "../../core/settings/schema-confi
 import { limitsFrom, TenantLimits } from "../../core/settings/tenant-limits.ts";
 import { LISTING_MS } from "../../core/store/index/listings.ts";
 import { describeUnread } from "../../core/store/index/unread-periods.ts";
-import { BUILD, versionPage } from "../common/version.ts";
+import { BUILD, formatVersion } from "../common/version.ts";
 import { openPortWarnings } from "./auth/open-ports.ts";
 import { sharesRings } from "./cluster/rings.ts";
 import { isNewFolder } from "./data-folder.ts";
@@ -187,7 +187,7 @@ function limitProblems(config: Config): readonly string[] {
 function answerAtOnce(args: readonly string[]): void {
   const asked = (...names: string[]) => names.some((name) => args.includes(name));
   if (asked("-version", "--version")) {
-    console.log(versionPage());
+    console.log(formatVersion());
     process.exit(0);
   }
   if (asked("-help", "--help", "-h")) {

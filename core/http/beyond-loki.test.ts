@@ -1,6 +1,6 @@
 /**
  * Where the routes answer better than Loki's, on purpose: what is recorded of it (fixtures/api) is a fault, and each
- * of these stays as it is here. Those of pushes stand with the pushes, those of commands in cmd/client/beyond-logcli.test.ts.
+ * of these stays as it is here. Those of pushes stand with the pushes, those of commands in cmd/client/logcli-differences.test.ts.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -16,7 +16,7 @@ import {
   writeSync,
 } from "node:fs";
 import { parseArgs } from "node:util";
-import { begin, inFolder } from "../../cmd/testing/process.ts";
+import { inFolder, spawnLokits } from "../../cmd/testing/process.ts";
 import { snappyDecodeBlock } from "../../core/compress/snappy.ts";
 import { decodeProto } from "../../core/distributor/decode-proto.ts";
 import { lineBytes } from "../../core/model/block.ts";
@@ -70,7 +70,7 @@ const server = Bun.serve({
 await inFolder(async (folder) => {
   const paths = prepare(folder);
   const startMs = performance.now();
-  const agent = begin(["ingest", `-config.file=${folder}/promtail.yaml`], 2);
+  const agent = spawnLokits(["ingest", `-config.file=${folder}/promtail.yaml`], 2);
   const wait = async (what: string, holds: () => boolean) => {
     while (!holds() && agent.exitCode === null) await Bun.sleep(20);
     const [user, system] = readFileSync(`/proc/${agent.pid}/stat`, "utf8").split(" ").slice(13);

@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
 import { type ClusterOptions, TestCluster } from "../../cmd/testing/cluster.ts";
-import { merged, type Settings } from "../../cmd/testing/member-settings.ts";
+import { mergeSettings, type Settings } from "../../cmd/testing/member-settings.ts";
 import { type Daemon, startDaemon, startMemcached } from "../services/daemon.ts";
 import { freePorts } from "../services/free-port.ts";
 import { TEST_KEYS } from "../services/s3-service.ts";
@@ -61,7 +61,7 @@ export async function startTopology(
     query_range: { results_cache: { cache } },
     ruler: { storage: { local: { directory: join(folder, "rules") } }, alertmanager_url: "" },
   };
-  const settings = [FOR_OLD_LINES, options.settings ?? {}].reduce(merged, here);
+  const settings = [FOR_OLD_LINES, options.settings ?? {}].reduce(mergeSettings, here);
   const cluster = new TestCluster({ ...options, base, settings });
   process.once("exit", () => void cluster.stop("SIGKILL"));
   await cluster.start();

@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { systemClock } from "../../adapters/bun/clock.ts";
 import { DiskObjectStore } from "../../adapters/disk/object-store.ts";
 import { openBucket } from "../../cmd/library/library.ts";
+import { eventually, skipIfMissing } from "../../cmd/testing/external-programs.ts";
 import type { Settings } from "../../cmd/testing/member-settings.ts";
 import { program, testedRuntime } from "../../cmd/testing/process.ts";
-import { eventually, without } from "../../cmd/testing/program.ts";
 import { BucketDeleteRequests } from "../../core/deletes/bucket-home.ts";
 import { DELETES_PREFIX } from "../../core/deletes/request-objects.ts";
 import { SINGLE_TENANT } from "../../core/model/tenant.ts";
@@ -239,7 +239,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
 export async function startReference(testbed: Testbed, checkout?: string): Promise<Server> {
   const command =
     checkout === undefined ? program() : [...testedRuntime(), join(checkout, "cmd/lokits.ts")];
-  const core = without("taskset")
+  const core = skipIfMissing("taskset")
     ? undefined
     : /Cpus_allowed_list:\s*(\d+)/.exec(readFileSync("/proc/self/status", "utf8"))?.[1];
   const settings = {

@@ -8,7 +8,7 @@ import { promisify } from "node:util";
 import { compress } from "snappyjs";
 import { stringify } from "yaml";
 import { TestCluster } from "../../cmd/testing/cluster.ts";
-import { merged, type Settings } from "../../cmd/testing/member-settings.ts";
+import { mergeSettings, type Settings } from "../../cmd/testing/member-settings.ts";
 import { program } from "../../cmd/testing/process.ts";
 import { ProtoWriter } from "../../core/bytes/proto.ts";
 import { type Dataset, type Entry, INVALID_BYTES, SECOND, type Stream } from "./data.ts";
@@ -110,7 +110,10 @@ export class Testbed {
       },
       schema_config: { configs: [period] },
     };
-    writeFileSync(join(cwd, "config.yaml"), stringify([SHARED, own, settings].reduce(merged)));
+    writeFileSync(
+      join(cwd, "config.yaml"),
+      stringify([SHARED, own, settings].reduce(mergeSettings)),
+    );
     const child = spawn(command!, [...args, "serve", "-config.file=config.yaml"], {
       cwd,
       stdio: ["ignore", "ignore", "pipe"],
@@ -141,7 +144,7 @@ export class Testbed {
     const cluster = new TestCluster({
       folder: this.folder(),
       roles,
-      settings: merged(SHARED, settings),
+      settings: mergeSettings(SHARED, settings),
       ...(port !== undefined && { port }),
     });
     this.#clusters.push(cluster);

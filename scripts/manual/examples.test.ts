@@ -5,11 +5,11 @@ import type { ArgsDef } from "citty";
 import { parseAllDocuments } from "yaml";
 import { COMMANDS } from "../../cmd/commands.ts";
 import { parseFlags } from "../../cmd/common/flags.ts";
-import { shopHour } from "../../cmd/demo/shop-logs.ts";
+import { generateShopLogs } from "../../cmd/demo/shop-logs.ts";
 import { StoreSink } from "../../cmd/ingest/sinks.ts";
 import { openBucket } from "../../cmd/library/library.ts";
 import { inFolder } from "../../cmd/testing/process.ts";
-import { wordsOf } from "../../cmd/testing/shell-words.ts";
+import { splitShellWords } from "../../cmd/testing/shell-words.ts";
 import { readAgentConfig } from "../../core/agent/config/config.ts";
 import { TREE } from "../../core/config/keys.ts";
 import { loadConfig } from "../../core/config/load.ts";
@@ -55,7 +55,7 @@ test("every command in the manual exists and takes the flags shown", async () =>
   let checked = 0;
   for (const { page, text } of blocks.filter(({ info }) => info.startsWith("sh"))) {
     for (const [line] of text.replaceAll("\\\n", "").matchAll(/(?<=(?:^|\| |npx )lokits ).*/gm)) {
-      const [name = "", ...words] = wordsOf(line);
+      const [name = "", ...words] = splitShellWords(line);
       const end = words.findIndex((word) => /^(#|\|+|&+|>+|<)$/.test(word));
       const args = end < 0 ? words : words.slice(0, end);
       try {
@@ -80,7 +80,7 @@ test("every command in the manual exists and takes the flags shown", async () =>
 test("every LogQL example has a result on the demo", () =>
   inFolder(async (store) => {
     const sink = await StoreSink.open({ store, config: undefined, tenant: undefined });
-    await sink.send({ streams: shopHour(Date.parse("2026-01-01T12:00:00Z")) });
+    await sink.send({ streams: generateShopLogs(Date.parse("2026-01-01T12:00:00Z")) });
     await sink.close();
     const bucket = await openBucket(store);
     const range = { from: "2026-01-01T11:00:00Z", to: "2026-01-01T12:00:00Z" };

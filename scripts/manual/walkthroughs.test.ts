@@ -12,8 +12,8 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { text as readText } from "node:stream/consumers";
 import { test } from "node:test";
+import { skipIfMissing } from "../../cmd/testing/external-programs.ts";
 import { inFolder, program } from "../../cmd/testing/process.ts";
-import { without } from "../../cmd/testing/program.ts";
 import { INSTALLED } from "../services/emulator.ts";
 import { freePort } from "../services/free-port.ts";
 import { WITHOUT_MINIO } from "../services/minio.ts";
@@ -108,4 +108,4 @@ test(
 
 test("alerting", () => walk(page("alerting"), "grep Timeouts .stdout"));
 
-test("monitoring", { skip: without("promtool") }, () => walk(page("monitoring")));
+test("monitoring", { skip: skipIfMissing("promtool") }, () => walk(page("monitoring")));

@@ -4,8 +4,8 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { chmodSync, mkdirSync, readdirSync } from "node:fs";
 import { join, relative } from "node:path";
+import { eventually } from "../../cmd/testing/external-programs.ts";
 import { pushLines } from "../../cmd/testing/process.ts";
-import { eventually } from "../../cmd/testing/program.ts";
 import { freePort } from "../services/free-port.ts";
 import { type Stage, tool } from "./files.ts";
 

@@ -5,12 +5,12 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { VERSION } from "../../cmd/common/version.ts";
-import { without } from "../../cmd/testing/program.ts";
+import { skipIfMissing } from "../../cmd/testing/external-programs.ts";
 import { HOST } from "./executable.ts";
 import { Stage, tool } from "./files.ts";
 import { asNobody, dataFolder, filesOf, mainJob, withoutRoot } from "./main-job.ts";
 
-const skip = withoutRoot || without("dpkg-deb");
+const skip = withoutRoot || skipIfMissing("dpkg-deb");
 const out = new Stage();
 before(() => {
   if (!skip)
@@ -57,7 +57,7 @@ test("the Debian package does the main job as its unit says, and a purge leaves 
   const setting = (name: string) =>
     new RegExp(`^${name}=(.*)$`, "m").exec(readFileSync(unit, "utf8"))![1]!;
   assert.equal(setting("WorkingDirectory"), `/var/lib/${setting("StateDirectory")}`);
-  if (!without("systemd-analyze"))
+  if (!skipIfMissing("systemd-analyze"))
     tool([
       "systemd-analyze",
       "verify",

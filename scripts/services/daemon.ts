@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { connect } from "node:net";
-import { eventually } from "../../cmd/testing/program.ts";
+import { eventually } from "../../cmd/testing/external-programs.ts";
 
 export interface Daemon {
   /** `host:port` */

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { connect } from "node:net";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { fetchBy } from "../../cmd/common/network.ts";
+import { fetchWithTransport } from "../../cmd/common/network.ts";
 import {
   HEAD_BYTES_MAX,
   type Listen,
@@ -25,7 +25,9 @@ export function testListener(listen: Listen): void {
     });
     const headers = { "X-Test": "h".repeat(header) };
     // Deno's own fetch takes no address so long.
-    const response = await fetchBy(`${server.url}/?${"q".repeat(query - 1)}`, { headers });
+    const response = await fetchWithTransport(`${server.url}/?${"q".repeat(query - 1)}`, {
+      headers,
+    });
     const answer: [number, string] = [response.status, await response.text()];
     await server.stop(0);
     return answer;

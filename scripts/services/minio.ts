@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { nativeDigests } from "../../adapters/bun/digests.ts";
 import { Signer, UNSIGNED_PAYLOAD } from "../../adapters/fetch/s3/sign.ts";
-import { eventually } from "../../cmd/testing/program.ts";
+import { eventually } from "../../cmd/testing/external-programs.ts";
 import { INSTALLED, startEmulator } from "./emulator.ts";
 import { freePort } from "./free-port.ts";
 import type { S3Service } from "./s3-service.ts";

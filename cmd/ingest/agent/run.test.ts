@@ -6,7 +6,7 @@ import { hostname } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { until } from "../../../adapters/bun/testing/until.ts";
-import { begin, lokits } from "../../testing/process.ts";
+import { lokits, spawnLokits } from "../../testing/process.ts";
 import { type Harness, withHarness } from "./testing/harness.ts";
 import { buildConfig, type TestConfig } from "./testing/running-agent.ts";
 
@@ -125,7 +125,7 @@ test("the agent serves pages and metrics, and reloads without losing or repeatin
       client: "bearer_token: hush",
       scrape: "relabel_configs: [{target_label: odd, replacement: <b>}]",
     });
-    const child = begin(
+    const child = spawnLokits(
       ["ingest", flag, ...serverFlags.map((name) => `-server.${name}`)],
       openSync(`${folder}/said`, "w"),
     );

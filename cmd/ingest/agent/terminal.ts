@@ -3,7 +3,7 @@ import { writeSync } from "node:fs";
 import { isatty } from "node:tty";
 import { COLOURS, type Paint } from "../../../core/agent/inspect.ts";
 import { rawBytes } from "../../../core/bytes/raw-text.ts";
-import { terminalText } from "../../common/terminal-text.ts";
+import { escapeForTerminal } from "../../common/terminal-escape.ts";
 
 const BUFFER_CHARS = 1 << 16;
 
@@ -19,7 +19,7 @@ export function openTerminal(onClosed: () => void): {
   const hasColours = isTerminal && !process.env["NO_COLOR"];
   let buffered = "";
   const flush = () => {
-    let bytes = rawBytes(isTerminal ? terminalText(buffered) : buffered);
+    let bytes = rawBytes(isTerminal ? escapeForTerminal(buffered) : buffered);
     buffered = "";
     while (bytes.length > 0) {
       try {

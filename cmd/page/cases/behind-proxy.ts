@@ -6,8 +6,8 @@ import assert from "node:assert/strict";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { freePort } from "../../../scripts/services/free-port.ts";
+import { eventually, withBackgroundProcess } from "../../testing/external-programs.ts";
 import { inFolder } from "../../testing/process.ts";
-import { beside, eventually } from "../../testing/program.ts";
 import { checkAccessibility } from "../testing/accessibility.ts";
 import { PLAIN_HOST } from "../testing/browser.ts";
 import { pageTest } from "../testing/fixture.ts";
@@ -41,10 +41,14 @@ auth:
         `daemon off; master_process off; pid pid; events {}
         http { access_log off; ${folders.join(" ")} server { listen 127.0.0.1:${port}; ${location} } }`,
       );
-      await beside("nginx", ["-p", folder, "-c", "nginx.conf", "-e", "stderr"], async () => {
-        await eventually(() => fetch(`http://127.0.0.1:${port}/logs/ready`));
-        await use(`http://${PLAIN_HOST}:${port}/logs/`, server.url);
-      });
+      await withBackgroundProcess(
+        "nginx",
+        ["-p", folder, "-c", "nginx.conf", "-e", "stderr"],
+        async () => {
+          await eventually(() => fetch(`http://127.0.0.1:${port}/logs/ready`));
+          await use(`http://${PLAIN_HOST}:${port}/logs/`, server.url);
+        },
+      );
     } finally {
       await server.stop();
     }

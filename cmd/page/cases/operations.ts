@@ -1,7 +1,7 @@
 /** Browser tests of operator tasks: disk usage, deletes, rejected lines, and first use. */
 import assert from "node:assert/strict";
+import { run } from "../../testing/external-programs.ts";
 import { inFolder, startServer } from "../../testing/process.ts";
-import { run } from "../../testing/program.ts";
 import { checkAccessibility } from "../testing/accessibility.ts";
 import { MINUTE, pageTest, taskTest } from "../testing/fixture.ts";
 import { createStream, push, startPageServer } from "../testing/server.ts";

@@ -1,7 +1,7 @@
 /** Browser tests of writing queries: cost estimates, completion, metric queries, saved searches. */
 import assert from "node:assert/strict";
+import { run } from "../../testing/external-programs.ts";
 import { lokits } from "../../testing/process.ts";
-import { run } from "../../testing/program.ts";
 import { checkAccessibility } from "../testing/accessibility.ts";
 import { pageTest, taskTest } from "../testing/fixture.ts";
 

@@ -1,7 +1,7 @@
 /** Converts time ranges between their URL form, typed text, and nanoseconds. */
 import { parsePromDuration } from "../../../core/golang/duration.ts";
 import type { Zone } from "../../../core/golang/zone.ts";
-import { type Near, readTimeWords } from "../../common/time-words.ts";
+import { parseTimeExpression, type TimeContext } from "../../common/time-expression.ts";
 import { formatDateTime } from "../text/format-time.ts";
 
 /** Each bound is `now`, `now-1h` or nanoseconds. */
@@ -42,9 +42,9 @@ export function parseRange(
   if (/^(last |-)?(\d+[smhdw])+$/.test(words)) return relativeRange(words.replace(/^\D+/, ""));
   // A small number is not meant as Unix seconds.
   if (/^-?\d{1,8}$/.test(words)) return undefined;
-  const timeContext: Near = { zone, now, isPast: true };
+  const timeContext: TimeContext = { zone, now, isPast: true };
   const [first = "", second] = words.split(/ (?:to|until|-|–) |(?<=\d) ?– ?(?=\d)/);
-  const start = readTimeWords(first, timeContext);
+  const start = parseTimeExpression(first, timeContext);
   if (start === undefined) return undefined;
   if (second !== undefined) return parseRangeEnd(start, second, timeContext);
   const isDay = !/:|^\d{10,}$|ago|^now/.test(first);
@@ -79,10 +79,14 @@ function relativeRange(duration: string): TimeRange | undefined {
 }
 
 /** In `13:00 to 14:30`, the end is on the day of the start or on the next day. */
-function parseRangeEnd(start: bigint, text: string, timeContext: Near): TimeRange | undefined {
+function parseRangeEnd(
+  start: bigint,
+  text: string,
+  timeContext: TimeContext,
+): TimeRange | undefined {
   if (text === "now") return { from: String(start), to: "now" };
   const isClock = /^\d{1,2}:\d\d/.test(text);
-  const end = readTimeWords(
+  const end = parseTimeExpression(
     text,
     isClock ? { ...timeContext, now: start, isPast: false } : timeContext,
   );

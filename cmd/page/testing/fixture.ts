@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import type { Page } from "playwright-core";
-import { without } from "../../testing/program.ts";
+import { skipIfMissing } from "../../testing/external-programs.ts";
 import { openBrowser, openPage } from "./browser.ts";
 import { createStream, push, shopStreams, startPageServer } from "./server.ts";
 import { User } from "./user.ts";
@@ -80,7 +80,7 @@ export function pageTest(
   options: TestOptions = {},
 ): void {
   const { byKeyboard = false, expected, needs = [], ownTab = false } = options;
-  test(name, { skip: without("chromium", ...needs), timeout: 10 * MINUTE }, async () => {
+  test(name, { skip: skipIfMissing("chromium", ...needs), timeout: 10 * MINUTE }, async () => {
     shared ??= setUp();
     const {
       server: { url },

@@ -2,7 +2,7 @@
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { shopHour } from "../../demo/shop-logs.ts";
+import { generateShopLogs } from "../../demo/shop-logs.ts";
 import { startServer } from "../../testing/process.ts";
 
 const CONFIG = `
@@ -62,7 +62,7 @@ export async function push(
 }
 
 export function shopStreams(endMs: number): PushedStream[] {
-  return shopHour(endMs).map(({ labels, entries }) => ({
+  return generateShopLogs(endMs).map(({ labels, entries }) => ({
     stream: Object.fromEntries(labels),
     values: entries.map(({ time, line }) => [String(time), line]),
   }));

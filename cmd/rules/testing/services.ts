@@ -8,7 +8,7 @@ import type { AddressInfo } from "node:net";
 import { dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
 import { freePort } from "../../../scripts/services/free-port.ts";
-import { beside, eventually } from "../../testing/program.ts";
+import { eventually, withBackgroundProcess } from "../../testing/external-programs.ts";
 
 export interface ApiAlert {
   readonly labels: Record<string, string>;
@@ -136,7 +136,7 @@ async function withService(
   use: (url: string) => Promise<void>,
 ): Promise<void> {
   const address = `127.0.0.1:${await freePort()}`;
-  await beside(
+  await withBackgroundProcess(
     program,
     [...args, `--web.listen-address=${address}`, "--log.level=error"],
     async () => {

@@ -10,7 +10,7 @@ import type { Meter } from "../../../core/ports/meter.ts";
 import type { RpcDialer, RpcHandlers, RpcListener } from "../../../core/ports/rpc.ts";
 import { handleUnary } from "../../../core/rpc/call.ts";
 import { HEALTH } from "../../../core/rpc/methods.ts";
-import { trustSystemAuthorities } from "../../common/authorities.ts";
+import { trustSystemAuthorities } from "../../common/ca-certificates.ts";
 import { clusterAuth, hasGrpcMtls } from "../auth/cluster-auth.ts";
 import { runtime } from "../runtime.ts";
 import { withKeysInError } from "../telemetry/error-keys.ts";

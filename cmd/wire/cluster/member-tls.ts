@@ -4,7 +4,7 @@ import { readFile } from "node:fs/promises";
 import type { TcpTransportOptions } from "../../../adapters/memberlist/tcp.ts";
 import type { Config } from "../../../core/config/config.ts";
 import { tlsCiphers, tlsVersionMin } from "../../../core/config/tls.ts";
-import { trustSystemAuthorities } from "../../common/authorities.ts";
+import { trustSystemAuthorities } from "../../common/ca-certificates.ts";
 
 export async function readMemberTls(config: Config): Promise<TcpTransportOptions["tls"]> {
   if (!config.bool("memberlist.tls_enabled")) return undefined;

@@ -9,7 +9,7 @@ import { DeferredRingStore } from "../../../core/ring/deferred-store.ts";
 import { etcdKeyValue } from "../../../core/ring/etcd.ts";
 import { KvRingStore } from "../../../core/ring/kv-store.ts";
 import { ringHome, ringKey } from "../../../core/settings/ring-settings.ts";
-import { trustSystemAuthorities } from "../../common/authorities.ts";
+import { trustSystemAuthorities } from "../../common/ca-certificates.ts";
 import { systemFetch } from "../../common/network.ts";
 import { runtime } from "../runtime.ts";
 import { meteredConsul } from "../telemetry/request-metrics.ts";

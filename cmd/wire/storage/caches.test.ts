@@ -7,8 +7,8 @@ import { SILENT } from "../../../core/ports/journal.ts";
 import { Metrics } from "../../../core/telemetry/metrics.ts";
 import { startMemcached } from "../../../scripts/services/daemon.ts";
 import { freePort } from "../../../scripts/services/free-port.ts";
+import { eventually } from "../../testing/external-programs.ts";
 import { inFolder } from "../../testing/process.ts";
-import { eventually } from "../../testing/program.ts";
 import { openCache } from "./caches.ts";
 
 const BLOCK = "chunk_store_config.chunk_cache_config";

@@ -9,7 +9,7 @@ import type { Cache } from "../../../core/ports/cache.ts";
 import type { Journal } from "../../../core/ports/journal.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import { cachedObjects } from "../../../core/store/objects/cached-objects.ts";
-import { trustSystemAuthorities } from "../../common/authorities.ts";
+import { trustSystemAuthorities } from "../../common/ca-certificates.ts";
 import { memoryLimit } from "../memory.ts";
 import { addressLookup } from "../names.ts";
 import { runtime } from "../runtime.ts";

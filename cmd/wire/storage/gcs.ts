@@ -13,7 +13,7 @@ import {
   readGcsSettings,
 } from "../../../core/remote/gcs-settings.ts";
 import { prefixedStore } from "../../../core/store/objects/prefixed.ts";
-import { fetchBy } from "../../common/network.ts";
+import { fetchWithTransport } from "../../common/network.ts";
 import { bucketAddress } from "./bucket-address.ts";
 import type { RemoteOpener, Told } from "./remote-opener.ts";
 import { remoteWorld } from "./remote-world.ts";
@@ -55,7 +55,7 @@ async function openGcs(options: GcsOptions, env: Env, told: Told = {}): Promise<
   const world = {
     clock: around.clock,
     fetch: around.fetch,
-    metadataFetch: fetchBy,
+    metadataFetch: fetchWithTransport,
     probesMetadata: Boolean(env["GCE_METADATA_HOST"]) || !(await isGoogleMachine()),
     readFile: (path: string) => readFile(path, "utf8"),
     metadataUrl: `http://${host}`,

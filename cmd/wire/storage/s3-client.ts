@@ -9,10 +9,10 @@ import { BadRequest } from "../../../core/model/errors.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import type { HttpClientSettings, S3Settings } from "../../../core/remote/s3-settings.ts";
 import type { Transport } from "../../../core/remote/transport.ts";
-import { trustSystemAuthorities } from "../../common/authorities.ts";
+import { trustSystemAuthorities } from "../../common/ca-certificates.ts";
 import { awsCredentials } from "../../common/cloud-identity.ts";
 import { pooledFetch } from "../../common/network.ts";
-import { proxyOf } from "../../common/proxy.ts";
+import { resolveProxy } from "../../common/proxy.ts";
 import type { Told } from "./remote-opener.ts";
 import { remoteWorld } from "./remote-world.ts";
 
@@ -27,7 +27,7 @@ export async function connectS3(given: S3Settings, env: Env, told: Told): Promis
   const pathStyle = settings.pathStyle || !HOST_NAME.test(buckets[0]!);
   const url = urlOf({ ...settings, pathStyle }, region, { bucket: buckets[0]!, key: "" }, {});
   const tls = readTls(http);
-  const proxy = proxyOf(url, env);
+  const proxy = resolveProxy(url, env);
   const ca = tls.ca ?? (await trustSystemAuthorities(url.href));
   const { serverName: _, ...stsTls } = tls;
   const credentials = await awsCredentials({ region, keys, stsEndpoint }, env, stsTls);

@@ -2,7 +2,7 @@
 
 import type { OtelTracer } from "../../../adapters/otel/tracer.ts";
 import type { Config } from "../../../core/config/config.ts";
-import { trustSystemAuthorities } from "../../common/authorities.ts";
+import { trustSystemAuthorities } from "../../common/ca-certificates.ts";
 import { VERSION } from "../../common/version.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;

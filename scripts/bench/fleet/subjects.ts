@@ -1,7 +1,7 @@
 /** The servers under measurement: a checkout of lokits, and VictoriaLogs. */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { merged, type Settings } from "../../../cmd/testing/member-settings.ts";
+import { mergeSettings, type Settings } from "../../../cmd/testing/member-settings.ts";
 import { freePorts } from "../../services/free-port.ts";
 import { Child } from "../processes.ts";
 import { type Query, STEP_SECONDS } from "./queries.ts";
@@ -106,7 +106,7 @@ export class Lokits {
     const starts = READ_ROLES.map((role, index) => {
       const port = firstPort + 3 * index;
       const folder = join(storage.folder, role);
-      const settings = merged(baseSettings(storage, port), {
+      const settings = mergeSettings(baseSettings(storage, port), {
         target: role,
         common: { path_prefix: folder, ring: { kvstore: { store: "memberlist" } } },
         memberlist: {
@@ -128,7 +128,7 @@ export class Lokits {
 
   /** Merges the index and the segments. Returns the CPU milliseconds. */
   async compact(storage: Storage, compaction: Compaction): Promise<number> {
-    const settings = merged(baseSettings(storage, 0), {
+    const settings = mergeSettings(baseSettings(storage, 0), {
       compactor: { retention_delete_delay: "1s" },
     });
     const args = ["compact"];

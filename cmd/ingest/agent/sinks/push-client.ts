@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import type { ClientConfig } from "../../../../core/agent/config/client.ts";
 import type { Post, PushResult } from "../../../../core/agent/sender.ts";
 import { BATCH_HEADER } from "../../../../core/distributor/known-batches.ts";
-import { connectionFailure } from "../../../client/response.ts";
+import { describeConnectionError } from "../../../client/response.ts";
 import { HttpClient } from "../../../common/http-client.ts";
 import { VERSION } from "../../../common/version.ts";
 
@@ -62,7 +62,7 @@ export function createPushClient({
       const timedOut = requestSignal.aborted && !signal.aborted;
       return {
         status: -1,
-        text: timedOut ? `no answer within ${timeoutMs} ms` : connectionFailure(error),
+        text: timedOut ? `no answer within ${timeoutMs} ms` : describeConnectionError(error),
       };
     }
   };

@@ -5,7 +5,7 @@ import { type AddressInfo, createServer, isIPv6, type Socket } from "node:net";
 import { createServer as createTlsServer, type TlsOptions } from "node:tls";
 import { asMillis, asString } from "../../../../core/agent/config/values.ts";
 import type { Item } from "../../../../core/config/value.ts";
-import { secretOf } from "../../../common/http-client.ts";
+import { readSecret } from "../../../common/http-client.ts";
 
 export interface SyslogListener {
   readonly address: AddressInfo;
@@ -93,7 +93,7 @@ async function* readChunks(socket: Socket, idleMs: number): AsyncGenerator<Uint8
 /** If a CA is configured, senders must present a certificate signed by it. */
 function readTlsOptions(settings: Item): TlsOptions | undefined {
   const [cert, key, ca] = ["cert", "key", "ca"].map((name) =>
-    secretOf(settings, `tls_config.${name}`),
+    readSecret(settings, `tls_config.${name}`),
   );
   if (!cert && !key && !ca) return undefined;
   if (!cert || !key) throw new Error("tls_config needs both cert_file and key_file");

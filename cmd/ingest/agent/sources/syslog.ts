@@ -8,7 +8,7 @@ import { createTimeParser } from "../../../../core/agent/stages/timestamp.ts";
 import { relabelEntry } from "../../../../core/agent/target.ts";
 import type { Label } from "../../../../core/model/labels.ts";
 import { authorityOf } from "../../../../core/ports/http-server.ts";
-import { localZone } from "../../../common/zones.ts";
+import { localZone } from "../../../common/timezone.ts";
 import { type JobSourceDeps, type Source, waitForAbort } from "./source.ts";
 import { listenSyslog } from "./syslog-listener.ts";
 

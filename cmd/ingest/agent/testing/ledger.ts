@@ -8,7 +8,7 @@ import { existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from "no
 import { join } from "node:path";
 import { until } from "../../../../adapters/bun/testing/until.ts";
 import { Random } from "../../../../core/sim/random.ts";
-import { begin, lokits, type RunningServer, startServer } from "../../../testing/process.ts";
+import { lokits, type RunningServer, spawnLokits, startServer } from "../../../testing/process.ts";
 import { formatLine, LogWriters } from "./log-writers.ts";
 
 export interface LedgerOptions {
@@ -47,7 +47,7 @@ export async function runLedger(options: LedgerOptions): Promise<LedgerResult> {
   const config = join(folder, "promtail.yaml");
   writeFileSync(config, configText(folder, port));
   const log = openSync(join(folder, "agent.log"), "a");
-  const start = () => begin(["ingest", `-config.file=${config}`], log);
+  const start = () => spawnLokits(["ingest", `-config.file=${config}`], log);
   const writers = new LogWriters({ ...options, folder: join(folder, "logs"), random });
   let agent = start();
   try {

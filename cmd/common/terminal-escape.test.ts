@@ -1,0 +1,56 @@
+/** Tests that terminal control sequences in log lines are displayed instead of executed. */
+
+import assert from "node:assert/strict";
+import { symlinkSync, writeFileSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { test } from "node:test";
+import { inFolder, lokits, program } from "../testing/process.ts";
+import { escapeForTerminal } from "./terminal-escape.ts";
+
+const CASES: Record<string, [text: string, shown: string]> = {
+  "a title": ["\x1b]0;new title\x07 hello\n", "^[]0;new title^G hello\n"],
+  "a cleared screen": ["\x1b[2J\x1b[Hgone", "^[[2J^[[Hgone"],
+  "a line that covers itself": ["bad\rfine", "bad^Mfine"],
+  "controls of one character": ["\x9b2J \x7f \x08", "\\u009b2J ^? ^H"],
+  "text turned around": ["a\u202eb\u2066", "a\\u202eb\\u2066"],
+  "a cut colour": ["\x1b[31", "^[[31"],
+  "colours, tabs and ends of lines": [
+    "\x1b[1;31mred\x1b[0m\x1b[m\t\r\n",
+    "\x1b[1;31mred\x1b[0m\x1b[m\t\r\n",
+  ],
+  "letters of all kinds": ["größe 서울 שלום 👩‍💻", "größe 서울 שלום 👩‍💻"],
+};
+
+for (const [name, [text, shown]] of Object.entries(CASES))
+  test(`escapeForTerminal() handles ${name}`, () => assert.equal(escapeForTerminal(text), shown));
+
+test("query shows controls on a terminal, and leaves them alone with -o raw", async () => {
+  await inFolder(async (cwd) => {
+    await writeFile(join(cwd, "a.log"), "\x1b]0;title\x07 \x1b[32mhello\x1b[0m\n");
+    assert.match(await queryOnTerminal(cwd), /\^\[\]0;title\^G \x1b\[32mhello\x1b\[0m/);
+    assert.match(
+      await queryOnTerminal(cwd, "-o", "raw"),
+      /^\x1b\]0;title\x07 \x1b\[32mhello\x1b\[0m/,
+    );
+  });
+});
+
+async function queryOnTerminal(cwd: string, ...flags: string[]): Promise<string> {
+  const decoder = new TextDecoder();
+  let shown = "";
+  const child = Bun.spawn([...program(), "query", '|= "hello"', "a.log", "-q", ...flags], {
+    cwd,
+    terminal: { data: (_, bytes) => void (shown += decoder.decode(bytes)) },
+  });
+  assert.equal(await child.exited, 0);
+  return shown;
+}
+
+test("a file name in a warning cannot control the terminal", () =>
+  inFolder(async (cwd) => {
+    writeFileSync(`${cwd}/a`, "x\n");
+    symlinkSync("none", `${cwd}/l\x1b]0;T\x07`);
+    const { stderr } = await lokits(["query", "x", "."], { cwd });
+    assert.ok(stderr.includes("l^[]0;T^G") && !stderr.includes("\x1b"), stderr);
+  }));

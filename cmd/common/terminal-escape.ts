@@ -1,0 +1,26 @@
+/**
+ * Escapes control characters as `cat -v` does, so that log lines and labels cannot set the terminal
+ * title, move the cursor or hide text. Colours and CRLF are kept.
+ */
+
+/**
+ * Matches colours, CRLF, control characters except tab and newline, and bidirectional overrides.
+ */
+const CONTROL_SEQUENCE =
+  /\x1b\[[\d;:]*m|\r\n|[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]/g;
+
+export function escapeForTerminal(text: string): string {
+  return text.replace(CONTROL_SEQUENCE, (match) => {
+    if (match.length > 1) return match;
+    const code = match.charCodeAt(0);
+    if (code < 0x80) return `^${String.fromCharCode(code ^ 0x40)}`;
+    return `\\u${code.toString(16).padStart(4, "0")}`;
+  });
+}
+
+/** Warnings and errors quote file names and server responses, so all of them are escaped in this one place. */
+export function escapeConsoleErrors(): void {
+  const write = console.error;
+  console.error = (...parts: unknown[]) =>
+    write(...parts.map((part) => (typeof part === "string" ? escapeForTerminal(part) : part)));
+}

@@ -1,0 +1,108 @@
+/** Tests the explanations of empty results and the hints on parse errors. */
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { explainEmptyResult } from "./empty-result.ts";
+import { queryPlainFiles } from "./file-query.ts";
+import { openFiles } from "./input-files.ts";
+import { searchToLogql } from "./search-text.ts";
+import { withSyntaxHint } from "./syntax-hints.ts";
+import type { UserQuery } from "./user-query.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "lokits-reasons-"));
+after(() => rmSync(folder, { recursive: true }));
+const file = join(folder, "a.log");
+writeFileSync(file, "a=1 level=info\na=2 level=warn\na=3 level=info\n");
+
+const USER_QUERY: UserQuery = {
+  text: "",
+  start: undefined,
+  end: undefined,
+  at: undefined,
+  step: undefined,
+  interval: 0n,
+  limit: 30,
+  batch: 1000,
+  direction: "backward",
+  around: undefined,
+  explain: undefined,
+};
+
+const QUIET = { zone: "UTC", numbered: false, onRemark: () => {} };
+const WORDS = { isFixed: false, ignoresCase: false, wholeWords: false, isInverted: false };
+
+const runQuery = async (userQuery: UserQuery) => {
+  const files = await openFiles([file], {
+    labels: [],
+    zone: "UTC",
+    onTrouble: assert.fail,
+    onRemark: assert.fail,
+  });
+  const text = searchToLogql(userQuery.text, '{filename=~".+"}', WORDS);
+  return await queryPlainFiles({ ...userQuery, text }, files, QUIET);
+};
+
+const explain = (text: string, bounds: Partial<UserQuery> = {}) =>
+  explainEmptyResult(
+    { ...USER_QUERY, ...bounds, text },
+    { ask: runQuery, isText: true, isServer: false },
+  );
+
+test("the explanation names the stage that dropped the last line, and the label's values", async () => {
+  assert.equal(await explain('|= "zzz"'), '|= "zzz" matched none of the remaining 3 lines');
+  assert.equal(
+    await explain('| logfmt | level="error" | a="1"'),
+    '| level="error" matched none of the remaining 3 lines; their level is "info", "warn"',
+  );
+  assert.equal(
+    await explain('| logfmt | a="2" | level="info"'),
+    '| level="info" did not match the only remaining line; its level is "warn"',
+  );
+  assert.equal(
+    await explain('| logfmt | lvl="info"'),
+    '| lvl="info" matched none of the remaining 3 lines; none has a label lvl',
+  );
+  assert.equal(
+    await explain('count_over_time({filename=~".+"} | logfmt | a > 5 [5m])'),
+    '| a>5 matched none of the remaining 3 lines; their a is "3", "2", "1"',
+  );
+});
+
+test("the explanation distinguishes no matching stream from lines outside the range", async () => {
+  assert.equal(await explain('{filename="b.log"}'), 'no stream matches {filename="b.log"}');
+  const reason = await explain('{filename=~".+"}', { start: 1n, end: 2n });
+  assert.match(
+    reason!,
+    /^\{filename=~"\.\+"\} has lines, but not in this time range: the newest is from 2/,
+  );
+});
+
+test("invalid and non-empty queries get no explanation", async () => {
+  assert.equal(await explain("| jsn"), undefined);
+  assert.equal(await explain('| logfmt | a="1"'), undefined);
+});
+
+test("the syntax hint follows the error line, with columns relative to the typed query", async () => {
+  const error = await runQuery({ ...USER_QUERY, text: "| jsn" }).catch((error) => error);
+  assert.equal(
+    (withSyntaxHint(error, "| jsn") as Error).message,
+    "parse error at line 1, col 6: syntax error: unexpected $end\n  | jsn\n    ^^^ did you mean json?",
+  );
+  const remote = new Error(
+    "server: parse error at line 1, col 3: x (400)\nQuery failed: no attempts left",
+  );
+  assert.equal(
+    (withSyntaxHint(remote, "{a") as Error).message,
+    "server: parse error at line 1, col 3: x (400)\n  {a\n    ^ a } is missing\nQuery failed: no attempts left",
+  );
+  const second = withSyntaxHint(new Error("parse error at line 1, col 2: x"), '{a="b"}', "{a");
+  assert.equal(
+    (second as Error).message,
+    "parse error at line 1, col 2: x\n  {a\n    ^ a } is missing",
+  );
+  const other = new Error("no connection");
+  assert.equal(withSyntaxHint(other, "{a"), other);
+  assert.equal(other.message, "no connection");
+});

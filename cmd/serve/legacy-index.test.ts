@@ -1,0 +1,99 @@
+/**
+ * Tests schemas with an unsupported legacy index: the server warns, and a rebuild makes the chunks
+ * readable.
+ */
+import assert from "node:assert/strict";
+import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
+import { join, resolve } from "node:path";
+import { test } from "node:test";
+import { inFolder, lokits, pushLines, startServer } from "../testing/process.ts";
+
+const CONFIG = resolve(
+  import.meta.dirname,
+  "../../fixtures/serving/boltdb-past-period/config.yaml",
+);
+/** `boltdb` is the original local-only index, which Loki never uploaded. */
+const CONFIG_TEXT = (await readFile(CONFIG, "utf8")).replace("boltdb-shipper", "boltdb");
+
+test("a past boltdb period is logged once, and queries that reach it get a warning", async () => {
+  await inFolder(async (cwd) => {
+    await writeFile(join(cwd, "boltdb.yaml"), CONFIG_TEXT);
+    const server = await startServer(["-config.file=boltdb.yaml"], { cwd });
+    const text = "lines before 2024-01-01 cannot be read yet";
+    assert.equal(server.log().split(text).length, 2);
+    const nowNs = BigInt(Date.now()) * 1_000_000n;
+    await pushLines(server.url, { app: "a" }, [[nowNs, "new"]]);
+    const queryWarnings = async (start: string) => {
+      const query = new URLSearchParams({ query: '{app="a"}', start });
+      const response = await fetch(`${server.url}/loki/api/v1/query_range?${query}`);
+      assert.match(await response.text(), /"new"/);
+      return response.headers.get("X-Lokits-Warnings") ?? "";
+    };
+    assert.equal(await queryWarnings(String(nowNs - 3_600_000_000_000n)), "");
+    const old = new URLSearchParams({ start: "2023-12-01T00:00:00Z", end: "2023-12-02T00:00:00Z" });
+    const labels = await fetch(`${server.url}/loki/api/v1/labels?${old}`);
+    assert.match(labels.headers.get("X-Lokits-Warnings") ?? "", new RegExp(text));
+    await server.stop();
+  });
+});
+
+test("an active boltdb period is rejected, and the suggested replacement starts", async () => {
+  await inFolder(async (cwd) => {
+    const old = CONFIG_TEXT.replace(/^.*from: 2024.*\n?/m, "");
+    await writeFile(join(cwd, "old.yaml"), old);
+    for (const flag of ["-server.http-listen-port=0", "-verify-config"]) {
+      const rejected = await lokits(["serve", "-config.file=old.yaml", flag], { cwd });
+      assert.equal(rejected.code, 1);
+      const [, period] = /add this period at the end of schema_config\.configs: (- \{.*\})"/.exec(
+        rejected.stderr,
+      )!;
+      await writeFile(join(cwd, "new.yaml"), `${old.trimEnd()}\n    ${period}\n`);
+    }
+    const server = await startServer(["-config.file=new.yaml"], { cwd });
+    assert.equal(await server.stop(), 0);
+  });
+});
+
+test("a rebuild from chunks recovers the lines of a legacy index", async () => {
+  await inFolder(async (cwd) => {
+    const text = CONFIG_TEXT;
+    const old = "store: boltdb, object_store: filesystem, schema: v11, index: {prefix: index_,";
+    const read = old.replace("boltdb", "tsdb").replace("index_,", "index_late_,");
+    assert.ok(text.includes(old));
+    const more =
+      "limits_config: {reject_old_samples: false}\ningester: {wal: {flush_on_shutdown: true}}\n";
+    const file = async (name: string, schema: string) => {
+      await writeFile(join(cwd, name), `${text.replace(old, schema)}\n${more}`);
+      return `-config.file=${name}`;
+    };
+    const first = await startServer([await file("all.yaml", old.replace("boltdb", "tsdb"))], {
+      cwd,
+    });
+    const atMs = Date.UTC(2023, 5, 1, 12);
+    await pushLines(first.url, { app: "a" }, [[BigInt(atMs) * 1_000_000n, "old"]]);
+    await first.stop();
+    // Recreate what an old Loki left behind: chunks and a BoltDB index.
+    const table = join(cwd, `scratch/chunks/index/index_${Math.floor(atMs / 86_400_000)}`);
+    await rm(table, { recursive: true });
+    await mkdir(table);
+    await writeFile(join(table, "ingester-0.db"), "bolt");
+
+    const [boltdb, tsdb] = [await file("old.yaml", old), await file("new.yaml", read)];
+    const rebuilt = await lokits(["compact", "rebuild", "--config.file", "old.yaml"], { cwd });
+    assert.equal(rebuilt.code, 0, rebuilt.stderr);
+    for (const [config, warning] of [
+      [boltdb, "lines before 2024-01-01"],
+      [tsdb, ""],
+    ] as const) {
+      const server = await startServer([config], { cwd });
+      const query = new URLSearchParams({ query: '{app="a"}', start: "2023-06-01T00:00:00Z" });
+      query.set("end", "2023-06-02T00:00:00Z");
+      const response = await fetch(`${server.url}/loki/api/v1/query_range?${query}`);
+      assert.match(await response.text(), /"old"/);
+      const warnings = response.headers.get("X-Lokits-Warnings") ?? "";
+      assert.ok(warning === "" ? warnings === "" : warnings.includes(warning), warnings);
+      await server.stop();
+    }
+    assert.equal(await readFile(join(table, "ingester-0.db"), "utf8"), "bolt");
+  });
+});

@@ -1,0 +1,162 @@
+/** HTTP regression tests for queries on which a fast path once returned wrong results. */
+import assert from "node:assert/strict";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, before, test } from "node:test";
+import { stringify } from "yaml";
+import { lokits, type RunningServer, startServer } from "../testing/process.ts";
+
+const START = Date.parse("2024-03-05T10:00:00Z") / 1000;
+const at = (seconds: number) => `${START + seconds}000000000`;
+const entries = (count: number, entry: (index: number) => unknown[]) =>
+  Array.from({ length: count }, (_, index) => [at(index + 1), ...entry(index)]);
+
+const STREAMS = [
+  {
+    stream: { app: "api", workers: "8" },
+    values: entries(1000, (ms) => [JSON.stringify({ ms, upstream_ms: 2 })]),
+  },
+  { stream: { app: "db" }, values: entries(1000, (n) => [`took=${n}s size=${n}kB`]) },
+  {
+    stream: { app: "marked" },
+    values: entries(10, (index) => ["x", index === 3 ? { __error__: "mine" } : {}]),
+  },
+  {
+    stream: { app: "clash", level: "info" },
+    values: [
+      [at(1), "a", { level_extracted: "m", level: "Error" }],
+      [at(2), "b", { level: "Error", level_extracted: "m" }],
+    ],
+  },
+  {
+    stream: { app: "slow" },
+    values: [90, 10, 80, 20, 70, 30, 60, 40, 50].map((took, index) => [
+      at(60 + 1200 * index),
+      `took=${took} user=u${index % 2}`,
+    ]),
+  },
+  { stream: { app: "slow", pod: "b" }, values: [[at(15_000), "took=85"]] },
+];
+
+let folder: string;
+let server: RunningServer;
+let frontend: RunningServer;
+
+async function start(target: string, settings: object = {}): Promise<RunningServer> {
+  const file = join(folder, `${target}.yaml`);
+  const period = { from: "2020-01-01", store: "tsdb", object_store: "filesystem", schema: "v13" };
+  const config = {
+    target,
+    auth_enabled: false,
+    server: {
+      http_listen_address: "127.0.0.1",
+      grpc_listen_address: "127.0.0.1",
+      grpc_listen_port: 0,
+    },
+    common: {
+      instance_addr: "127.0.0.1",
+      path_prefix: join(folder, target),
+      replication_factor: 1,
+      ring: { kvstore: { store: "inmemory" } },
+      storage: { filesystem: { chunks_directory: join(folder, "chunks") } },
+    },
+    ingester: { wal: { enabled: false } },
+    schema_config: { configs: [{ ...period, index: { prefix: "index_", period: "24h" } }] },
+    limits_config: { reject_old_samples: false, allow_structured_metadata: true },
+    ...settings,
+  };
+  await writeFile(file, stringify(config));
+  return await startServer([`-config.file=${file}`], { cwd: folder });
+}
+
+async function push(target: RunningServer): Promise<void> {
+  const response = await fetch(`${target.url}/loki/api/v1/push`, {
+    method: "POST",
+    headers: { "Content-Type": "application/json" },
+    body: JSON.stringify({ streams: STREAMS }),
+  });
+  assert.equal(response.status, 204, await response.text());
+}
+
+before(async () => {
+  folder = await mkdtemp(join(tmpdir(), "lokits-test-"));
+  const writer = await start("all");
+  // After a restart the lines are in the bucket and its index, and nowhere else.
+  await push(writer).finally(() => writer.stop());
+  const indexed = await lokits(["compact", "skip-files", "--store", join(folder, "chunks")]);
+  assert.equal(indexed.code, 0, indexed.stderr);
+  server = await start("all");
+  frontend = await start("query-frontend", { frontend: { downstream_url: server.url } });
+});
+
+after(async () => {
+  await Promise.all([frontend?.stop("SIGKILL"), server?.stop("SIGKILL")]);
+  await rm(folder, { recursive: true, force: true });
+});
+
+function instant(query: string): Promise<Response> {
+  return fetch(`${server.url}/loki/api/v1/query?${new URLSearchParams({ query, time: at(3600) })}`);
+}
+
+for (const [query, expected] of [
+  ['quantile_over_time(0.5, {app="api"} | json | unwrap ms | ms > 0 [1h]) by (app)', 500],
+  ['max_over_time({app="api"} | json | unwrap ms | ms < 100 [1h]) by (app)', 99],
+  ['max_over_time({app="db"} | logfmt | unwrap duration(took) | took < 1m [1h]) by (app)', 59],
+  ['min_over_time({app="db"} | logfmt | unwrap bytes(size) | size > 5kB [1h]) by (app)', 6000],
+  ['sum(sum_over_time({app="api"} | unwrap workers [1h]))', 8000],
+  ['max_over_time({app="api"} | unwrap workers [1h]) by (app)', 8],
+  ['avg_over_time({app="api"} | json | unwrap workers [1h]) by (app)', 8],
+  ['sum(sum_over_time({app="api"} | json | label_format ms=upstream_ms | unwrap ms [1h]))', 2000],
+  [
+    'sum(sum_over_time({app="api"} | json | drop ms | label_format ms=upstream_ms | unwrap ms [1h]))',
+    2000,
+  ],
+  ['sum(count_over_time({app="clash"} | level_extracted="m" [1h]))', 2],
+] as const) {
+  test(`stored lines: ${query}`, async () => {
+    const { data } = (await (await instant(query)).json()) as {
+      data: { result: { value: [number, string] }[] };
+    };
+    assert.deepEqual(
+      data.result.map(({ value }) => Number(value[1])),
+      [expected],
+    );
+  });
+}
+
+test("stored lines: structured metadata named __error__ is a pipeline error", async () => {
+  const response = await instant('sum(count_over_time({app="marked"}[1h]))');
+  assert.equal(response.status, 400);
+  assert.match(await response.text(), /pipeline error: 'mine'/);
+});
+
+for (const [stages, limit, seconds, expected] of [
+  ["sort by took desc", 2, 10_800, [90, 80]],
+  ["sort by took desc | first 2", 100, 10_800, [90, 80]],
+  ["sort by took desc", 100, 1700, [90, 10]],
+  ["distinct user", 100, 10_800, [10, 90]],
+  ["sort by took desc", 100, 20_000, [90, 85, 80, 70, 60, 50, 40, 30, 20, 10]],
+  ["first 1", 100, 10_800, [90]],
+  ["last 1", 100, 10_800, [50]],
+] as const) {
+  test(`a frontend applies "${stages}" to all of ${seconds} s, limit ${limit}`, async () => {
+    const params = new URLSearchParams({
+      query: `{app="slow"} | logfmt | ${stages}`,
+      limit: `${limit}`,
+      direction: "forward",
+      start: at(0),
+      end: at(seconds),
+    });
+    for (const { url } of [server, frontend]) {
+      const response = await fetch(`${url}/loki/api/v1/query_range?${params}`);
+      const { data } = (await response.json()) as {
+        data: { result: { stream: { took: string } }[] };
+      };
+      assert.deepEqual(
+        data.result.map(({ stream }) => Number(stream.took)),
+        expected,
+      );
+    }
+  });
+}

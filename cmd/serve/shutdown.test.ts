@@ -1,0 +1,88 @@
+/** Tests graceful shutdown: readiness, open tails, logging and durability. */
+import assert from "node:assert/strict";
+import { rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { test } from "node:test";
+import { inFolder, lokits, pushLines, startServer } from "../testing/process.ts";
+
+const now = () => BigInt(Date.now()) * 1_000_000n;
+
+test("after SIGTERM, /ready fails while pushes are still served during shutdown_delay", async () => {
+  await inFolder(async (cwd) => {
+    const server = await startServer(["-shutdown-delay=2s"], { cwd });
+    const ready = async () => {
+      const response = await fetch(`${server.url}/ready`);
+      return [response.status, await response.text()];
+    };
+    assert.deepEqual(await ready(), [200, "ready\n"]);
+    const exited = server.stop();
+    while ((await ready())[0] === 200) await Bun.sleep(10);
+    assert.deepEqual(await ready(), [503, "Application is stopping\n"]);
+    await pushLines(server.url, { app: "a" }, [[now(), "still taken"]]);
+    assert.equal(await exited, 0);
+    assert.match(server.log(), /msg="lokits stopped"/);
+  });
+});
+
+test("shutdown closes open tails with code 1001", async () => {
+  await inFolder(async (cwd) => {
+    const server = await startServer([], { cwd });
+    const url = server.url.replace("http", "ws");
+    const socket = new WebSocket(`${url}/loki/api/v1/tail?query={app="a"}`);
+    await new Promise((resolve) => {
+      socket.onopen = resolve;
+    });
+    const closed = new Promise<CloseEvent>((resolve) => {
+      socket.onclose = resolve;
+    });
+    assert.equal(await server.stop(), 0);
+    assert.equal((await closed).code, 1001);
+  });
+});
+
+test("the log is logfmt with Loki's keys, or JSON when the configuration says so", async () => {
+  await inFolder(async (cwd) => {
+    const server = await startServer([], { cwd });
+    await server.stop();
+    const line = server.log().match(/^level=.*stopping.*$/m)?.[0] ?? "";
+    // The caller is either the source file or the bundle.
+    assert.match(
+      line,
+      /^level=info ts=\d{4}-\S+Z caller=(serve\.ts|lokits\.js):\d+ msg=stopping delay_ms=0$/,
+    );
+
+    const json = await startServer(["-log.format=json"], { cwd });
+    await json.stop();
+    const lines = json
+      .log()
+      .split("\n")
+      .filter((text) => text.startsWith("{"));
+    const entry = JSON.parse(lines.find((text) => text.includes('"stopping"'))!);
+    assert.deepEqual(Object.keys(entry), ["level", "ts", "caller", "msg", "delay_ms"]);
+  });
+});
+
+test("SIGHUP stops a server gracefully", async () => {
+  await inFolder(async (cwd) => {
+    const server = await startServer([], { cwd });
+    assert.equal(await server.stop("SIGHUP"), 0);
+    assert.match(server.log(), /msg="lokits stopped"/);
+  });
+});
+
+test("a failed flush on shutdown is logged and loses nothing", async () => {
+  await inFolder(async (cwd) => {
+    const server = await startServer(["-ingester.flush-on-shutdown=true"], { cwd });
+    await pushLines(server.url, { app: "a" }, [[now(), "kept"]]);
+    const chunks = join(cwd, "lokits-data/chunks");
+    await rm(chunks, { recursive: true });
+    await writeFile(chunks, "");
+    assert.equal(await server.stop(), 1);
+    assert.match(server.log(), /level=error .*msg="lokits stopped, and not all .*ENOTDIR/);
+    await rm(chunks);
+    const second = await startServer([], { cwd });
+    const query = ["query", '{app="a"}', "--addr", second.url, "-o", "raw"];
+    assert.equal((await lokits(query)).stdout, "kept\n");
+    await second.stop();
+  });
+});
