@@ -10,7 +10,7 @@ import { DEFAULT_INGESTER } from "../core/ingester/settings.ts";
 import { WalLines } from "../core/ingester/wal-lines.ts";
 import { UNMETERED } from "../core/ports/meter.ts";
 import type { Damage } from "../core/wal/damage.ts";
-import { replay } from "../core/wal/reader.ts";
+import { replay } from "../core/wal/replay.ts";
 import { parseFlags, UsageError } from "./common/flags.ts";
 import { LineFormat } from "./common/line-format.ts";
 import { Output } from "./common/output.ts";

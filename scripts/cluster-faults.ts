@@ -12,7 +12,7 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { ALL_ROLES } from "../cmd/testing/cluster.ts";
 import { readRecorded, recordedLines, replay } from "../fixtures/golden/recordings.ts";
-import { same } from "../fixtures/logql/recorded.ts";
+import { diffWithRecording } from "../fixtures/logql/recorded.ts";
 import { faultsOf } from "./cluster/faults.ts";
 import { Ledger } from "./cluster/ledger.ts";
 import { Network } from "./cluster/network.ts";
@@ -54,7 +54,7 @@ async function hasRecordedAnswers(): Promise<boolean> {
   const results = await replay(
     readRecorded("answers.json"),
     (path) => fetch(topology.url + path),
-    same,
+    diffWithRecording,
   );
   const failed = results.flatMap(({ difference }) => difference ?? []);
   console.log(

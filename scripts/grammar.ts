@@ -5,7 +5,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { grammar } from "ohm-js";
-import { charOf, kindOf } from "../core/logql/syntax/tokens.ts";
+import { encodeTokenKind, tokenKind } from "../core/logql/syntax/tokens.ts";
 import { makeStates } from "./lalr.ts";
 import { type Grammar, readGrammar } from "./lalr-grammar.ts";
 
@@ -70,17 +70,17 @@ function printTable(grammar: Grammar): string {
   );
   const states = makeStates(grammar).map(({ shifts, gotos, always, reductions }) =>
     [
-      list(shifts, ">", kindOf),
+      list(shifts, ">", tokenKind),
       list(gotos, ">", nonterminal),
       always ?? "",
-      list(reductions, "<", kindOf),
+      list(reductions, "<", tokenKind),
     ].join(";"),
   );
   return [productions.join(" "), ...states, ""].join("\n");
 }
 
 function escapeOf(name: string): string {
-  return `\\u${charOf(kindOf(name)).charCodeAt(0).toString(16)}`;
+  return `\\u${encodeTokenKind(tokenKind(name)).charCodeAt(0).toString(16)}`;
 }
 
 if (import.meta.main) {

@@ -7,8 +7,8 @@ import { test } from "node:test";
 import { ByteWriter } from "../../core/bytes/writer.ts";
 import { SimClock } from "../../core/sim/clock.ts";
 import { writeCheckpoint } from "../../core/wal/checkpoint.ts";
-import { replay } from "../../core/wal/reader.ts";
 import { encodeSeries } from "../../core/wal/record.ts";
+import { replay } from "../../core/wal/replay.ts";
 import { WalWriter } from "../../core/wal/writer.ts";
 import { DiskLogDisk } from "./log-disk.ts";
 

@@ -4,7 +4,7 @@ import { readdir, readFile } from "node:fs/promises";
 import { join, relative } from "node:path";
 import { test } from "node:test";
 import { readRecorded, replay } from "../../fixtures/golden/recordings.ts";
-import { type Recorded, readCorpus, same } from "../../fixtures/logql/recorded.ts";
+import { diffWithRecording, type Recorded, readCorpus } from "../../fixtures/logql/recorded.ts";
 import { withoutWorkerd } from "../../scripts/services/miniflare.ts";
 import { MockS3 } from "../../scripts/services/mock-s3.ts";
 import { startS3rver } from "../../scripts/services/s3rver.ts";
@@ -98,6 +98,6 @@ async function entriesOf(worker: Deployed): Promise<string[]> {
 }
 
 async function differences(worker: Deployed, requests: readonly Recorded[]): Promise<string[]> {
-  const results = await replay(requests, (path) => worker.ask(path), same);
+  const results = await replay(requests, (path) => worker.ask(path), diffWithRecording);
   return results.flatMap(({ difference }) => difference ?? []);
 }

@@ -60,7 +60,7 @@ export class ChunkWriter {
       const before = builder.memoryBytes;
       // A line that no chunk has space for has one for itself.
       if (builder.rows === 0) builder.append(block, row++);
-      while (row < end && builder.spaceFor(block, row)) builder.append(block, row++);
+      while (row < end && builder.hasSpaceFor(block, row)) builder.append(block, row++);
       this.#openBytes += builder.memoryBytes - before;
       if (row < block.rows) await this.#finish(open);
     }

@@ -12,7 +12,7 @@ import { join } from "node:path";
 import { crc32c } from "../../core/bytes/crc32c.ts";
 import { lanesOf } from "../../core/bytes/lanes.ts";
 import { utf8 } from "../../core/bytes/text.ts";
-import { pairsOf, textsOf } from "../../core/chunk/same-entry.ts";
+import { getRowPairs, pairsToStrings } from "../../core/chunk/entry-equality.ts";
 import { labelsKey } from "../../core/labels/labels.ts";
 import type { Block } from "../../core/model/block.ts";
 import type { Labels } from "../../core/model/labels.ts";
@@ -70,7 +70,7 @@ export class DistinctEntries {
   #hash({ text, starts, ends, metadata }: Block, row: number): number {
     const hash = crc32c(text, starts[row]!, ends[row]!);
     if (!this.#comparesMetadata || metadata === undefined) return hash;
-    const bytes = utf8(textsOf(pairsOf(metadata, row)).join("\0"));
+    const bytes = utf8(pairsToStrings(getRowPairs(metadata, row)).join("\0"));
     return bytes.length === 0 ? hash : crc32c(bytes, 0, bytes.length, ~hash >>> 0);
   }
 }

@@ -7,8 +7,8 @@ import fc from "fast-check";
 import { bunCodecs } from "../../adapters/bun/codecs.ts";
 import { fromUtf8 } from "../../core/bytes/text.ts";
 import { readBlock, readSymbols, readTable } from "../../core/chunk/decode.ts";
+import { getRowPairs, pairsToStrings } from "../../core/chunk/entry-equality.ts";
 import { openObject } from "../../core/chunk/object.ts";
-import { pairsOf, textsOf } from "../../core/chunk/same-entry.ts";
 import { labelsOf } from "../../core/labels/labels.ts";
 import { Unavailable } from "../../core/model/errors.ts";
 import { DAY_MS, type Schema } from "../../core/model/schema.ts";
@@ -166,7 +166,7 @@ test("late rows come back from their file with their structured metadata", async
   await file.add([[0, { ...rows, metadata }]]);
   for await (const block of file.merged(0))
     for (let row = 0; row < block.rows; row++)
-      found.push(textsOf(pairsOf(block.metadata, row)).join("="));
+      found.push(pairsToStrings(getRowPairs(block.metadata, row)).join("="));
   await file.close();
   assert.deepEqual(found, ["id=ä", "", "id=b"]);
 });

@@ -5,8 +5,8 @@
  * written as it comes and needs no disk, and one without any order is sorted.
  */
 import { firstRowAt, lanesOf } from "../../core/bytes/lanes.ts";
+import { withoutDuplicates } from "../../core/chunk/deduplicate.ts";
 import { pickRows } from "../../core/chunk/sort.ts";
-import { withoutDuplicates } from "../../core/chunk/twins.ts";
 import { fingerprint } from "../../core/labels/fingerprint.ts";
 import { printLabels } from "../../core/labels/labels.ts";
 import type { Block, StreamId } from "../../core/model/block.ts";

@@ -7,10 +7,10 @@ import { systemClock } from "../../adapters/bun/clock.ts";
 import { portableSearch } from "../../core/bytes/search.ts";
 import { formatTime } from "../../core/golang/time-layout.ts";
 import { printMatchers } from "../../core/labels/matcher.ts";
-import { lossOf } from "../../core/logql/stages/left-over.ts";
+import { findDroppingStage } from "../../core/logql/stages/explain-empty.ts";
 import type { Expr, LogExpr } from "../../core/logql/syntax/ast.ts";
 import { parseQuery } from "../../core/logql/syntax/parse.ts";
-import { logsOf, longestLookback, rangesOf } from "../../core/logql/syntax/visit.ts";
+import { collectLogExprs, collectRanges, longestLookback } from "../../core/logql/syntax/visit.ts";
 import { LEVEL_LABELS } from "../../core/model/line-level.ts";
 import type { Matcher } from "../../core/model/matcher.ts";
 import type { OutputEntry } from "../common/output.ts";
@@ -40,7 +40,7 @@ export async function explainEmptyResult(
   try {
     const isBare = sample.isText && /^\s*[|!]/.test(userQuery.text);
     const expr = parseQuery(isBare ? `{a="b"} ${userQuery.text}` : userQuery.text);
-    for (const log of logsOf(expr)) {
+    for (const log of collectLogExprs(expr)) {
       const streams = isBare ? undefined : printMatchers(log.matchers);
       const window = getScannedRange(expr, userQuery, sample);
       const reason = await findReason(log, { streams, window, userQuery, sample });
@@ -58,7 +58,7 @@ export async function requireSelectedLines(
   sample: LineSample,
 ): Promise<void> {
   const expr = parseQuery(userQuery.text);
-  const scans = expr.kind === "log" ? [{ log: expr, range: 0n, offset: 0n }] : rangesOf(expr);
+  const scans = expr.kind === "log" ? [{ log: expr, range: 0n, offset: 0n }] : collectRanges(expr);
   if (scans.length === 0) return;
   for (const { log, range, offset } of scans) {
     const { start, end } = getScannedRange(log, userQuery, sample);
@@ -136,7 +136,7 @@ async function fetchNewest(
 }
 
 function describeDroppingStage(log: LogExpr, lines: readonly OutputEntry[]): string | undefined {
-  const loss = lossOf(log, lines, portableSearch);
+  const loss = findDroppingStage(log, lines, portableSearch);
   if (loss === undefined) return undefined;
   const { stage, before, label } = loss;
   const sampleNote = lines.length === SAMPLE_LINES ? ` of the newest ${SAMPLE_LINES}` : "";

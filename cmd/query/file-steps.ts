@@ -7,7 +7,7 @@ import { printGoDuration } from "../../core/golang/duration.ts";
 import type { Zone } from "../../core/golang/zone.ts";
 import type { TimeSpan } from "../../core/logfile/time-span.ts";
 import type { Expr } from "../../core/logql/syntax/ast.ts";
-import { rangesOf } from "../../core/logql/syntax/visit.ts";
+import { collectRanges } from "../../core/logql/syntax/visit.ts";
 import { defaultStep, type UserQuery } from "./user-query.ts";
 
 /** Stays within Loki's limit on points per series. */
@@ -43,14 +43,14 @@ export function chooseSteps(
 
 /** A warning if points are so far apart that some lines are in none. */
 export function gapWarnings(expr: Expr, step: bigint): string[] {
-  if (rangesOf(expr).every(({ range }) => range >= step)) return [];
+  if (collectRanges(expr).every(({ range }) => range >= step)) return [];
   return [
     `points are ${printGoDuration(step)} apart, more than the query's [range], so lines between them are not counted: use a longer range, or --from and --to`,
   ];
 }
 
 function deriveStep(expr: Expr, from: bigint, length: bigint): bigint {
-  const ranges = new Set(rangesOf(expr).map(({ range }) => range));
+  const ranges = new Set(collectRanges(expr).map(({ range }) => range));
   const [range] = ranges;
   if (ranges.size !== 1 || range === undefined || range < SECOND / 1000n)
     return defaultStep(from, from + length);

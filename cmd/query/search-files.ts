@@ -2,7 +2,7 @@
 
 import { compileMatcher, matchesAll } from "../../core/labels/matcher.ts";
 import { parseQuery } from "../../core/logql/syntax/parse.ts";
-import { selectorsOf } from "../../core/logql/syntax/visit.ts";
+import { collectSelectors } from "../../core/logql/syntax/visit.ts";
 import { nsOf } from "../../core/model/time.ts";
 import { type Flags, UsageError } from "../common/flags.ts";
 import { logToStderr } from "../common/stderr-log.ts";
@@ -190,7 +190,9 @@ function findUncheckedReason(
     return flags.on("allow-empty")
       ? undefined
       : "the input has no lines, so nothing was checked (--allow-empty accepts that)";
-  const selectors = selectorsOf(parseQuery(text)).map((matchers) => matchers.map(compileMatcher));
+  const selectors = collectSelectors(parseQuery(text)).map((matchers) =>
+    matchers.map(compileMatcher),
+  );
   const selected = inputs.filter(
     ({ isAny, stream }) =>
       isAny || selectors.some((matchers) => matchesAll(matchers, stream.labels)),

@@ -5,7 +5,7 @@
 import { ESCAPE_SEQUENCE } from "../../core/logfile/unwrap.ts";
 import { ParseError } from "../../core/logql/syntax/errors.ts";
 import { parseQuery } from "../../core/logql/syntax/parse.ts";
-import { logsOf, selectorsOf } from "../../core/logql/syntax/visit.ts";
+import { collectLogExprs, collectSelectors } from "../../core/logql/syntax/visit.ts";
 import { compileRegex } from "../../core/regex/regex.ts";
 import { type Flags, UsageError } from "../common/flags.ts";
 import { getHighlightPatterns, literalPattern } from "../common/highlight.ts";
@@ -64,7 +64,7 @@ export function isPlainSearch(
   if (!text.includes("{")) return true;
   try {
     // `500` and `1 + 1` are queries too, but read nothing.
-    return selectorsOf(parseQuery(withSelector(text, '{a="b"}'))).length === 0;
+    return collectSelectors(parseQuery(withSelector(text, '{a="b"}'))).length === 0;
   } catch {
     return true;
   }
@@ -186,7 +186,7 @@ export function getSearchHighlights(text: string, query: string, search: TextSea
 /** Returns the highlight patterns of a LogQL query, or none if it cannot be parsed locally. */
 export function getQueryHighlights(query: string): string[] {
   try {
-    return logsOf(parseQuery(query)).flatMap(getHighlightPatterns);
+    return collectLogExprs(parseQuery(query)).flatMap(getHighlightPatterns);
   } catch {
     return [];
   }

@@ -4,7 +4,7 @@
  */
 
 import { systemClock } from "../../adapters/bun/clock.ts";
-import { isBeyond } from "../../core/logql/stages/reorder.ts";
+import { isExtensionStage } from "../../core/logql/stages/reorder.ts";
 import { Client } from "../client/client.ts";
 import { parseQueryResult } from "../client/query-result.ts";
 import type { Flags } from "../common/flags.ts";
@@ -72,7 +72,7 @@ async function tryOpenStream(
 ): Promise<Response | undefined> {
   const { around, limit } = userQuery;
   const expr = tryParseQuery(userQuery.text);
-  const needsWholeResult = expr?.kind === "log" && expr.stages.some(isBeyond);
+  const needsWholeResult = expr?.kind === "log" && expr.stages.some(isExtensionStage);
   const isNeeded = around !== undefined || needsWholeResult;
   if (!isNeeded && Number.isFinite(limit)) return undefined;
   const params = linesParams(userQuery);

@@ -1,5 +1,5 @@
 /** Adds the position and a suggested fix to a query's parse error. */
-import { adviceOn } from "../../core/logql/syntax/advice.ts";
+import { getQueryAdvice } from "../../core/logql/syntax/advice.ts";
 import { lineWithCarets } from "./carets.ts";
 
 const INDENT = "  ";
@@ -12,14 +12,14 @@ export function withSyntaxHint(error: unknown, ...queries: readonly string[]): u
   if (!(error instanceof Error) || !error.message.includes("parse error")) return error;
   const { message } = error;
   const found = queries
-    .map((query) => ({ query, advice: adviceOn(query, message) }))
+    .map((query) => ({ query, advice: getQueryAdvice(query, message) }))
     .find(({ advice }) => advice !== undefined);
   if (found?.advice === undefined) return error;
   const { query, advice } = found;
   const columns = Math.max(40, Math.min(process.stderr.columns ?? 100, 160)) - INDENT.length;
   const [line, carets] = lineWithCarets(query, advice, columns);
-  const hint = advice.cure === undefined ? [] : [advice.cure];
-  const fits = carets.length + 1 + (advice.cure?.length ?? 0) <= columns;
+  const hint = advice.fix === undefined ? [] : [advice.fix];
+  const fits = carets.length + 1 + (advice.fix?.length ?? 0) <= columns;
   const below = fits ? [[carets, ...hint].join(" ")] : [carets, ...hint];
   const lines = error.message.trimEnd().split("\n");
   const index = lines.findIndex((text) => text.includes("parse error"));

@@ -8,7 +8,7 @@ import type { LogExpr } from "../../core/logql/syntax/ast.ts";
 import type { Stage } from "../../core/logql/syntax/ast-stages.ts";
 import { parseQuery } from "../../core/logql/syntax/parse.ts";
 import { printExpr, printStage } from "../../core/logql/syntax/print.ts";
-import { logsOf } from "../../core/logql/syntax/visit.ts";
+import { collectLogExprs } from "../../core/logql/syntax/visit.ts";
 import type { Matcher } from "../../core/model/matcher.ts";
 import type { InputFile } from "./input-file.ts";
 
@@ -35,7 +35,7 @@ export function adaptToWrappedLogs(query: string, inputs: readonly InputFile[]):
   const isWrapped = inputs.some(({ wrapping }) => wrapping.hasPrefixes);
   const expr = structuredClone(parseQuery(query));
   let isChanged = false;
-  for (const log of logsOf(expr)) {
+  for (const log of collectLogExprs(expr)) {
     const moved = log.matchers.filter(isLineLabel);
     const parser = log.stages.find(({ kind }) => kind === "json" || kind === "line-format");
     const wrapped = isWrapped && parser?.kind === "json" ? parser : undefined;

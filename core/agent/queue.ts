@@ -12,7 +12,7 @@ import { Semaphore } from "../concurrency/semaphore.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Journal } from "../ports/journal.ts";
 import type { LogDisk } from "../ports/log-disk.ts";
-import { segmentName, segmentsIn } from "../wal/layout.ts";
+import { parseSegmentNames, segmentName } from "../wal/layout.ts";
 import { WalWriter } from "../wal/writer.ts";
 import type { Batch } from "./batcher.ts";
 import type { Position } from "./positions.ts";
@@ -71,7 +71,7 @@ export class Queue {
     const { disk, clock, journal } = options;
     const walOptions = { sync: "commit", segmentSize: 1 << 30, clock, journal } as const;
     const queue = new Queue(options, await WalWriter.open(disk, walOptions));
-    for (const { index } of segmentsIn(await disk.list(""))) {
+    for (const { index } of parseSegmentNames(await disk.list(""))) {
       for (const record of await queue.#segments.read(index)) {
         queue.#seq = Math.max(queue.#seq, record.seq);
         visit(record);

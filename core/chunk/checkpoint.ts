@@ -1,4 +1,4 @@
-/** A chunk and its open block as they lie in a checkpoint. The bytes are drawn in FORMAT.md. */
+/** Encodes and decodes a chunk and its head block for WAL checkpoints. See FORMAT.md. */
 
 import { ByteCursor } from "../bytes/cursor.ts";
 import { lanesOf } from "../bytes/lanes.ts";
@@ -6,9 +6,9 @@ import { ByteWriter } from "../bytes/writer.ts";
 import type { Block } from "../model/block.ts";
 import { assert, Corrupt } from "../model/errors.ts";
 import type { Codecs } from "../ports/codecs.ts";
-import { type BlockForm, CutBlock } from "./cut-block.ts";
+import { type BlockFormat, CutBlock } from "./cut-block.ts";
 import { blockBytes, readSymbols, readTable } from "./decode.ts";
-import type { FewRows } from "./few-rows.ts";
+import { splitRows } from "./decode-rows.ts";
 import type { HeadBlock } from "./head.ts";
 import {
   HEAD_ORDERED_LAST,
@@ -16,7 +16,7 @@ import {
   HEAD_WITH_METADATA,
   type WrittenFormat,
 } from "./layout.ts";
-import { splitRows } from "./rows.ts";
+import type { SmallHead } from "./small-head.ts";
 
 /** A chunk as a checkpoint holds it. */
 export interface ChunkCheckpoint {
@@ -29,9 +29,9 @@ export interface ChunkCheckpoint {
 export function readCheckpoint(
   { data, head }: ChunkCheckpoint,
   codecs: Codecs,
-): { form: BlockForm; symbols: readonly string[]; blocks: CutBlock[]; open: Block | undefined } {
+): { form: BlockFormat; symbols: readonly string[]; blocks: CutBlock[]; open: Block | undefined } {
   const table = readTable(data);
-  const form: BlockForm = { format: table.format >= 4 ? 4 : 3, encoding: table.encoding, codecs };
+  const form: BlockFormat = { format: table.format >= 4 ? 4 : 3, encoding: table.encoding, codecs };
   const symbols = readSymbols(data, table, codecs, { plain: true });
   assert(!(symbols instanceof Promise), "symbols of a checkpoint are not compressed");
   const blocks = table.blocks.map(
@@ -40,7 +40,7 @@ export function readCheckpoint(
   return { form, symbols, blocks, open: decodeHead(head, symbols) };
 }
 
-export function encodeHead(head: HeadBlock | FewRows, format: WrittenFormat): Uint8Array {
+export function encodeHead(head: HeadBlock | SmallHead, format: WrittenFormat): Uint8Array {
   const out = new ByteWriter(head.size + 16 * head.rows + 16);
   out.u8(format >= 4 ? HEAD_WITH_METADATA : HEAD_UNORDERED);
   out.uvarint(head.rows);
@@ -50,7 +50,7 @@ export function encodeHead(head: HeadBlock | FewRows, format: WrittenFormat): Ui
   return out.take();
 }
 
-/** The rows of a head, in time order; undefined of no bytes, which is how a head without rows may be written. */
+/** Decodes a head's rows in time order. Empty input encodes an empty head and returns undefined. */
 export function decodeHead(bytes: Uint8Array, symbols: readonly string[]): Block | undefined {
   if (bytes.length === 0) return undefined;
   const cursor = new ByteCursor(bytes);

@@ -1,4 +1,4 @@
-/** What a query was given of a chunk in memory stays as it is, whatever becomes of the chunk. */
+/** Blocks handed to a query must stay valid when their chunk changes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { takeBuffer } from "../bytes/spare.ts";
@@ -8,7 +8,7 @@ import { ENCODINGS } from "../ports/codecs.ts";
 import { blockOf } from "../query/testing/memory-scanner.ts";
 import { ChunkBuilder } from "./builder.ts";
 
-/** gzip is compressed later. */
+/** gzip compresses asynchronously. */
 const FORM = { format: 4, encoding: ENCODINGS.gzip, codecs: portableCodecs } as const;
 
 function add(builder: ChunkBuilder, time: bigint, line: string, user: string): void {
@@ -33,13 +33,13 @@ test("text that was read before it was compressed is not released", async () => 
     if (isCut) builder.cut();
     const { text, starts, ends } = await builder.handles()[0]!.read();
     await builder.close();
-    await overwriteSpare();
+    await overwritePooledBuffers();
     assert.equal(fromUtf8(text, starts[0]!, ends[0]!), line);
   }
 });
 
-/** As the next blocks would. */
-async function overwriteSpare(): Promise<void> {
+/** Overwrites pooled buffers, as later blocks would. */
+async function overwritePooledBuffers(): Promise<void> {
   await Promise.resolve();
   for (let buffer = 0; buffer < 64; buffer++) takeBuffer(100_000).fill(0);
 }

@@ -1,4 +1,7 @@
-/** A block of a chunk in memory that takes no more rows. It has its payload until that is compressed, which may take a while. */
+/**
+ * An immutable in-memory block. It holds its raw payload until compression, which may be
+ * asynchronous, completes.
+ */
 import { isTaken, returnBuffer } from "../bytes/spare.ts";
 import type { Block } from "../model/block.ts";
 import { assert } from "../model/errors.ts";
@@ -6,26 +9,26 @@ import type { Loan } from "../model/loan.ts";
 import { type Codecs, ENCODINGS, type Encoding } from "../ports/codecs.ts";
 import type { BlockHandle, PackedRows } from "../ports/log-source.ts";
 import { decodeBlock } from "./decode.ts";
-import type { PackedBlock } from "./encode.ts";
+import type { CompressedBlock } from "./encode.ts";
 import type { HeadBlock } from "./head.ts";
 import type { WrittenFormat } from "./layout.ts";
 
 /** What all blocks of a chunk have in common. */
-export interface BlockForm {
+export interface BlockFormat {
   readonly format: WrittenFormat;
   readonly encoding: Encoding;
   readonly codecs: Codecs;
 }
 
-type Bounds = Omit<PackedBlock, "packed">;
+type Bounds = Omit<CompressedBlock, "packed">;
 
 /** A payload that waits to be compressed. */
-interface Unpacked {
-  /** Whose memory it is, unless a reader was given it. */
+interface PendingCompression {
+  /** The head that owns the payload's buffer. Cleared once a reader has the buffer. */
   head: HeadBlock | undefined;
-  /** Told the size that it has come to. */
+  /** Called with the compressed size. */
   readonly done: (size: number) => void;
-  packing?: Promise<void> | undefined;
+  inFlight?: Promise<void> | undefined;
 }
 
 export class CutBlock {
@@ -33,63 +36,63 @@ export class CutBlock {
   readonly minTime: bigint;
   readonly maxTime: bigint;
   readonly uncompressedSize: number;
-  readonly #form: BlockForm;
+  readonly #form: BlockFormat;
   #bytes: Uint8Array;
-  #unpacked: Unpacked | undefined;
-  /** Whose the packed bytes are: a reader without a loan may have them for good. */
-  #keeping: "own" | "given away" | "returned" = "own";
+  #pending: PendingCompression | undefined;
+  /** A reader without a lease may keep the compressed bytes indefinitely. */
+  #ownership: "own" | "given away" | "returned" = "own";
 
-  /** The bytes are compressed already, unless `unpacked` is given. */
-  constructor(bounds: Bounds, bytes: Uint8Array, form: BlockForm, unpacked?: Unpacked) {
+  /** The bytes are already compressed unless `pending` is given. */
+  constructor(bounds: Bounds, bytes: Uint8Array, form: BlockFormat, pending?: PendingCompression) {
     this.rows = bounds.rows;
     this.minTime = bounds.minTime;
     this.maxTime = bounds.maxTime;
     this.uncompressedSize = bounds.uncompressedSize;
     this.#form = form;
     this.#bytes = bytes;
-    this.#unpacked = unpacked;
+    this.#pending = pending;
   }
 
-  get isPacked(): boolean {
-    return this.#unpacked === undefined;
+  get isCompressed(): boolean {
+    return this.#pending === undefined;
   }
 
-  /** Compresses the payload, again after a failure. A promise while that is under way. */
-  pack(): Promise<void> | undefined {
-    const unpacked = this.#unpacked;
-    if (unpacked === undefined || unpacked.packing !== undefined) return unpacked?.packing;
+  /** Starts or retries compression. Returns a promise while it is in progress. */
+  compress(): Promise<void> | undefined {
+    const pending = this.#pending;
+    if (pending === undefined || pending.inFlight !== undefined) return pending?.inFlight;
     const done = (packed: Uint8Array) => {
-      // What is stored as it is would keep the whole buffer of the head alive.
+      // An uncompressed view would keep the head's whole buffer alive.
       this.#bytes = packed.buffer === this.#bytes.buffer ? packed.slice() : packed;
-      this.#unpacked = undefined;
-      unpacked.done(this.#bytes.length);
-      unpacked.head?.release();
+      this.#pending = undefined;
+      pending.done(this.#bytes.length);
+      pending.head?.release();
     };
     const packed = this.#form.codecs.compress(this.#form.encoding, this.#bytes);
     if (!(packed instanceof Promise)) return void done(packed);
-    unpacked.packing = packed.then(done).finally(() => {
-      unpacked.packing = undefined;
+    pending.inFlight = packed.then(done).finally(() => {
+      pending.inFlight = undefined;
     });
-    // A failure is seen by whoever settles or closes; until then the payload is still here.
-    unpacked.packing.catch(() => {});
-    return unpacked.packing;
+    // Settling or closing reports the failure; the payload is kept until then.
+    pending.inFlight.catch(() => {});
+    return pending.inFlight;
   }
 
-  packed(): PackedBlock {
-    assert(this.isPacked, "a block is still being compressed");
-    assert(this.#keeping !== "returned", "a block has left memory");
+  packed(): CompressedBlock {
+    assert(this.isCompressed, "a block is still being compressed");
+    assert(this.#ownership !== "returned", "a block has left memory");
     const { rows, minTime, maxTime, uncompressedSize } = this;
     return { rows, minTime, maxTime, uncompressedSize, packed: this.#bytes };
   }
 
   /**
-   * It can be read while the loan lasts, or for good. `symbols` are those that it was written with: a chunk that is put in order
-   * numbers them anew.
+   * Returns a handle that is valid during the lease, or indefinitely without one. `symbols` must be
+   * those the block was written with, because reordering a chunk renumbers them.
    */
   handle(symbols: readonly string[], loan?: Loan): BlockHandle {
-    assert(this.#keeping !== "returned", "a block has left memory");
-    // Bytes that are yet to come cannot be lent.
-    if (!this.isPacked || !loan?.add(this.#bytes)) this.#keeping = "given away";
+    assert(this.#ownership !== "returned", "a block has left memory");
+    // Bytes that are still being compressed cannot be leased.
+    if (!this.isCompressed || !loan?.add(this.#bytes)) this.#ownership = "given away";
     const { minTime, maxTime, rows, uncompressedSize: bytes } = this;
     return {
       minTime,
@@ -106,20 +109,23 @@ export class CutBlock {
     return decodeBlock(packed, this, { ...rest, codecs: this.#form.codecs });
   }
 
-  /** Its buffer is for another block from now on, or when the last loan ends. Nobody may ask for a handle afterwards. */
+  /**
+   * Returns the buffer to the pool once the last lease ends. No handle may be requested afterwards.
+   */
   release(): void {
     // Until it is packed its bytes are the head's, which returns them itself.
-    if (this.#keeping === "own" && this.isPacked && isTaken(this.#bytes)) returnBuffer(this.#bytes);
-    this.#keeping = "returned";
+    if (this.#ownership === "own" && this.isCompressed && isTaken(this.#bytes))
+      returnBuffer(this.#bytes);
+    this.#ownership = "returned";
   }
 
   #content(symbols: readonly string[]): PackedRows {
     const { format, encoding } = this.#form;
-    if (this.#unpacked !== undefined) this.#unpacked.head = undefined;
+    if (this.#pending !== undefined) this.#pending.head = undefined;
     return {
       packed: this.#bytes,
       format,
-      encoding: this.isPacked ? encoding : ENCODINGS.none,
+      encoding: this.isCompressed ? encoding : ENCODINGS.none,
       symbols,
     };
   }

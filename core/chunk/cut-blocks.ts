@@ -1,17 +1,19 @@
-/** The blocks that were cut for a chunk in memory: what they weigh, whether they are in order, and the chunk that they make. */
+/**
+ * The cut blocks of an in-memory chunk: tracks their size and order, and encodes them as a chunk.
+ */
 
-import { type BlockForm, CutBlock } from "./cut-block.ts";
+import { type BlockFormat, CutBlock } from "./cut-block.ts";
 import { writeChunk } from "./encode.ts";
-import type { FewRows } from "./few-rows.ts";
 import { HeadBlock } from "./head.ts";
+import type { SmallHead } from "./small-head.ts";
 import type { SymbolTable } from "./symbols.ts";
 
 export class CutBlocks {
-  /** It only grows. */
+  /** Append-only. */
   readonly list: CutBlock[] = [];
-  /** Bytes of all blocks as they are packed; of those that are not yet, what they will about have. */
-  packedSize = 0;
-  /** Of a byte so much was left when the last block was packed. */
+  /** Compressed bytes of all blocks, estimated for those still being compressed. */
+  compressedSize = 0;
+  /** The compression ratio of the last block. */
   #ratio = 1;
 
   get rows(): number {
@@ -22,11 +24,14 @@ export class CutBlocks {
     return this.list.reduce((sum, { uncompressedSize }) => sum + uncompressedSize, 0);
   }
 
-  get arePacked(): boolean {
-    return this.list.every(({ isPacked }) => isPacked);
+  get areCompressed(): boolean {
+    return this.list.every(({ isCompressed }) => isCompressed);
   }
 
-  /** Whether blocks follow one another and hold each entry once. Blocks that touch may have one twice, unless `mayTouch`. */
+  /**
+   * Whether the blocks are disjoint and in time order. A shared boundary timestamp could hide a
+   * duplicate, so it requires `mayTouch`.
+   */
   areOrdered(mayTouch: boolean): boolean {
     return this.list.every(({ minTime }, index) => {
       const before = this.list[index - 1];
@@ -34,14 +39,14 @@ export class CutBlocks {
     });
   }
 
-  /** Takes a block that is packed already. */
+  /** Adds a compressed block. */
   add(block: CutBlock): void {
     this.list.push(block);
-    this.packedSize += block.packed().packed.length;
+    this.compressedSize += block.packed().packed.length;
   }
 
-  /** Takes the rows of a head as a block, which the caller packs. */
-  cut(head: HeadBlock | FewRows, form: BlockForm): CutBlock {
+  /** Turns a head into a block, which the caller must compress. */
+  cut(head: HeadBlock | SmallHead, form: BlockFormat): CutBlock {
     const payload = head.payload();
     const countedSize = Math.ceil(this.#ratio * payload.length);
     const { rows, minTime, maxTime, size: uncompressedSize } = head;
@@ -49,24 +54,24 @@ export class CutBlocks {
     const block = new CutBlock({ rows, minTime, maxTime, uncompressedSize }, payload, form, {
       head: opened,
       done: (size) => {
-        this.packedSize += size - countedSize;
+        this.compressedSize += size - countedSize;
         this.#ratio = size / payload.length;
       },
     });
     this.list.push(block);
-    this.packedSize += countedSize;
+    this.compressedSize += countedSize;
     return block;
   }
 
   /** Resolves when no block is being compressed any more. */
   async settle(): Promise<void> {
     for (const block of this.list) {
-      if (!block.isPacked) await block.pack();
+      if (!block.isCompressed) await block.compress();
     }
   }
 
   /** The bytes of the chunk as it is stored. */
-  write(table: SymbolTable, form: BlockForm): Uint8Array | Promise<Uint8Array> {
+  write(table: SymbolTable, form: BlockFormat): Uint8Array | Promise<Uint8Array> {
     const { format, encoding, codecs } = form;
     const finish = this.#writer(table, form);
     if (format < 4) return finish(new Uint8Array(0));
@@ -74,15 +79,17 @@ export class CutBlocks {
     return packed instanceof Promise ? packed.then(finish) : finish(packed);
   }
 
-  /** The same for a checkpoint, whose symbols are not compressed. */
-  writePlain(table: SymbolTable, form: BlockForm): Uint8Array {
+  /** Like `write`, but for a checkpoint, whose symbols are uncompressed. */
+  writeForCheckpoint(table: SymbolTable, form: BlockFormat): Uint8Array {
     return this.#writer(table, form)(table.encode());
   }
 
-  /** Of the blocks and symbols that are there now: more may come while the symbols are compressed. */
+  /**
+   * Snapshots the blocks and symbol count, since more may arrive while the symbols are compressed.
+   */
   #writer(
     table: SymbolTable,
-    { format, encoding }: BlockForm,
+    { format, encoding }: BlockFormat,
   ): (symbols: Uint8Array) => Uint8Array {
     const blocks = this.list.map((block) => block.packed());
     const count = table.list.length;

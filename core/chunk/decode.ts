@@ -1,12 +1,10 @@
-/**
- * Reads stored chunks: first the table of blocks, then any block by itself.
- * The bytes are drawn in FORMAT.md beside this file.
- */
+/** Decodes stored chunks: first the block table, then each block independently. See FORMAT.md. */
 import { crc32c } from "../bytes/crc32c.ts";
 import { ByteCursor } from "../bytes/cursor.ts";
 import type { Block } from "../model/block.ts";
 import { Corrupt } from "../model/errors.ts";
 import { type Codecs, ENCODINGS, type Encoding } from "../ports/codecs.ts";
+import { type RowTail, splitRows } from "./decode-rows.ts";
 import {
   BLOCK_BYTES_GRANTED,
   BLOCK_BYTES_MAX,
@@ -20,8 +18,7 @@ import {
   OLDEST_FORMAT,
   SYMBOL_BYTES_MAX,
 } from "./layout.ts";
-import { type RowTail, splitRows } from "./rows.ts";
-import type { RowBytes } from "./sift-rows.ts";
+import type { RowBytes } from "./prefilter.ts";
 import { decodeSymbols, symbolLookup } from "./symbols.ts";
 
 /** What is known of a block before opening it. */
@@ -34,7 +31,7 @@ export interface BlockMeta {
   /** Where its compressed bytes lie in the chunk, checksum excluded. */
   readonly offset: number;
   readonly size: number;
-  /** Bytes of lines, and eight a pair of metadata; 0 in formats 1 and 2. */
+  /** Bytes of lines plus eight per metadata pair; 0 in formats 1 and 2. */
   readonly uncompressedSize: number;
 }
 
@@ -46,9 +43,9 @@ export interface ChunkTable {
   readonly symbols?: { readonly offset: number; readonly size: number };
 }
 
-/** Those of a reader that wants some rows only. */
+/** Codecs with an optional row prefilter. */
 export interface BlockCodecs extends Codecs {
-  /** Leaves out rows that are of no use to it, before they are split. */
+  /** Drops unneeded rows before they are split into columns. */
   sift?(all: RowBytes, tail: RowTail): RowBytes;
 }
 
@@ -61,10 +58,10 @@ export function readTable(chunk: Uint8Array): ChunkTable {
   if (format < OLDEST_FORMAT || format > NEWEST_FORMAT) {
     throw new Corrupt(`chunk format is ${format}`);
   }
-  const encoding = format === 1 ? ENCODINGS.gzip : knownEncoding(header.u8());
+  const encoding = format === 1 ? ENCODINGS.gzip : parseEncoding(header.u8());
 
   const { metas, symbols } = readFooter(chunk, format);
-  const cursor = new ByteCursor(checked(chunk, metas, "metas"));
+  const cursor = new ByteCursor(readVerified(chunk, metas, "metas"));
   const count = cursor.uvarint();
   // A meta takes five bytes at least.
   if (count > cursor.left / 5) throw new Corrupt(`chunk claims ${count} blocks`);
@@ -84,7 +81,7 @@ export function readSymbols(
   options: { plain?: boolean } = {},
 ): readonly string[] | Promise<readonly string[]> {
   if (table.symbols === undefined) return [];
-  const { count, packed } = packedSymbols(chunk, table.symbols);
+  const { count, packed } = readCompressedSymbols(chunk, table.symbols);
   const encoding = options.plain ? ENCODINGS.none : table.encoding;
   const text = codecs.decompress(encoding, packed, { sizeMax: SYMBOL_BYTES_MAX });
   return text instanceof Promise
@@ -92,27 +89,26 @@ export function readSymbols(
     : decodeSymbols(text, count);
 }
 
-/** The same, each decoded only when it is looked up. */
+/** Like `readSymbols`, but decodes each symbol on lookup. */
 export async function openSymbols(chunk: Uint8Array, table: ChunkTable, codecs: Codecs) {
   if (table.symbols === undefined) return undefined;
-  const { count, packed } = packedSymbols(chunk, table.symbols);
+  const { count, packed } = readCompressedSymbols(chunk, table.symbols);
   return symbolLookup(
     await codecs.decompress(table.encoding, packed, { sizeMax: SYMBOL_BYTES_MAX }),
     count,
   );
 }
 
-/** The same, still compressed. */
-export function packedSymbols(
+export function readCompressedSymbols(
   chunk: Uint8Array,
   section: Section,
 ): { readonly count: number; readonly packed: Uint8Array } {
-  const cursor = new ByteCursor(checked(chunk, section, "symbols"));
+  const cursor = new ByteCursor(readVerified(chunk, section, "symbols"));
   const count = cursor.uvarint();
   return { count, packed: cursor.take(cursor.left) };
 }
 
-/** Decompresses one block and splits it into columns. Damage is of this block alone: the others can be read. */
+/** Decompresses one block and splits it into columns. Corruption affects only this block. */
 export function readBlock(
   chunk: Uint8Array,
   table: ChunkTable,
@@ -123,14 +119,16 @@ export function readBlock(
   const { format, encoding } = table;
   const packed = blockBytes(chunk, table, meta);
   const block = decodeBlock(packed, meta, { format, encoding, symbols, codecs });
-  return block instanceof Promise ? block.then((rows) => timely(rows, meta)) : timely(block, meta);
+  return block instanceof Promise
+    ? block.then((rows) => checkTimeBounds(rows, meta))
+    : checkTimeBounds(block, meta);
 }
 
 /**
- * The block, if its rows lie in the time that its meta says. No checksum covers the header of a chunk:
- * sound bytes that are read in the wrong encoding may come out as rows by chance, but not in time.
+ * Checks that the rows are within the block's time bounds. The chunk header has no checksum, so
+ * bytes read with the wrong encoding may parse as rows, but with wrong timestamps.
  */
-function timely(block: Block, { offset, minTime, maxTime }: BlockMeta): Block {
+function checkTimeBounds(block: Block, { offset, minTime, maxTime }: BlockMeta): Block {
   const { rows, times } = block;
   if (rows === 0 || (times[0]! >= minTime && times[rows - 1]! <= maxTime)) return block;
   throw new Corrupt(
@@ -138,7 +136,7 @@ function timely(block: Block, { offset, minTime, maxTime }: BlockMeta): Block {
   );
 }
 
-/** The same of compressed bytes that need no check. */
+/** Like `readBlock`, for compressed bytes that are already verified. */
 export function decodeBlock(
   packed: Uint8Array,
   meta: Pick<BlockMeta, "rows" | "uncompressedSize">,
@@ -160,19 +158,24 @@ export function decodeBlock(
 
 /** The compressed bytes of a block, checked. A view of the chunk. */
 export function blockBytes(chunk: Uint8Array, table: ChunkTable, meta: BlockMeta): Uint8Array {
-  const bytes = sound(chunk, meta.offset, meta.size);
+  const bytes = tryReadVerified(chunk, meta.offset, meta.size);
   if (bytes !== undefined) return bytes;
   const before = table.blocks[table.blocks.indexOf(meta) - 1];
   const start = before ? before.offset + before.size + CHECKSUM_SIZE : firstOffset(table);
-  const moved = start === meta.offset ? undefined : sound(chunk, start, meta.size);
+  const moved = start === meta.offset ? undefined : tryReadVerified(chunk, start, meta.size);
   if (moved !== undefined) return moved;
   throw new Corrupt(`block of ${meta.size} bytes at ${meta.offset} is damaged`);
 }
 
-/** Bytes that a row usually takes beside its line: nine of time, two of length and a little. */
+/**
+ * Typical bytes per row besides the line: nine for the timestamp, two for the length, one spare.
+ */
 const ROW_OVERHEAD = 12;
 
-/** What a block may hold when decoded: what its meta says, with the widest times, lengths and indexes around it. */
+/**
+ * The limit on a block's decoded size: its declared size plus the widest timestamps, lengths and
+ * indexes.
+ */
 export function decodedSizeMax({
   rows,
   uncompressedSize,
@@ -226,21 +229,21 @@ function readMeta(cursor: ByteCursor, format: number): BlockMeta {
   return { rows, minTime, maxTime, offset, uncompressedSize, size: cursor.uvarint() };
 }
 
-function knownEncoding(byte: number): Encoding {
+function parseEncoding(byte: number): Encoding {
   const encoding = Object.values(ENCODINGS).find((known) => known === byte);
   if (encoding === undefined) throw new Corrupt(`chunk encoding is ${byte}`);
   return encoding;
 }
 
-/** A section whose stored checksum agrees, or Corrupt. */
-function checked(chunk: Uint8Array, { offset, size }: Section, name: string): Uint8Array {
-  const bytes = sound(chunk, offset, size);
+/** Throws Corrupt on a checksum mismatch. */
+function readVerified(chunk: Uint8Array, { offset, size }: Section, name: string): Uint8Array {
+  const bytes = tryReadVerified(chunk, offset, size);
   if (bytes === undefined) throw new Corrupt(`chunk ${name} at ${offset} are damaged`);
   return bytes;
 }
 
 /** The bytes, if they lie within the chunk and agree with the checksum behind them. */
-function sound(chunk: Uint8Array, offset: number, size: number): Uint8Array | undefined {
+function tryReadVerified(chunk: Uint8Array, offset: number, size: number): Uint8Array | undefined {
   const end = offset + size;
   if (offset < 0 || size < 0 || end + CHECKSUM_SIZE > chunk.length) return undefined;
   const stored = new ByteCursor(chunk, end).u32();

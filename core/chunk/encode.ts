@@ -1,11 +1,11 @@
-/** Writes chunks from blocks that are compressed already. The bytes are drawn in FORMAT.md beside this file. */
+/** Encodes a chunk from compressed blocks. See FORMAT.md. */
 import { crc32c } from "../bytes/crc32c.ts";
 import { ByteWriter } from "../bytes/writer.ts";
 import type { Encoding } from "../ports/codecs.ts";
 import { CHECKSUM_SIZE, MAGIC, type WrittenFormat } from "./layout.ts";
 
-/** A block as it will lie in the chunk, and what its meta says. */
-export interface PackedBlock {
+/** A compressed block and its table entry. */
+export interface CompressedBlock {
   readonly rows: number;
   readonly minTime: bigint;
   readonly maxTime: bigint;
@@ -13,12 +13,12 @@ export interface PackedBlock {
   readonly packed: Uint8Array;
 }
 
-export interface ChunkParts {
+export interface ChunkContents {
   readonly format: WrittenFormat;
   readonly encoding: Encoding;
   /** Left out in format 3. `packed` is compressed as the chunk is, or not at all in a checkpoint. */
   readonly symbols: { readonly count: number; readonly packed: Uint8Array };
-  readonly blocks: readonly PackedBlock[];
+  readonly blocks: readonly CompressedBlock[];
 }
 
 /** Room for header, footer and the checksums of both tables, and for the meta of a block. */
@@ -26,7 +26,7 @@ const FIXED_SIZE = 64;
 const META_SIZE = 64;
 
 /** The bytes of a whole chunk. */
-export function writeChunk({ format, encoding, symbols, blocks }: ChunkParts): Uint8Array {
+export function writeChunk({ format, encoding, symbols, blocks }: ChunkContents): Uint8Array {
   const size = blocks.reduce((sum, { packed }) => sum + packed.length + META_SIZE, 0);
   const out = new ByteWriter(FIXED_SIZE + symbols.packed.length + size);
   out.u32(MAGIC);

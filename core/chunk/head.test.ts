@@ -1,12 +1,12 @@
-/** Does a head keep what a plain list of entries would keep, in any order of arrival? */
+/** Compares HeadBlock with a naive list of entries, for any arrival order. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { blockOf, type GivenRow, rowsOf } from "../../fixtures/chunk/rows.ts";
+import { blockToRows, rowsToBlock, type TestRow } from "../../fixtures/chunk/rows.ts";
 import { utf8 } from "../bytes/text.ts";
+import { splitRows } from "./decode-rows.ts";
 import { HeadBlock } from "./head.ts";
 import type { WrittenFormat } from "./layout.ts";
-import { splitRows } from "./rows.ts";
 import { SymbolTable } from "./symbols.ts";
 
 /** Few times, lines and symbols, so that ties and repeats are common. */
@@ -24,22 +24,22 @@ for (const format of [3, 4] as const) {
   test(`a head of format ${format} holds what a list would, and its payload the same`, () => {
     fc.assert(
       fc.property(fc.array(row, { maxLength: 80 }), (rows) => {
-        const { head, symbols } = headOf(format, rows);
-        const want = naive(format, rows);
-        assert.deepEqual(rowsOf(head.block()), want);
-        assert.equal(head.rows, want.length);
-        const sizes = want.map(([, line, pairs = []]) => utf8(line).length + 8 * pairs.length);
+        const { head, symbols } = createHead(format, rows);
+        const expected = naive(format, rows);
+        assert.deepEqual(blockToRows(head.block()), expected);
+        assert.equal(head.rows, expected.length);
+        const sizes = expected.map(([, line, pairs = []]) => utf8(line).length + 8 * pairs.length);
         assert.equal(
           head.size,
           sizes.reduce((sum, size) => sum + size, 0),
         );
-        if (want.length > 0) {
-          assert.deepEqual([head.minTime, head.maxTime], [want[0]![0], want.at(-1)![0]]);
+        if (expected.length > 0) {
+          assert.deepEqual([head.minTime, head.maxTime], [expected[0]![0], expected.at(-1)![0]]);
         }
         const tail = format === 4 ? "sized-pairs" : "none";
-        const options = { rowsMax: want.length, tail, symbols: symbols.list } as const;
+        const options = { rowsMax: expected.length, tail, symbols: symbols.list } as const;
         const again = splitRows(head.payload(), options);
-        assert.deepEqual(rowsOf(again), want);
+        assert.deepEqual(blockToRows(again), expected);
         assert.equal(again.scattered, undefined, "a payload is in order");
       }),
       { seed: 41, numRuns: 400 },
@@ -47,14 +47,14 @@ for (const format of [3, 4] as const) {
   });
 }
 
-test("append() tells repeats by time and line, and by metadata where the format has it", () => {
-  const given = (format: WrittenFormat, rows: GivenRow[], want: string) => {
-    const block = blockOf(rows);
+test("append() detects duplicates by timestamp, line and, in format 4, metadata", () => {
+  const check = (format: WrittenFormat, rows: TestRow[], expected: string) => {
+    const block = rowsToBlock(rows);
     const head = new HeadBlock(format, new SymbolTable());
-    const answers = rows.map((_, row) => head.append(block, row)[0]);
-    assert.equal(answers.join(""), want);
+    const results = rows.map((_, row) => head.append(block, row)[0]);
+    assert.equal(results.join(""), expected);
   };
-  given(
+  check(
     3,
     [
       [1n, "a"],
@@ -66,7 +66,7 @@ test("append() tells repeats by time and line, and by metadata where the format 
     ],
     "adaada",
   );
-  given(
+  check(
     3,
     [
       [1n, "a", [["k", "v"]]],
@@ -74,7 +74,7 @@ test("append() tells repeats by time and line, and by metadata where the format 
     ],
     "ad",
   );
-  given(
+  check(
     4,
     [
       [1n, "a", [["k", "v"]]],
@@ -83,7 +83,7 @@ test("append() tells repeats by time and line, and by metadata where the format 
     ],
     "aaa",
   );
-  given(
+  check(
     4,
     [
       [1n, "a", [["k", "v"]]],
@@ -94,7 +94,7 @@ test("append() tells repeats by time and line, and by metadata where the format 
     "aadd",
   );
   // The order of pairs does not matter.
-  given(
+  check(
     4,
     [
       [
@@ -118,51 +118,48 @@ test("append() tells repeats by time and line, and by metadata where the format 
   );
 });
 
-test("many lines of one time are told apart, and their repeats found", () => {
-  const rows = Array.from({ length: 5000 }, (_, index): GivenRow => [7n, `line ${index}`]);
-  const { head } = headOf(3, [...rows, ...rows.toReversed()]);
-  assert.deepEqual(rowsOf(head.block()), rows);
+test("many lines with one timestamp are deduplicated correctly", () => {
+  const rows = Array.from({ length: 5000 }, (_, index): TestRow => [7n, `line ${index}`]);
+  const { head } = createHead(3, [...rows, ...rows.toReversed()]);
+  assert.deepEqual(blockToRows(head.block()), rows);
 });
 
-test("repeats are found among rows that came in order, however many share a time, and among late ones", () => {
+test("duplicates are detected among in-order and late rows", () => {
   for (const ties of [1, 15, 16, 17, 40]) {
     const at = (time: bigint) =>
-      Array.from({ length: ties }, (_, index): GivenRow => [time, `line ${index}`]);
+      Array.from({ length: ties }, (_, index): TestRow => [time, `line ${index}`]);
     const early = [...at(2n), ...at(4n), ...at(6n)];
-    const late = [...at(3n), ...at(7n), [4n, "other"] as GivenRow];
+    const late = [...at(3n), ...at(7n), [4n, "other"] as TestRow];
     const rows = [...early, ...late, ...early, ...late];
-    assert.deepEqual(rowsOf(headOf(4, rows).head.block()), naive(4, rows));
+    assert.deepEqual(blockToRows(createHead(4, rows).head.block()), naive(4, rows));
   }
 });
 
-test("a block that was given out stays as it is while more comes", () => {
-  const first = Array.from(
-    { length: 100 },
-    (_, index): GivenRow => [BigInt(index), "x".repeat(50)],
-  );
-  const { head } = headOf(4, first);
+test("a block snapshot is unaffected by later appends", () => {
+  const first = Array.from({ length: 100 }, (_, index): TestRow => [BigInt(index), "x".repeat(50)]);
+  const { head } = createHead(4, first);
   const before = head.block();
   const text = before.text.slice();
   const more = Array.from(
     { length: 5000 },
-    (_, index): GivenRow => [BigInt(99 - index), `y${index}`],
+    (_, index): TestRow => [BigInt(99 - index), `y${index}`],
   );
-  const block = blockOf(more);
+  const block = rowsToBlock(more);
   for (let row = 0; row < more.length; row++) head.append(block, row);
-  assert.deepEqual(rowsOf(before), first);
+  assert.deepEqual(blockToRows(before), first);
   assert.deepEqual(before.text, text);
   assert.equal(head.block().rows, 5100);
 });
 
 test("lines longer than a block are taken whole", () => {
-  const rows: GivenRow[] = [
+  const rows: TestRow[] = [
     [1n, "z".repeat(3 * 262_144)],
     [2n, "after"],
   ];
-  assert.deepEqual(rowsOf(headOf(3, rows).head.block()), rows);
+  assert.deepEqual(blockToRows(createHead(3, rows).head.block()), rows);
 });
 
-test("lines stay bytes: what is no UTF-8 comes back as it was", () => {
+test("invalid UTF-8 is preserved", () => {
   const bytes = Uint8Array.from({ length: 256 }, (_, index) => index);
   const block = {
     rows: 1,
@@ -177,19 +174,19 @@ test("lines stay bytes: what is no UTF-8 comes back as it was", () => {
   assert.deepEqual(text.slice(starts[0], ends[0]), bytes);
 });
 
-function headOf(format: WrittenFormat, rows: readonly GivenRow[]) {
+function createHead(format: WrittenFormat, rows: readonly TestRow[]) {
   const symbols = new SymbolTable();
   const head = new HeadBlock(format, symbols);
-  const block = blockOf(rows);
+  const block = rowsToBlock(rows);
   for (let row = 0; row < block.rows; row++) head.append(block, row);
   return { head, symbols };
 }
 
-/** What a head is: entries by time, those of one time as they came, each once. */
-function naive(format: WrittenFormat, rows: readonly GivenRow[]): GivenRow[] {
-  const kept: GivenRow[] = [];
+/** The reference model: entries deduplicated and stably sorted by time. */
+function naive(format: WrittenFormat, rows: readonly TestRow[]): TestRow[] {
+  const kept: TestRow[] = [];
   for (const [time, line, pairs = []] of rows) {
-    const entry: GivenRow = format === 4 && pairs.length > 0 ? [time, line, pairs] : [time, line];
+    const entry: TestRow = format === 4 && pairs.length > 0 ? [time, line, pairs] : [time, line];
     const key = JSON.stringify([String(time), ...entry.slice(1)]);
     const known = kept.some(
       (other) => JSON.stringify([String(other[0]), ...other.slice(1)]) === key,

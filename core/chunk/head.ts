@@ -1,10 +1,8 @@
 /**
- * The open block of a chunk. Rows are kept as the bytes of a block from the start, in the order they
- * came; so a block in time order, the usual case, is cut without touching a line again, and queries
- * see the head through views.
+ * The open block of a chunk. Rows are encoded on arrival, so an in-order block is cut without
+ * touching its lines again, and queries read the head through views.
  *
- * Lines may come in any order. An entry that is here already is a duplicate and is left out; in format 3
- * no entry has metadata.
+ * Rows may arrive in any order, and duplicates are dropped. Format 3 stores no metadata.
  */
 import { copyBytes, grown, viewOf } from "../bytes/copy.ts";
 import { compareTimes, lanesOf } from "../bytes/lanes.ts";
@@ -12,20 +10,20 @@ import { returnBuffer, takeBuffer } from "../bytes/spare.ts";
 import { uvarintSize, writeUvarint, writeVarint64 } from "../bytes/varint.ts";
 import type { Block, MetadataColumn } from "../model/block.ts";
 import type { Loan } from "../model/loan.ts";
+import { DuplicateDetector } from "./duplicate-detector.ts";
+import { NO_PAIRS, type Pairs } from "./entry-equality.ts";
 import { PAIR_SIZE, type WrittenFormat } from "./layout.ts";
-import { Repeats } from "./repeats.ts";
-import { NO_PAIRS, type Pairs } from "./same-entry.ts";
 import { sortedByTime } from "./sort.ts";
 import type { SymbolTable } from "./symbols.ts";
 
-/** What the first row takes of memory, for a head that is known to fill. */
-interface Room {
+/** The capacity allocated with the first row. */
+interface Capacity {
   readonly textSize: number;
   readonly rows: number;
   readonly pairs: number;
 }
 
-const ROOM_MIN: Room = { textSize: 256, rows: 4, pairs: 32 };
+const CAPACITY_MIN: Capacity = { textSize: 256, rows: 4, pairs: 32 };
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 const NO_TIMES: BigInt64Array = new BigInt64Array(0);
@@ -39,10 +37,10 @@ function nextCapacity(length: number, itemBytes: number): number {
 export class HeadBlock {
   readonly #format: WrittenFormat;
   readonly #symbols: SymbolTable;
-  readonly room: Room;
+  readonly initialCapacity: Capacity;
 
   #rows = 0;
-  /** Bytes of lines, and eight a pair of metadata. */
+  /** Bytes of lines plus eight per metadata pair. */
   #size = 0;
   readonly #text: HeadText;
   #times = NO_TIMES;
@@ -56,22 +54,22 @@ export class HeadBlock {
   #earliest = 0;
   #latest = 0;
   #ascending = true;
-  #repeats: Repeats | undefined;
-  /** The last answer of block(), good until a row is appended. */
+  #duplicates: DuplicateDetector | undefined;
+  /** The cached result of block(), valid until the next append. */
   #snapshot: Block | undefined;
 
-  constructor(format: WrittenFormat, symbols: SymbolTable, room = ROOM_MIN) {
+  constructor(format: WrittenFormat, symbols: SymbolTable, capacity = CAPACITY_MIN) {
     this.#format = format;
     this.#symbols = symbols;
-    this.room = room;
-    this.#text = new HeadText(room.textSize);
+    this.initialCapacity = capacity;
+    this.#text = new HeadText(capacity.textSize);
   }
 
   get rows(): number {
     return this.#rows;
   }
 
-  /** What a block of these rows is said to weigh: bytes of lines, and eight a pair of metadata. */
+  /** The accounted size: bytes of lines plus eight per metadata pair. */
   get size(): number {
     return this.#size;
   }
@@ -83,7 +81,7 @@ export class HeadBlock {
   }
 
   /** A stream that filled one block most often fills the next with about as much. */
-  get nextRoom(): Room {
+  get successorCapacity(): Capacity {
     const more = (count: number) => Math.ceil(1.1 * count);
     return {
       textSize: more(this.#text.size),
@@ -103,64 +101,76 @@ export class HeadBlock {
 
   /** Takes a copy of a row. Format 3 leaves its metadata out. */
   append(rows: Block, row: number): "appended" | "duplicate" {
-    const here = this.#rows;
-    if (here === this.#times.length) this.#growRows();
-    const source = columnsOf(rows);
+    const newRow = this.#rows;
+    if (newRow === this.#times.length) this.#growRows();
+    const source = getViews(rows);
     const low = source.lanes[2 * row]!;
     const high = source.lanes[2 * row + 1]!;
     const lanes = this.#lanes;
-    lanes[2 * here] = low;
-    lanes[2 * here + 1] = high;
+    lanes[2 * newRow] = low;
+    lanes[2 * newRow + 1] = high;
     const text = this.#text;
     const textSize = text.size;
     // Even a duplicate may move the text to a larger buffer.
     this.#snapshot = undefined;
-    this.#starts[here] = text.writeRow(source.text, rows.starts[row]!, rows.ends[row]!, low, high);
-    this.#ends[here] = text.size;
+    this.#starts[newRow] = text.writeRow(
+      source.text,
+      rows.starts[row]!,
+      rows.ends[row]!,
+      low,
+      high,
+    );
+    this.#ends[newRow] = text.size;
     const pairs =
       rows.metadata === undefined || this.#format < 4
         ? NO_PAIRS.pairs
         : this.#symbols.internRow(rows.metadata, row);
 
-    // What is later than all cannot be a repetition.
-    const order = here === 0 ? 1 : compareTimes(lanes, here, lanes, this.#latest);
-    if (order <= 0 && this.#isDuplicate(here, order, pairs)) {
+    // A row newer than all others cannot be a duplicate.
+    const order = newRow === 0 ? 1 : compareTimes(lanes, newRow, lanes, this.#latest);
+    if (order <= 0 && this.#isDuplicate(newRow, order, pairs)) {
       text.size = textSize;
       return "duplicate";
     }
-    this.#keep(here, order, pairs, this.#ends[here]! - this.#starts[here]!);
+    this.#commitRow(newRow, order, pairs, this.#ends[newRow]! - this.#starts[newRow]!);
     return "appended";
   }
 
-  /** The rows in time order. Text is shared, and stays as it is while more is appended: for good, or while the loan lasts. */
+  /**
+   * Returns the rows in time order. The shared text stays valid during the lease, or indefinitely
+   * without one.
+   */
   block(loan?: Loan): Block {
-    this.#text.show(loan);
-    this.#snapshot ??= sortedByTime(this.#arrived());
+    this.#text.share(loan);
+    this.#snapshot ??= sortedByTime(this.#inArrivalOrder());
     return this.#snapshot;
   }
 
   /** The bytes of a block of these rows, before compression. A view, unless rows came out of order. */
   payload(): Uint8Array {
     if (this.#ascending) return this.#text.written();
-    const room = {
+    const capacity = {
       textSize: this.#text.bytes.length,
       rows: this.#rows,
       pairs: this.#pairs?.count ?? 0,
     };
-    const sorted = new HeadBlock(this.#format, this.#symbols, room);
+    const sorted = new HeadBlock(this.#format, this.#symbols, capacity);
     // Not `block`, which would keep the text from being released.
-    const block = sortedByTime(this.#arrived());
+    const block = sortedByTime(this.#inArrivalOrder());
     for (let row = 0; row < block.rows; row++) sorted.append(block, row);
     return sorted.payload();
   }
 
-  /** Gives the memory of the text back, unless `block` has shown it to somebody for good. Its payload is void afterwards. */
+  /**
+   * Returns the text buffer to the pool unless `block` shared it without a lease. This invalidates
+   * the payload.
+   */
   release(): void {
     this.#text.release();
   }
 
-  /** The row is written; makes it count. */
-  #keep(row: number, order: number, pairs: Uint32Array, lineSize: number): void {
+  /** Commits a row whose bytes are already written. */
+  #commitRow(row: number, order: number, pairs: Uint32Array, lineSize: number): void {
     if (this.#format >= 4) this.#writePairs(row, pairs);
     if (order >= 0) this.#latest = row;
     else {
@@ -169,17 +179,18 @@ export class HeadBlock {
     }
     this.#rows = row + 1;
     this.#size += lineSize + (PAIR_SIZE * pairs.length) / 2;
-    if (this.#repeats?.isIndexing) this.#repeats.add(this.#columns(), row, this.#pairsOf(row));
+    if (this.#duplicates?.isIndexing)
+      this.#duplicates.add(this.#columns(), row, this.#getPairs(row));
   }
 
   #isDuplicate(row: number, order: number, interned: Uint32Array): boolean {
-    const rows = { columns: this.#columns(), pairsOf: (other: number) => this.#pairsOf(other) };
-    this.#repeats ??= new Repeats();
+    const rows = { columns: this.#columns(), pairsOf: (other: number) => this.#getPairs(other) };
+    this.#duplicates ??= new DuplicateDetector();
     const own = { symbols: this.#symbols.list, pairs: interned, start: 0, end: interned.length };
-    return this.#repeats.has(rows, row, own, order === 0);
+    return this.#duplicates.has(rows, row, own, order === 0);
   }
 
-  #pairsOf(row: number): Pairs {
+  #getPairs(row: number): Pairs {
     return this.#pairs?.of(row) ?? NO_PAIRS;
   }
 
@@ -187,8 +198,7 @@ export class HeadBlock {
     return { lanes: this.#lanes, text: this.#text.bytes, starts: this.#starts, ends: this.#ends };
   }
 
-  /** The rows as they came. */
-  #arrived(): Block {
+  #inArrivalOrder(): Block {
     const rows = this.#rows;
     const metadata = this.#pairs?.column(rows);
     return {
@@ -204,13 +214,16 @@ export class HeadBlock {
   #writePairs(row: number, pairs: Uint32Array): void {
     this.#text.writePairs(pairs);
     if (pairs.length > 0)
-      this.#pairs ??= new HeadPairs(this.#symbols, { ...this.room, rows: this.#times.length });
+      this.#pairs ??= new HeadPairs(this.#symbols, {
+        ...this.initialCapacity,
+        rows: this.#times.length,
+      });
     this.#pairs?.add(row, pairs);
   }
 
   #growRows(): void {
-    const rows = Math.max(this.room.rows, nextCapacity(this.#times.length, 16));
-    // One buffer for all: a collection of garbage stops the thread for a moment for each.
+    const rows = Math.max(this.initialCapacity.rows, nextCapacity(this.#times.length, 16));
+    // The columns share one buffer, because each buffer lengthens garbage collection pauses.
     const all = new Uint32Array(4 * rows);
     all.set(this.#lanes);
     all.set(this.#starts, 2 * rows);
@@ -222,39 +235,42 @@ export class HeadBlock {
   }
 }
 
-/** Views of the block that rows were appended from last: they come by the hundred, and a view costs more than a row. */
-let last = { times: NO_TIMES, bytes: NO_BYTES, lanes: NO_NUMBERS, text: viewOf(NO_BYTES) };
+/**
+ * Cached views of the last source block. Rows arrive in batches, and a view costs more than an
+ * append.
+ */
+let cachedViews = { times: NO_TIMES, bytes: NO_BYTES, lanes: NO_NUMBERS, text: viewOf(NO_BYTES) };
 
-function columnsOf({ times, text }: Block): { lanes: Uint32Array; text: DataView } {
-  if (times !== last.times || text !== last.bytes) {
-    const view = text === last.bytes ? last.text : viewOf(text);
-    last = { times, bytes: text, lanes: lanesOf(times), text: view };
+function getViews({ times, text }: Block): { lanes: Uint32Array; text: DataView } {
+  if (times !== cachedViews.times || text !== cachedViews.bytes) {
+    const view = text === cachedViews.bytes ? cachedViews.text : viewOf(text);
+    cachedViews = { times, bytes: text, lanes: lanesOf(times), text: view };
   }
-  return last;
+  return cachedViews;
 }
 
-// The bytes of an open block, as FORMAT.md has them, and who may still look at their buffer.
+// HeadText holds the encoded bytes of an open block and tracks the ownership of their buffer.
 
 const NO_VIEW = viewOf(NO_BYTES);
-/** Of a row's time and length together. */
+/** Maximum bytes of a row's timestamp and length. */
 const VARINTS_MAX = 16;
 
 class HeadText {
-  /** The whole buffer. After it has grown it is another one, and views of the one before are void unless `show` keeps them. */
+  /** Growing replaces the buffer and invalidates earlier views, unless `share` protected them. */
   bytes = NO_BYTES;
-  /** Bytes written. Whoever sets it back takes back what came since. */
+  /** Bytes written. Lowering it rolls back later writes. */
   size = 0;
-  readonly #room: number;
+  readonly #initialCapacity: number;
   #view = NO_VIEW;
-  /** Whether the buffer is not ours to return: somebody may have a view of it for good, or it is returned already. */
-  #isGivenAway = false;
+  /** True if the buffer was shared without a lease or is already back in the pool. */
+  #isDisowned = false;
 
-  /** `room` is taken with the first row. */
-  constructor(room: number) {
-    this.#room = room;
+  /** The capacity is allocated with the first row. */
+  constructor(capacity: number) {
+    this.#initialCapacity = capacity;
   }
 
-  /** Time, length and line. Gives where the line starts. */
+  /** Writes timestamp, length and line, and returns the line's offset. */
   writeRow(
     source: DataView,
     start: number,
@@ -284,32 +300,34 @@ class HeadText {
     return this.bytes.subarray(0, this.size);
   }
 
-  /** What is written stays as it is: while the loan lasts, or for good. */
-  show(loan: Loan | undefined): void {
-    if (!loan?.add(this.bytes)) this.#isGivenAway = true;
+  /** Keeps the written bytes valid during the lease, or indefinitely without one. */
+  share(loan: Loan | undefined): void {
+    if (!loan?.add(this.bytes)) this.#isDisowned = true;
   }
 
   release(): void {
-    if (!this.#isGivenAway) returnBuffer(this.bytes);
-    // A second call would end a loan in its place.
-    this.#isGivenAway = true;
+    if (!this.#isDisowned) returnBuffer(this.bytes);
+    // A second release would end a reader's lease.
+    this.#isDisowned = true;
   }
 
   #reserve(more: number): void {
     const end = this.size + more;
     if (end <= this.bytes.length) return;
-    const bytes = takeBuffer(Math.max(end, nextCapacity(this.bytes.length, 1), this.#room));
+    const bytes = takeBuffer(
+      Math.max(end, nextCapacity(this.bytes.length, 1), this.#initialCapacity),
+    );
     bytes.set(this.written());
     this.release();
     this.bytes = bytes;
     this.#view = viewOf(bytes);
-    this.#isGivenAway = false;
+    this.#isDisowned = false;
   }
 }
 
 // Structured metadata of an open block in format 4: as a column for queries, and as the bytes behind each line.
 
-/** Made for the first row that has metadata, and told of every row from then on. */
+/** Created for the first row with metadata; every later row must be added. */
 class HeadPairs {
   count = 0;
   readonly #symbols: SymbolTable;
@@ -317,10 +335,10 @@ class HeadPairs {
   #firsts: Uint32Array;
   #pairs: Uint32Array;
 
-  constructor(symbols: SymbolTable, room: { rows: number; pairs: number }) {
+  constructor(symbols: SymbolTable, capacity: { rows: number; pairs: number }) {
     this.#symbols = symbols;
-    this.#firsts = new Uint32Array(room.rows + 1);
-    this.#pairs = new Uint32Array(2 * room.pairs);
+    this.#firsts = new Uint32Array(capacity.rows + 1);
+    this.#pairs = new Uint32Array(2 * capacity.pairs);
   }
 
   get memoryBytes(): number {
@@ -362,7 +380,7 @@ function pairsBytesMax(pairs: Uint32Array): number {
   return 16 + 5 * pairs.length;
 }
 
-/** Size, count and symbols, as FORMAT.md has them. Gives where they end. */
+/** Writes size, count and symbol indexes, and returns the end offset. */
 function writePairs(text: Uint8Array, start: number, pairs: Uint32Array): number {
   const count = pairs.length >> 1;
   let size = uvarintSize(count);

@@ -1,10 +1,10 @@
-/** Names of stored objects: the key that every store knows, and what Loki's filesystem client makes of it. */
+/** Object keys of chunks, and their encoding as file names by Loki's filesystem client. */
 import { fromBase64, fromUtf8, toBase64, utf8 } from "../bytes/text.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
 import { Corrupt } from "../model/errors.ts";
 import type { SchemaVersion } from "../model/schema.ts";
 
-/** What a key says of an object. */
+/** The fields encoded in a chunk key. */
 export interface ChunkName extends Pick<ChunkRef, "fromMs" | "throughMs" | "checksum"> {
   readonly tenant: string;
   readonly fingerprint: bigint;
@@ -42,17 +42,17 @@ export function parseChunkKey(key: string): ChunkName | undefined {
 const KEY = /^([^/]+)\/([0-9a-f]{1,16})[/:](-?[0-9a-f]{1,13}):(-?[0-9a-f]{1,13}):([0-9a-f]{1,8})$/;
 
 /**
- * The name below the folder of a filesystem store. A key with a folder a stream keeps the folders, the
- * rest is base64, as a colon is not for file names; an old key is base64 altogether, slashes and all.
+ * Encodes a key as a relative path. Keys with a folder per stream keep the folders and
+ * base64-encode the rest, since colons are unsafe in file names. Older keys are encoded whole.
  */
 export function filesystemKey(key: string): string {
   const split = key.split("/").length === 3 ? key.lastIndexOf("/") + 1 : 0;
   return key.slice(0, split) + toBase64(utf8(key.slice(split)));
 }
 
-/** The key of such a name. Throws Corrupt when it is none. */
+/** The inverse of `filesystemKey`. Throws Corrupt for an invalid name. */
 export function fromFilesystemKey(name: string): string {
-  // Base64 may have slashes of its own, so the folders are told by what they hold.
+  // Base64 may contain slashes, so the folders are recognized by pattern.
   const folders = /^[^/]+\/[0-9a-f]{1,16}\//.exec(name)?.[0] ?? "";
   for (const prefix of [folders, ""]) {
     const rest = fromBase64(name.slice(prefix.length));

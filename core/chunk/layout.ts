@@ -1,4 +1,4 @@
-/** Numbers of the chunk format. The bytes are drawn in FORMAT.md beside this file. */
+/** Constants of the chunk format. See FORMAT.md. */
 
 export const MAGIC = 0x012ee56a;
 
@@ -17,7 +17,7 @@ export const OFFSET_SIZE = 8;
 /** A length and an offset, of which the footer of format 4 has two. */
 export const FOOTER_SECTION_SIZE = 16;
 
-/** From this on a line's length is damage. */
+/** A line length at or above this indicates corruption. */
 export const LINE_SIZE_END = 2 ** 30;
 
 /** The least bytes of a row: time and line length, and two of metadata from format 4 on. */
@@ -30,19 +30,19 @@ export const BLOCKS_WITHOUT_TARGET = 10;
 export const PAIR_SIZE = 8;
 
 /**
- * Rows after which a block is cut whatever its size. Ours: Loki has no such limit, but then a stream
- * of empty lines would never be cut. Blocks of lines of a byte or more do not reach it.
+ * A block is cut at this many rows regardless of size. Loki has no such limit, but a stream of
+ * empty lines would otherwise never be cut. Non-empty lines do not reach it.
  */
 export const BLOCK_ROWS_MAX = 1 << 20;
 
 /**
- * Decoded bytes of a block that are always granted, and the most that a block may ask for: a bomb ends
- * there. Between the two the size in its meta decides, since a single line may be large.
+ * Lower and upper bounds on a block's decompression limit, against decompression bombs. Between
+ * them the declared size applies, since one line may be large.
  */
 export const BLOCK_BYTES_GRANTED = 64 * 1024 * 1024;
 export const BLOCK_BYTES_MAX = 256 * 1024 * 1024;
 
-/** The same for the symbols of a chunk. */
+/** The decompression limit for a chunk's symbols. */
 export const SYMBOL_BYTES_MAX = 64 * 1024 * 1024;
 
 /** Head formats of checkpoints: ordered up to 3, unordered, and that with structured metadata. */

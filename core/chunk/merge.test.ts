@@ -1,8 +1,8 @@
-/** Is a merge of blocks what sorting all entries and dropping repeats would be? */
+/** Compares merging with sorting and deduplicating all entries. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { blockOf, type GivenRow, rowsOf } from "../../fixtures/chunk/rows.ts";
+import { blockToRows, rowsToBlock, type TestRow } from "../../fixtures/chunk/rows.ts";
 import { mergeBlocks, rowsWithin } from "./merge.ts";
 import { sortedByTime } from "./sort.ts";
 
@@ -16,14 +16,14 @@ test("mergeBlocks() is a stable sort without repeats", () => {
   fc.assert(
     fc.property(
       fc.array(fc.array(row, { maxLength: 30 }), { minLength: 2, maxLength: 4 }),
-      (given) => {
-        const blocks = given.map((rows) => sortedByTime(blockOf(rows)));
+      (testCase) => {
+        const blocks = testCase.map((rows) => sortedByTime(rowsToBlock(rows)));
         const { block, duplicates } = mergeBlocks(blocks);
-        const all = blocks.flatMap(rowsOf);
-        const want = unique(all).sort((a, b) => Number(a[0] > b[0]) - Number(a[0] < b[0]));
-        assert.deepEqual(rowsOf(block), want);
-        assert.equal(duplicates, all.length - want.length);
-        const ascending = want.every(
+        const all = blocks.flatMap(blockToRows);
+        const expected = unique(all).sort((a, b) => Number(a[0] > b[0]) - Number(a[0] < b[0]));
+        assert.deepEqual(blockToRows(block), expected);
+        assert.equal(duplicates, all.length - expected.length);
+        const ascending = expected.every(
           (_, at) => at === 0 || block.starts[at]! >= block.ends[at - 1]!,
         );
         if (block.scattered !== true) assert.ok(ascending, "starts ascend unless said otherwise");
@@ -33,24 +33,28 @@ test("mergeBlocks() is a stable sort without repeats", () => {
   );
 });
 
-test("mergeBlocks() keeps one of replicas, and the order of blocks for rows of one time", () => {
-  const one: GivenRow[] = [
+test("mergeBlocks() deduplicates replicas and breaks timestamp ties by block order", () => {
+  const one: TestRow[] = [
     [1n, "a"],
     [2n, "b"],
     [2n, "c"],
   ];
-  const { block, duplicates } = mergeBlocks([blockOf(one), blockOf(one), blockOf(one)]);
-  assert.deepEqual([rowsOf(block), duplicates, block.scattered], [one, 6, undefined]);
-  const ties = mergeBlocks([blockOf([[5n, "z"]]), blockOf([[5n, "a"]]), blockOf([[4n, "x"]])]);
-  assert.deepEqual(rowsOf(ties.block), [
+  const { block, duplicates } = mergeBlocks([rowsToBlock(one), rowsToBlock(one), rowsToBlock(one)]);
+  assert.deepEqual([blockToRows(block), duplicates, block.scattered], [one, 6, undefined]);
+  const ties = mergeBlocks([
+    rowsToBlock([[5n, "z"]]),
+    rowsToBlock([[5n, "a"]]),
+    rowsToBlock([[4n, "x"]]),
+  ]);
+  assert.deepEqual(blockToRows(ties.block), [
     [4n, "x"],
     [5n, "z"],
     [5n, "a"],
   ]);
 });
 
-test("mergeBlocks() gives back a single block, and nothing of nothing", () => {
-  const block = blockOf([
+test("mergeBlocks() returns a single block unchanged and accepts no blocks", () => {
+  const block = rowsToBlock([
     [1n, "a"],
     [1n, "a"],
   ]);
@@ -59,21 +63,21 @@ test("mergeBlocks() gives back a single block, and nothing of nothing", () => {
 });
 
 test("mergeBlocks() tells many lines of one time apart", () => {
-  const rows = Array.from({ length: 3000 }, (_, index): GivenRow => [7n, `line ${index}`]);
-  const { block, duplicates } = mergeBlocks([blockOf(rows), blockOf(rows.slice(1000))]);
-  assert.deepEqual([rowsOf(block), duplicates], [rows, 2000]);
+  const rows = Array.from({ length: 3000 }, (_, index): TestRow => [7n, `line ${index}`]);
+  const { block, duplicates } = mergeBlocks([rowsToBlock(rows), rowsToBlock(rows.slice(1000))]);
+  assert.deepEqual([blockToRows(block), duplicates], [rows, 2000]);
 });
 
-test("mergeBlocks() keeps apart what only looks alike: indexes of different tables, past their ends", () => {
-  const left = blockOf([[1n, "a", [["k", "v"]]]]);
-  const right = blockOf([
+test("mergeBlocks() does not confuse symbol indexes of different tables", () => {
+  const left = rowsToBlock([[1n, "a", [["k", "v"]]]]);
+  const right = rowsToBlock([
     [1n, "a", [["x", "y"]]],
     [2n, "plain"],
   ]);
   const beyond = { ...left, metadata: { ...left.metadata!, pairs: Uint32Array.of(0, 9) } };
   const { block, duplicates } = mergeBlocks([left, right, beyond]);
   assert.equal(duplicates, 0);
-  assert.deepEqual(rowsOf(block), [
+  assert.deepEqual(blockToRows(block), [
     [1n, "a", [["k", "v"]]],
     [1n, "a", [["x", "y"]]],
     [1n, "a", [["k", ""]]],
@@ -81,25 +85,25 @@ test("mergeBlocks() keeps apart what only looks alike: indexes of different tabl
   ]);
 });
 
-test("rowsWithin() takes the first bound and leaves the last", () => {
-  const block = blockOf([
+test("rowsWithin() includes the start and excludes the end", () => {
+  const block = rowsToBlock([
     [10n, "a"],
     [20n, "b"],
     [20n, "c"],
     [30n, "d"],
   ]);
-  const given = (from: bigint, through: bigint, first: number, end: number) =>
+  const testCase = (from: bigint, through: bigint, first: number, end: number) =>
     assert.deepEqual(rowsWithin(block, from, through), { first, end }, `${from} to ${through}`);
-  given(0n, 100n, 0, 4);
-  given(10n, 30n, 0, 3);
-  given(20n, 21n, 1, 3);
-  given(11n, 20n, 1, 1);
-  given(31n, 100n, 4, 4);
-  given(30n, 10n, 3, 3);
-  given(-(2n ** 70n), 2n ** 70n, 0, 4);
+  testCase(0n, 100n, 0, 4);
+  testCase(10n, 30n, 0, 3);
+  testCase(20n, 21n, 1, 3);
+  testCase(11n, 20n, 1, 1);
+  testCase(31n, 100n, 4, 4);
+  testCase(30n, 10n, 3, 3);
+  testCase(-(2n ** 70n), 2n ** 70n, 0, 4);
 });
 
-function unique(rows: readonly GivenRow[]): GivenRow[] {
+function unique(rows: readonly TestRow[]): TestRow[] {
   const seen = new Set<string>();
   return rows.filter(([time, ...rest]) => {
     const key = JSON.stringify([String(time), ...rest]);
@@ -107,13 +111,13 @@ function unique(rows: readonly GivenRow[]): GivenRow[] {
   });
 }
 
-test("mergeBlocks() keeps one of what differs in the order of its pairs, and each of what differs in one", () => {
-  const row = (...pairs: [string, string][]): GivenRow => [1n, "started", pairs];
-  const [one, turned] = [row(["pid", "1"], ["host", "h"]), row(["host", "h"], ["pid", "1"])];
+test("mergeBlocks() ignores the order of metadata pairs but not their values", () => {
+  const row = (...pairs: [string, string][]): TestRow => [1n, "started", pairs];
+  const [one, reordered] = [row(["pid", "1"], ["host", "h"]), row(["host", "h"], ["pid", "1"])];
   const others = Array.from({ length: 40 }, (_, at) => row(["pid", `${at + 2}`], ["host", "h"]));
   const { block, duplicates } = mergeBlocks([
-    blockOf([one, ...others]),
-    blockOf([...others.toReversed(), turned]),
+    rowsToBlock([one, ...others]),
+    rowsToBlock([...others.toReversed(), reordered]),
   ]);
-  assert.deepEqual([rowsOf(block), duplicates], [[one, ...others], 41]);
+  assert.deepEqual([blockToRows(block), duplicates], [[one, ...others], 41]);
 });

@@ -1,21 +1,20 @@
-/** Blocks of one stream brought together, each entry once. */
+/** Merges and deduplicates the blocks of one stream. */
 
 import { firstRowAt, lanesOf, timeOrder } from "../bytes/lanes.ts";
 import type { Block, MetadataColumn } from "../model/block.ts";
 import { assert } from "../model/errors.ts";
-import { orderAsCopies } from "./copy-order.ts";
+import { withoutDuplicates } from "./deduplicate.ts";
+import { orderByReplicas } from "./replica-order.ts";
 import { pickRows } from "./sort.ts";
-import { withoutDuplicates } from "./twins.ts";
 
 /**
- * One block of all rows in time order, and how many entries were left out because the same one stays
- * (see same-entry.ts): replicas, and flushes that were repeated, bring them. Rows of equal
- * time keep the order of blocks, then of rows; with `copies`, which tell of each block whose it is, that
- * of copy-order.ts. The text is all texts one after the other.
+ * Merges blocks in time order and counts the duplicates removed, which come from replicas and
+ * repeated flushes. Ties keep block order, then row order; with `replicaIds` (one per block),
+ * `orderByReplicas` decides. The result's text is the concatenation of all texts.
  */
 export function mergeBlocks(
   blocks: readonly Block[],
-  copies?: readonly number[],
+  replicaIds?: readonly number[],
 ): { block: Block; duplicates: number } {
   if (blocks.length === 1) return { block: blocks[0]!, duplicates: 0 };
   const all = concatenate(blocks);
@@ -25,13 +24,13 @@ export function mergeBlocks(
   if (found === undefined) {
     return { block: order === undefined ? all : pickRows(all, order), duplicates: 0 };
   }
-  const { kept, twins } = found;
-  if (copies !== undefined) {
-    const copyOf = new Uint32Array(all.rows);
+  const { kept, duplicateOf } = found;
+  if (replicaIds !== undefined) {
+    const replicaByRow = new Uint32Array(all.rows);
     let row = 0;
     for (const [index, { rows }] of blocks.entries())
-      copyOf.fill(copies[index]!, row, (row += rows));
-    orderAsCopies({ lanes, order, twins, copyOf }, kept);
+      replicaByRow.fill(replicaIds[index]!, row, (row += rows));
+    orderByReplicas({ lanes, order, duplicateOf, replicaByRow }, kept);
   }
   return { block: pickRows(all, kept), duplicates: all.rows - kept.length };
 }
@@ -53,8 +52,8 @@ export function overlappingRuns<T extends Bounds>(blocks: readonly T[]): T[][] {
 
 type Bounds = { minTime: bigint; maxTime: bigint };
 
-/** First and last time of blocks and a head, of which there is one at least. */
-export function boundsOf(blocks: readonly Bounds[], head: Bounds | undefined): Bounds {
+/** The time bounds of the blocks and the head. At least one must exist. */
+export function computeTimeBounds(blocks: readonly Bounds[], head: Bounds | undefined): Bounds {
   const first = head ?? blocks[0];
   assert(first !== undefined, "a chunk without rows has no bounds");
   let { minTime, maxTime } = first;

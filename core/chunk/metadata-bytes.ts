@@ -1,11 +1,14 @@
-/** What the structured metadata of a row weighs. Rows share most of their symbols, and one may be 64 kB long: each is measured once. */
+/**
+ * Measures a row's structured metadata. Symbol sizes are cached, since rows share symbols and one
+ * may be 64 kB long.
+ */
 import { utf8Size } from "../bytes/text.ts";
 import type { MetadataColumn } from "../model/block.ts";
 
-/** The symbols that were seen last, and by index their bytes + 1; 0 is not measured. */
-let measured: readonly string[] = [];
+/** The most recent symbol list. `sizes` holds each symbol's bytes + 1, or 0 if not yet measured. */
+let cachedSymbols: readonly string[] = [];
 let sizes = new Uint32Array(0);
-let known = 0;
+let cachedCount = 0;
 
 /** Bytes of the names and values of a row's metadata. */
 export function metadataBytes(column: MetadataColumn, row: number): number {
@@ -18,20 +21,20 @@ export function metadataBytes(column: MetadataColumn, row: number): number {
 }
 
 function measure({ symbols, firsts, pairs }: MetadataColumn, row: number): number {
-  if (symbols !== measured || symbols.length > known) beginWith(symbols);
+  if (symbols !== cachedSymbols || symbols.length > cachedCount) resetCache(symbols);
   let bytes = 0;
   for (let at = 2 * firsts[row]!, end = 2 * firsts[row + 1]!; at < end; at++) {
     const symbol = pairs[at]!;
-    if (symbol >= known) continue;
+    if (symbol >= cachedCount) continue;
     if (sizes[symbol] === 0) sizes[symbol] = 1 + utf8Size(symbols[symbol]!);
     bytes += sizes[symbol]! - 1;
   }
   return bytes;
 }
 
-function beginWith(symbols: readonly string[]): void {
-  measured = symbols;
-  known = symbols.length;
-  if (sizes.length < known) sizes = new Uint32Array(known);
-  else sizes.fill(0, 0, known);
+function resetCache(symbols: readonly string[]): void {
+  cachedSymbols = symbols;
+  cachedCount = symbols.length;
+  if (sizes.length < cachedCount) sizes = new Uint32Array(cachedCount);
+  else sizes.fill(0, 0, cachedCount);
 }

@@ -1,4 +1,4 @@
-/** Objects and their names: what old writers did, what is damaged, and texts that JSON must escape. */
+/** Tests chunk objects and keys: legacy encodings, corruption and JSON escaping. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crc32c } from "../bytes/crc32c.ts";
@@ -20,17 +20,17 @@ const OBJECT: ChunkObject = {
 };
 
 test("decodeObject() gives back what was encoded", () => {
-  const given = (change: Partial<ChunkObject>) => {
+  const check = (change: Partial<ChunkObject>) => {
     const object = { ...OBJECT, ...change };
     const bytes = encodeObject(object);
     assert.deepEqual(decodeObject(bytes), { ...object, checksum: crc32c(bytes) });
   };
-  given({});
-  given({ labels: [], chunk: new Uint8Array(0), fingerprint: 0n });
-  given({ fromMs: -1500, throughMs: -7 });
-  given({ fromMs: 0, throughMs: 999 });
-  given({ labels: labelsOf({ a: '"fingerprint":7,', b: '\\"\n\r\t\b\u0001\u2028ü😀</>&' }) });
-  for (let ms = 0; ms < 1000; ms++) given({ fromMs: 1_698_462_000_000 + ms });
+  check({});
+  check({ labels: [], chunk: new Uint8Array(0), fingerprint: 0n });
+  check({ fromMs: -1500, throughMs: -7 });
+  check({ fromMs: 0, throughMs: 999 });
+  check({ labels: labelsOf({ a: '"fingerprint":7,', b: '\\"\n\r\t\b\u0001\u2028ü😀</>&' }) });
+  for (let ms = 0; ms < 1000; ms++) check({ fromMs: 1_698_462_000_000 + ms });
 });
 
 test("encodeObject() writes JSON in Loki's order and escapes", () => {
@@ -45,7 +45,7 @@ test("encodeObject() writes JSON in Loki's order and escapes", () => {
   );
 });
 
-test("decodeObject() takes what old writers wrote", () => {
+test("decodeObject() accepts legacy encodings", () => {
   const json = JSON.stringify({
     encoding: 128,
     metric: { b: "2", __name__: "logs", a: "1" },
@@ -54,7 +54,7 @@ test("decodeObject() takes what old writers wrote", () => {
     userID: "t",
   }).replace("{", '{ "fingerprint" : 9 , ');
   for (const counted of [0, 4]) {
-    const object = decodeObject(objectOf(json, { counted }));
+    const object = decodeObject(buildObject(json, { counted }));
     assert.deepEqual(object.labels, labelsOf({ a: "1", b: "2" }));
     const { fingerprint, fromMs, throughMs, tenant, chunk } = object;
     assert.deepEqual([fingerprint, fromMs, throughMs, tenant], [9n, 1000, 2500, "t"]);
@@ -76,22 +76,22 @@ test("decodeObject() is Corrupt on every flipped bit when the checksum is known,
 
 test("decodeObject() is Corrupt on metadata that makes no sense", () => {
   const good = `{"fingerprint":1,"userID":"t","from":1,"through":2,"metric":{"a":"b"},"encoding":129}`;
-  assert.equal(decodeObject(objectOf(good)).tenant, "t");
-  const given = (from: string, to: string) => {
+  assert.equal(decodeObject(buildObject(good)).tenant, "t");
+  const check = (from: string, to: string) => {
     assert.ok(good.includes(from));
-    assert.throws(() => decodeObject(objectOf(good.replace(from, to))), Corrupt, to);
+    assert.throws(() => decodeObject(buildObject(good.replace(from, to))), Corrupt, to);
   };
-  given("129", "0");
-  given('"t"', "7");
-  given('"b"', "7");
-  given('"from":1', '"from":"1"');
-  given('{"a":"b"}', "null");
-  given('"fingerprint":1', '"fingerprint":18446744073709551616');
-  given('"fingerprint":1', '"fingerprint":"1"');
-  given("}", "");
-  assert.throws(() => decodeObject(objectOf("[]")), Corrupt);
-  assert.throws(() => decodeObject(objectOf("7")), Corrupt);
-  assert.throws(() => decodeObject(objectOf(" ".repeat(2 << 20))), Corrupt);
+  check("129", "0");
+  check('"t"', "7");
+  check('"b"', "7");
+  check('"from":1', '"from":"1"');
+  check('{"a":"b"}', "null");
+  check('"fingerprint":1', '"fingerprint":18446744073709551616');
+  check('"fingerprint":1', '"fingerprint":"1"');
+  check("}", "");
+  assert.throws(() => decodeObject(buildObject("[]")), Corrupt);
+  assert.throws(() => decodeObject(buildObject("7")), Corrupt);
+  assert.throws(() => decodeObject(buildObject(" ".repeat(2 << 20))), Corrupt);
 });
 
 test("keys are parsed as they are made, in both forms and both stores", () => {
@@ -114,23 +114,25 @@ test("keys are parsed as they are made, in both forms and both stores", () => {
   }
 });
 
-test("what is no key is not parsed", () => {
-  const given = (text: string) => {
+test("invalid chunk keys are rejected", () => {
+  const check = (text: string) => {
     assert.equal(parseChunkKey(text), undefined, text);
     assert.throws(() => fromFilesystemKey(text), Corrupt, text);
   };
-  given("");
-  given("fake");
-  given("index/loki_index_19658/1-vm-1.tsdb.gz");
-  given("fake/xyz/1:2:3");
-  given("fake/a/1:2");
-  given("fake/a/1:2:3:4");
-  given("fake/a/1/2:3");
-  given("fake/0123456789abcdef0/1:2:3");
+  check("");
+  check("fake");
+  check("index/loki_index_19658/1-vm-1.tsdb.gz");
+  check("fake/xyz/1:2:3");
+  check("fake/a/1:2");
+  check("fake/a/1:2:3:4");
+  check("fake/a/1/2:3");
+  check("fake/0123456789abcdef0/1:2:3");
 });
 
-/** An object around "chunk" with the given metadata. `counted` is what its first length counts of itself. */
-function objectOf(json: string, { counted = 4 } = {}): Uint8Array {
+/**
+ * Wraps "chunk" in an object. `counted` is how many of its own bytes the length prefix includes.
+ */
+function buildObject(json: string, { counted = 4 } = {}): Uint8Array {
   const metadata = snappyFrame(utf8(json));
   const out = new ByteWriter();
   out.u32(metadata.length + counted);

@@ -1,4 +1,6 @@
-/** The stored object: a chunk and what it does not know of itself. The bytes are drawn in FORMAT.md. */
+/**
+ * The stored chunk object: a chunk wrapped with its tenant, labels and time range. See FORMAT.md.
+ */
 
 import { crc32c } from "../bytes/crc32c.ts";
 import { ByteCursor } from "../bytes/cursor.ts";
@@ -32,7 +34,7 @@ export interface DecodedObject extends ChunkObject {
 const METRIC = "logs";
 
 const LOG_CHUNK = 129;
-/** How log chunks were numbered once. They are the same. */
+/** A legacy encoding number for the same format. */
 const OLD_LOG_CHUNK = 128;
 
 const WORD = 4;
@@ -51,8 +53,7 @@ export function encodeObject(object: ChunkObject): Uint8Array {
 }
 
 /**
- * Takes an object apart; the chunk is a view of it. Corrupt when it is damaged, or has another
- * checksum than the one given.
+ * Decodes an object; the chunk is a view into it. Throws Corrupt on damage or a checksum mismatch.
  */
 export function decodeObject(
   bytes: Uint8Array,
@@ -66,9 +67,8 @@ export function decodeObject(
 }
 
 /**
- * The same without the checksum of the whole: for readers who look at some of the blocks, each of
- * which has a checksum of its own, as have the table of blocks and the metadata. Damage to one block
- * then costs that block and not the chunk.
+ * Like `decodeObject`, without the whole-object checksum. Blocks, the block table and the metadata
+ * have their own checksums, so a corrupt block loses only that block.
  */
 export function openObject(bytes: Uint8Array): ChunkObject {
   const [metadata, chunk] = split(bytes);
@@ -82,10 +82,10 @@ export function chunkInObject(bytes: Uint8Array): Uint8Array {
 }
 
 /**
- * Where the chunk begins in an object and how long it is, by the first bytes of it; undefined when they do not reach so
- * far. Corrupt when no chunk begins there.
+ * Locates the chunk from a prefix of its object. Returns undefined if the prefix is too short, and
+ * throws Corrupt if no chunk starts there.
  */
-export function chunkPlaceOf(head: Uint8Array): { offset: number; size: number } | undefined {
+export function locateChunk(head: Uint8Array): { offset: number; size: number } | undefined {
   const size = new ByteCursor(head).u32();
   for (const end of [size, size + WORD]) {
     if (end + 2 * WORD > head.length) return undefined;
@@ -118,9 +118,9 @@ function metadataJson({ tenant, fingerprint, fromMs, throughMs, labels }: ChunkO
 
 /** Seconds with three decimals, or none when they are whole. */
 function seconds(ms: number): string {
-  const size = Math.abs(ms);
-  const fraction = size % 1000;
-  const whole = `${ms < 0 ? "-" : ""}${Math.floor(size / 1000)}`;
+  const magnitude = Math.abs(ms);
+  const fraction = magnitude % 1000;
+  const whole = `${ms < 0 ? "-" : ""}${Math.floor(magnitude / 1000)}`;
   return fraction === 0 ? whole : `${whole}.${String(fraction).padStart(3, "0")}`;
 }
 
@@ -135,9 +135,9 @@ function parseMetadata(text: string): Omit<ChunkObject, "chunk"> {
     throw new Corrupt(`object metric is ${metric}`);
   return {
     tenant: userID,
-    fingerprint: fingerprintOf(text),
-    fromMs: milliseconds(from),
-    throughMs: milliseconds(through),
+    fingerprint: parseFingerprint(text),
+    fromMs: toMilliseconds(from),
+    throughMs: toMilliseconds(through),
     labels: labelsOf(Object.entries(metric).filter(isStreamLabel)),
   };
 }
@@ -152,8 +152,8 @@ function parseJson(text: string): Record<string, unknown> {
   throw new Corrupt(`object metadata is no JSON object: ${text.slice(0, 100)}`);
 }
 
-/** The number as it is written: it may take 64 bits, of which JSON.parse keeps 53. */
-function fingerprintOf(text: string): bigint {
+/** Reads the digits directly, because JSON.parse keeps only 53 of the 64 bits. */
+function parseFingerprint(text: string): bigint {
   // A label of that name has a text for its value, and quotes inside of texts are escaped.
   const digits = /[{,]\s*"fingerprint"\s*:\s*(\d{1,20})\s*[,}]/.exec(text)?.[1];
   if (digits === undefined || BigInt(digits) >= 2n ** 64n) {
@@ -162,7 +162,7 @@ function fingerprintOf(text: string): bigint {
   return BigInt(digits);
 }
 
-function milliseconds(seconds: unknown): number {
+function toMilliseconds(seconds: unknown): number {
   if (typeof seconds !== "number") throw new Corrupt(`object time is ${seconds}`);
   return Math.round(seconds * 1000);
 }

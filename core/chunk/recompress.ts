@@ -1,6 +1,6 @@
 /**
- * The same chunk, compressed harder: block by block, so that rows, times and the order of blocks stay, and with them all that
- * is known of the chunk. What is written is held against what was read.
+ * Recompresses a chunk at a higher level, block by block, preserving rows, time bounds and block
+ * order. The output is verified against the input.
  */
 import { sameBytes } from "../bytes/same.ts";
 import { assert } from "../model/errors.ts";
@@ -10,24 +10,24 @@ import {
   blockBytes,
   type ChunkTable,
   decodedSizeMax,
-  packedSymbols,
   readBlock,
+  readCompressedSymbols,
   readSymbols,
   readTable,
 } from "./decode.ts";
-import { type PackedBlock, writeChunk } from "./encode.ts";
+import { type CompressedBlock, writeChunk } from "./encode.ts";
 import { SYMBOL_BYTES_MAX } from "./layout.ts";
 
-const HARD = { hard: true } as const;
+const HIGH_COMPRESSION = { hard: true } as const;
 
-/** Undefined for formats that nobody writes any more. Throws Corrupt when a part of the chunk cannot be read. */
+/** Returns undefined for read-only legacy formats. Throws Corrupt if any part is unreadable. */
 export async function recompressChunk(
   chunk: Uint8Array,
   codecs: Codecs,
 ): Promise<Uint8Array | undefined> {
   const table = readTable(chunk);
   if (table.format < 3) return undefined;
-  // No checksum covers the encoding that a chunk claims: that its rows can be read proves it.
+  // The encoding byte has no checksum, so it is verified by decoding the rows.
   const names = await readSymbols(chunk, table, codecs);
   const blocks = await Promise.all(
     table.blocks.map(async (meta) => {
@@ -45,7 +45,7 @@ async function recompressBlock(
   table: ChunkTable,
   meta: BlockMeta,
   codecs: Codecs,
-): Promise<PackedBlock> {
+): Promise<CompressedBlock> {
   const sizeMax = decodedSizeMax(meta);
   const packed = await recompress(blockBytes(chunk, table, meta), { table, sizeMax, codecs });
   const { rows, minTime, maxTime, uncompressedSize } = meta;
@@ -54,7 +54,7 @@ async function recompressBlock(
 
 async function recompressSymbols(chunk: Uint8Array, table: ChunkTable, codecs: Codecs) {
   if (table.symbols === undefined) return { count: 0, packed: new Uint8Array(0) };
-  const { count, packed } = packedSymbols(chunk, table.symbols);
+  const { count, packed } = readCompressedSymbols(chunk, table.symbols);
   const sizeMax = SYMBOL_BYTES_MAX;
   return { count, packed: await recompress(packed, { table, sizeMax, codecs }) };
 }
@@ -64,8 +64,8 @@ async function recompress(
   { table, sizeMax, codecs }: { table: ChunkTable; sizeMax: number; codecs: Codecs },
 ): Promise<Uint8Array> {
   const text = await codecs.decompress(table.encoding, bytes, { sizeMax });
-  const packed = await codecs.compress(ENCODINGS.zstd, text, HARD);
-  const back = await codecs.decompress(ENCODINGS.zstd, packed, { sizeMax: text.length });
-  assert(sameBytes(text, back), "what was compressed is not what comes out");
+  const packed = await codecs.compress(ENCODINGS.zstd, text, HIGH_COMPRESSION);
+  const roundTripped = await codecs.decompress(ENCODINGS.zstd, packed, { sizeMax: text.length });
+  assert(sameBytes(text, roundTripped), "what was compressed is not what comes out");
   return packed;
 }

@@ -1,12 +1,17 @@
 /**
- * What Loki stored is read to the last byte, and where nothing is compressed our own bytes of the same
- * entries are Loki's. The fixtures hold one stream of every bucket; beside the repository, all of them.
+ * Reads chunks recorded from Loki, and checks that uncompressed ones are rewritten byte for byte.
  */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join, relative, sep } from "node:path";
 import { test } from "node:test";
-import { blockOf, fixture, fixtureJson, type GivenRow, rowsOf } from "../../fixtures/chunk/rows.ts";
+import {
+  blockToRows,
+  readFixture,
+  readJsonFixture,
+  rowsToBlock,
+  type TestRow,
+} from "../../fixtures/chunk/rows.ts";
 import { BUCKETS, recordedLines } from "../../fixtures/golden/recordings.ts";
 import { toHex } from "../bytes/text.ts";
 import { portableCodecs } from "../compress/codecs.ts";
@@ -25,7 +30,7 @@ interface CorpusEntry {
   readonly line: string;
 }
 
-const recorded = fixtureJson<{
+const recorded = readJsonFixture<{
   names: Record<string, string>;
   labels: Record<string, string>;
   entries: readonly { time: string; line: string; index: number }[];
@@ -33,16 +38,16 @@ const recorded = fixtureJson<{
 
 for (const [bucket, name] of Object.entries(recorded.names)) {
   test(`the recorded object of ${bucket} holds its stream, and nothing is lost writing it`, async () => {
-    const object = checkedObject(fixture(`recorded/${bucket}`), name);
+    const object = checkedObject(readFixture(`recorded/${bucket}`), name);
     assert.equal(object.tenant, "fake");
     assert.deepEqual(object.labels, labelsOf(recorded.labels));
     assert.equal(object.fingerprint, fingerprint(object.labels));
-    const want = recorded.entries.map(({ time, line, index }) =>
-      givenRow(time, line, bucket.startsWith("v13") ? index : undefined),
+    const expected = recorded.entries.map(({ time, line, index }) =>
+      createRow(time, line, bucket.startsWith("v13") ? index : undefined),
     );
     const blocks = await readBlocks(object);
-    assert.deepEqual(blocks.flatMap(rowsOf), want);
-    await checkRewritten(object, blocks, fixture(`recorded/${bucket}`));
+    assert.deepEqual(blocks.flatMap(blockToRows), expected);
+    await checkRewritten(object, blocks, readFixture(`recorded/${bucket}`));
   });
 }
 
@@ -54,10 +59,10 @@ test("every chunk of the golden buckets is read, and together they are the corpu
     const shared = bucket.startsWith("multi-tenant");
     assert.deepEqual([...tenants.keys()].sort(), shared ? ["team-a", "team-b"] : ["fake"]);
     const withMetadata = bucket.startsWith("v13");
-    const want = (shared ? two : one)
+    const expected = (shared ? two : one)
       .map((entry, index) => entryText(entry, withMetadata ? index : undefined))
       .sort();
-    for (const entries of tenants.values()) assert.deepEqual(entries.sort(), want, bucket);
+    for (const entries of tenants.values()) assert.deepEqual(entries.sort(), expected, bucket);
   }
 });
 
@@ -74,7 +79,7 @@ async function readBucket(root: string): Promise<Map<string, string[]>> {
     const labels = printLabels(object.labels);
     const entries = tenants.get(object.tenant) ?? [];
     tenants.set(object.tenant, entries);
-    for (const row of blocks.flatMap(rowsOf)) entries.push(rowText(labels, row));
+    for (const row of blocks.flatMap(blockToRows)) entries.push(rowText(labels, row));
   }
   return tenants;
 }
@@ -115,7 +120,7 @@ async function checkRewritten(
   const { encoding, format } = readTable(object.chunk);
   if (encoding === ENCODINGS.zstd) return; // Written by the runtime's codec only.
   // From plain rows, so that no symbol table or text of the chunk read serves the one written.
-  const rows = blocks.map((block) => blockOf(rowsOf(block)));
+  const rows = blocks.map((block) => rowsToBlock(blockToRows(block)));
   const options = { format: format === 4 ? 4 : 3, encoding, codecs: portableCodecs } as const;
   const chunk = await encodeChunk(rows, options);
   if (encoding === ENCODINGS.none) {
@@ -128,11 +133,11 @@ async function checkRewritten(
     assert.equal(toHex(await builder.close()), toHex(object.chunk));
   } else {
     const again = await readBlocks({ ...object, chunk });
-    assert.deepEqual(again.map(rowsOf), blocks.map(rowsOf));
+    assert.deepEqual(again.map(blockToRows), blocks.map(blockToRows));
   }
 }
 
-function givenRow(time: string, line: string, index: number | undefined): GivenRow {
+function createRow(time: string, line: string, index: number | undefined): TestRow {
   if (index === undefined) return [BigInt(time), line];
   const pairs = [
     ["request_id", `r${index % 97}`],
@@ -142,9 +147,9 @@ function givenRow(time: string, line: string, index: number | undefined): GivenR
 }
 
 function entryText({ labels, ts, line }: CorpusEntry, index: number | undefined): string {
-  return rowText(printLabels(labelsOf(labels)), givenRow(ts, line, index));
+  return rowText(printLabels(labelsOf(labels)), createRow(ts, line, index));
 }
 
-function rowText(labels: string, [time, line, pairs = []]: GivenRow): string {
+function rowText(labels: string, [time, line, pairs = []]: TestRow): string {
   return JSON.stringify([labels, String(time), line, pairs]);
 }

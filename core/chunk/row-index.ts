@@ -1,8 +1,8 @@
 /**
- * Finds rows that may be equal to a new one: a table from the hash of an entry to the rows that have it.
- * It is made only once lines come late or many share a time; until then the last rows tell enough.
+ * A hash table from entries to row numbers, for deduplication. It is built only when rows arrive
+ * late or many share a timestamp.
  */
-import { hashPairs, type Pairs, type TimedLines } from "./same-entry.ts";
+import { hashPairs, type Pairs, type TimedLines } from "./entry-equality.ts";
 
 export const NO_ROW = -1;
 
@@ -51,13 +51,16 @@ export class RowIndex {
   }
 }
 
-/** Of a row's time, some bytes of its line, and its metadata in any order. Equal texts have equal numbers in `pairs`. */
+/**
+ * Hashes the timestamp, a sample of the line, and the metadata in any order. Equal strings must
+ * have equal indexes in `pairs`.
+ */
 export function hashEntry(rows: TimedLines, row: number, { pairs, start, end }: Pairs): number {
   const { lanes, text, starts, ends } = rows;
   let hash = Math.imul(lanes[2 * row]!, 0x9e3779b1) ^ Math.imul(lanes[2 * row + 1]!, 0x85ebca77);
   const stop = ends[row]!;
   const size = stop - starts[row]!;
-  // Some bytes of a long line do: that the line is the same is seen by comparing.
+  // Sampling a long line is enough, because candidates are compared in full.
   const step = 1 + (size >>> SAMPLE_BITS);
   hash ^= size;
   for (let at = starts[row]!; at < stop; at += step) {

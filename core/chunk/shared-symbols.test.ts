@@ -1,15 +1,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { sharedSymbols, symbolsOf } from "./shared-symbols.ts";
+import { decodeSharedSymbols, shareSymbols } from "./shared-symbols.ts";
 
-test("symbols that grow reach another thread as they were when they were shared", () => {
+test("a shared snapshot is unaffected by symbols added later", () => {
   const symbols: string[] = [];
-  const given = Array.from({ length: 60 }, (_, round) => {
+  const snapshots = Array.from({ length: 60 }, (_, round) => {
     for (let at = 0; at < round; at++)
       symbols.push(["", "é😀", "x".repeat(200)][at] ?? `${round}.${at}`);
-    return { want: [...symbols], shared: sharedSymbols(symbols) };
+    return { want: [...symbols], shared: shareSymbols(symbols) };
   });
-  for (const { want, shared } of given) assert.deepEqual(symbolsOf(structuredClone(shared)), want);
-  assert.equal(sharedSymbols(symbols), given.at(-1)!.shared);
-  assert.ok(new Set(given.map(({ shared }) => shared.bytes.buffer)).size < given.length / 2);
+  for (const { want: expected, shared } of snapshots)
+    assert.deepEqual(decodeSharedSymbols(structuredClone(shared)), expected);
+  assert.equal(shareSymbols(symbols), snapshots.at(-1)!.shared);
+  assert.ok(
+    new Set(snapshots.map(({ shared }) => shared.bytes.buffer)).size < snapshots.length / 2,
+  );
 });

@@ -1,17 +1,21 @@
 /**
- * The symbols of a chunk in memory, for other threads. With trace ids there are a hundred thousand, and a message would copy each by
- * itself for every task, on the thread that answers. So they are written once into memory that threads share, and added to as they grow.
+ * Shares an in-memory chunk's symbols with worker threads. With trace IDs there can be 100,000,
+ * which messages would copy one by one for every task on the serving thread. They are instead
+ * appended once to shared memory.
  */
 import { ByteWriter } from "../bytes/writer.ts";
 import type { HeldBlock, SharedSymbols } from "../ports/log-source.ts";
 import { decodeSymbols } from "./symbols.ts";
 
-const written = new WeakMap<readonly string[], SharedSymbols>();
-const read = new WeakMap<SharedSymbols, readonly string[]>();
+const encodedCache = new WeakMap<readonly string[], SharedSymbols>();
+const decodedCache = new WeakMap<SharedSymbols, readonly string[]>();
 
-/** `symbols` only ever grow. What was given before stays as it is: threads may be reading it. */
-export function sharedSymbols(symbols: readonly string[]): SharedSymbols {
-  const before = written.get(symbols) ?? { count: 0, bytes: new Uint8Array(0) };
+/**
+ * `symbols` must be append-only. Earlier snapshots stay unchanged, since threads may be reading
+ * them.
+ */
+export function shareSymbols(symbols: readonly string[]): SharedSymbols {
+  const before = encodedCache.get(symbols) ?? { count: 0, bytes: new Uint8Array(0) };
   if (before.count === symbols.length) return before;
   const added = new ByteWriter();
   for (let at = before.count; at < symbols.length; at++) added.string(symbols[at]!);
@@ -21,19 +25,19 @@ export function sharedSymbols(symbols: readonly string[]): SharedSymbols {
   const bytes = new Uint8Array(memory, 0, size);
   if (!fits) bytes.set(before.bytes);
   bytes.set(added.view(), before.bytes.length);
-  const now = { count: symbols.length, bytes };
-  written.set(symbols, now);
-  return now;
+  const snapshot = { count: symbols.length, bytes };
+  encodedCache.set(symbols, snapshot);
+  return snapshot;
 }
 
-/** One list for all blocks of a task that came with the same. */
-export function symbolsOf(shared: SharedSymbols): readonly string[] {
-  const symbols = read.get(shared) ?? decodeSymbols(shared.bytes, shared.count);
-  read.set(shared, symbols);
+/** Decodes a snapshot once for all blocks of a task. */
+export function decodeSharedSymbols(shared: SharedSymbols): readonly string[] {
+  const symbols = decodedCache.get(shared) ?? decodeSymbols(shared.bytes, shared.count);
+  decodedCache.set(shared, symbols);
   return symbols;
 }
 
-/** The same rows over another list. */
+/** Returns the content with its symbol list replaced. */
 export function withSymbols(
   content: HeldBlock["content"],
   symbols: readonly string[],

@@ -1,9 +1,9 @@
-/** Rows put into time order without moving a byte of their text. */
+/** Sorts and selects rows without moving their text. */
 
 import { lanesOf, timeOrder } from "../bytes/lanes.ts";
 import type { Block, MetadataColumn } from "../model/block.ts";
 
-/** The block with its rows in time order, rows of equal time as they lay. Shares the text. */
+/** Stably sorts the rows by time. The text is shared. */
 export function sortedByTime(block: Block): Block {
   const order = timeOrder(lanesOf(block.times), block.rows);
   return order === undefined ? block : pickRows(block, order);
@@ -37,13 +37,16 @@ export function pickRows(block: Block, order: Uint32Array): Block {
   };
 }
 
-/** The numbers of so many rows, as they lie. */
-export function ascending(rows: number): Uint32Array {
+/** Returns 0 to rows - 1. */
+export function identityOrder(rows: number): Uint32Array {
   return new Uint32Array(rows).map((_, row) => row);
 }
 
-/** Rows over bytes and symbols of their own, so that the block can go. `rows` ascend; without them it is all. */
-export function copyRows(block: Block, rows = ascending(block.rows)): Block {
+/**
+ * Copies rows with their text and symbols, so that the source can be freed. `rows` must ascend and
+ * defaults to all.
+ */
+export function copyRows(block: Block, rows = identityOrder(block.rows)): Block {
   const picked = pickRows(block, rows);
   let size = 0;
   for (let row = 0; row < picked.rows; row++) size += picked.ends[row]! - picked.starts[row]!;
@@ -57,7 +60,7 @@ export function copyRows(block: Block, rows = ascending(block.rows)): Block {
     ends[row] = at;
   }
   const { times, metadata } = picked;
-  return withOwnSymbols({
+  return compactSymbols({
     rows: picked.rows,
     times,
     text,
@@ -67,8 +70,8 @@ export function copyRows(block: Block, rows = ascending(block.rows)): Block {
   });
 }
 
-/** Of picked rows: the same without the symbols of the others. */
-export function withOwnSymbols(picked: Block, lookup?: (index: number) => string): Block {
+/** Reduces the symbol list to the symbols that the rows use. */
+export function compactSymbols(picked: Block, lookup?: (index: number) => string): Block {
   if (picked.metadata === undefined) return picked;
   const { symbols, firsts, pairs } = picked.metadata;
   const numbers = new Map<number, number>();

@@ -7,7 +7,7 @@ import { Random } from "../sim/random.ts";
 import { metadataBytes } from "./metadata-bytes.ts";
 import { decodeSymbols } from "./symbols.ts";
 
-test("symbols that are decoded together are what each is by itself, whatever their bytes", () => {
+test("batch decoding of symbols matches decoding each one, for any bytes", () => {
   const pieces = [
     ...["a", "trace", "é", "😀", "\ufeff"].map(utf8),
     Uint8Array.of(0xc3),
@@ -25,18 +25,18 @@ test("symbols that are decoded together are what each is by itself, whatever the
       out.uvarint(bytes.length);
       out.raw(bytes);
     }
-    const want = all.map((bytes) => fromUtf8(bytes));
-    assert.deepEqual(decodeSymbols(out.view(), all.length), want, `seed ${seed}`);
+    const expected = all.map((bytes) => fromUtf8(bytes));
+    assert.deepEqual(decodeSymbols(out.view(), all.length), expected, `seed ${seed}`);
     assert.throws(() => decodeSymbols(out.view(), all.length + 1), Corrupt);
   }
 });
 
 test("a symbol that all rows have is measured once, also in a list that grows", () => {
-  let looks = 0;
+  let reads = 0;
   const list = ["name", "é".repeat(100)];
   const symbols = new Proxy(list, {
     get: (own, key) => {
-      if (key === "1") looks++;
+      if (key === "1") reads++;
       return Reflect.get(own, key);
     },
   });
@@ -49,7 +49,7 @@ test("a symbol that all rows have is measured once, also in a list that grows", 
     [0, 1, 2].map((row) => metadataBytes(column, row)),
     [204, 204, 4],
   );
-  assert.equal(looks, 1);
+  assert.equal(reads, 1);
   list.push("late");
   assert.equal(metadataBytes(column, 2), 8);
 });

@@ -1,4 +1,7 @@
-/** The symbols of a chunk: every name and value of its structured metadata, once, by number of first use. */
+/**
+ * A chunk's symbol table: the distinct names and values of its structured metadata, numbered by
+ * first use.
+ */
 import { ByteCursor } from "../bytes/cursor.ts";
 import { fromUtf8, utf8Size } from "../bytes/text.ts";
 import { ByteWriter } from "../bytes/writer.ts";
@@ -10,12 +13,12 @@ export function decodeSymbols(bytes: Uint8Array, count: number): readonly string
   if (count > bytes.length) throw new Corrupt(`${count} symbols claimed in ${bytes.length} bytes`);
   const cursor = new ByteCursor(bytes);
   const symbols: string[] = [];
-  while (symbols.length < count) readSome(cursor, count, symbols);
+  while (symbols.length < count) readBatch(cursor, count, symbols);
   if (cursor.left > 0) throw new Corrupt(`${cursor.left} bytes after the last of ${count} symbols`);
   return symbols;
 }
 
-/** The same one by one, for a reader of few rows. An index past the table reads as "". */
+/** Decodes symbols on demand, for readers of few rows. An out-of-range index reads as "". */
 export function symbolLookup(bytes: Uint8Array, count: number): (index: number) => string {
   if (count > bytes.length) throw new Corrupt(`${count} symbols claimed in ${bytes.length} bytes`);
   const cursor = new ByteCursor(bytes);
@@ -31,24 +34,29 @@ export function symbolLookup(bytes: Uint8Array, count: number): (index: number) 
   };
 }
 
-/** Bytes of symbols that are decoded in one call. A symbol that somebody keeps may keep as many. */
-const PIECE_BYTES = 2048;
+/** Bytes decoded per batch. A retained symbol may keep its whole batch alive. */
+const BATCH_BYTES = 2048;
 
-/** A chunk with trace ids has a hundred thousand symbols, and a call of the decoder costs ten times what a part of a string does. */
-function readSome(cursor: ByteCursor, count: number, symbols: string[]): void {
+/**
+ * Decodes in batches: a chunk with trace IDs has 100,000 symbols, and a decoder call costs ten
+ * times a string slice.
+ */
+function readBatch(cursor: ByteCursor, count: number, symbols: string[]): void {
   const { bytes, at: start } = cursor;
   let end = symbols.length;
-  for (; end < count && cursor.at - start < PIECE_BYTES; end++) cursor.skip(cursor.uvarint());
-  const piece = fromUtf8(bytes, start, cursor.at);
+  for (; end < count && cursor.at - start < BATCH_BYTES; end++) cursor.skip(cursor.uvarint());
+  const batch = fromUtf8(bytes, start, cursor.at);
   // Then each byte has become one character.
-  const isPlain = piece.length === cursor.at - start;
+  const isSingleByte = batch.length === cursor.at - start;
   cursor.at = start;
   while (symbols.length < end) {
     const size = cursor.uvarint();
     const from = cursor.at;
     cursor.at += size;
     symbols.push(
-      isPlain ? piece.slice(from - start, cursor.at - start) : fromUtf8(bytes, from, cursor.at),
+      isSingleByte
+        ? batch.slice(from - start, cursor.at - start)
+        : fromUtf8(bytes, from, cursor.at),
     );
   }
 }

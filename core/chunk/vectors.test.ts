@@ -1,7 +1,12 @@
-/** The vectors of fixtures/chunk, both ways: read, and where the bytes follow from the rows, written. */
+/** Decodes the vectors in fixtures/chunk, and re-encodes those with deterministic bytes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { blockOf, fixtureJson, type GivenRow, rowsOf } from "../../fixtures/chunk/rows.ts";
+import {
+  blockToRows,
+  readJsonFixture,
+  rowsToBlock,
+  type TestRow,
+} from "../../fixtures/chunk/rows.ts";
 import { crc32c } from "../bytes/crc32c.ts";
 import { fromHex, toHex } from "../bytes/text.ts";
 import { portableCodecs } from "../compress/codecs.ts";
@@ -14,7 +19,7 @@ import { readBlock, readSymbols, readTable } from "./decode.ts";
 import { chunkKey, filesystemKey } from "./keys.ts";
 import { decodeObject, encodeObject } from "./object.ts";
 
-const vectors = fixtureJson<{
+const vectors = readJsonFixture<{
   byVersion: Record<string, string>;
   byEncoding: Record<string, string>;
   twoBlocks: Record<string, string>;
@@ -24,28 +29,28 @@ const vectors = fixtureJson<{
 }>("vectors.json");
 
 const SECOND = 1_000_000_000n;
-const E1: GivenRow = [1_700_000_000n * SECOND + 1n, "hello"];
+const E1: TestRow = [1_700_000_000n * SECOND + 1n, "hello"];
 const E2_PAIRS = [
   ["traceID", "abc"],
   ["user", "abc"],
 ] as const;
-const E2: GivenRow = [1_700_000_000n * SECOND + 2n, "world", E2_PAIRS];
-const E3: GivenRow = [1_700_000_001n * SECOND, "hello", [["user", "bob"]]];
+const E2: TestRow = [1_700_000_000n * SECOND + 2n, "world", E2_PAIRS];
+const E3: TestRow = [1_700_000_001n * SECOND, "hello", [["user", "bob"]]];
 const ROWS = [E1, E2, E3];
-const PLAIN_ROWS = ROWS.map(([time, line]): GivenRow => [time, line]);
+const PLAIN_ROWS = ROWS.map(([time, line]): TestRow => [time, line]);
 
 const OPTIONS = { blockSize: 262_144, targetSize: 0, codecs: portableCodecs };
 
 test("chunks of every format are read", async () => {
-  const given = async (name: string, format: number, want: readonly GivenRow[]) => {
+  const check = async (name: string, format: number, expected: readonly TestRow[]) => {
     const chunk = fromHex(vectors.byVersion[name]!);
     assert.equal(readTable(chunk).format, format, name);
-    assert.deepEqual((await readRows(chunk)).flat(), want, name);
+    assert.deepEqual((await readRows(chunk)).flat(), expected, name);
   };
-  await given("v1 chunk (gzip implied)", 1, PLAIN_ROWS);
-  await given("v2 chunk, encoding none", 2, PLAIN_ROWS);
-  await given("v3 chunk, encoding none", 3, PLAIN_ROWS);
-  await given("v4 chunk, encoding none", 4, ROWS);
+  await check("v1 chunk (gzip implied)", 1, PLAIN_ROWS);
+  await check("v2 chunk, encoding none", 2, PLAIN_ROWS);
+  await check("v3 chunk, encoding none", 3, PLAIN_ROWS);
+  await check("v4 chunk, encoding none", 4, ROWS);
 });
 
 test("readTable() gives what the annotated vector says", () => {
@@ -63,56 +68,63 @@ test("readTable() gives what the annotated vector says", () => {
 test("chunks of every encoding are read", async () => {
   for (const [name, hex] of Object.entries(vectors.byEncoding)) {
     const chunk = fromHex(hex);
-    assert.equal(`${nameOf(readTable(chunk).encoding)} (${readTable(chunk).encoding})`, name);
+    assert.equal(
+      `${getEncodingName(readTable(chunk).encoding)} (${readTable(chunk).encoding})`,
+      name,
+    );
     assert.deepEqual((await readRows(chunk)).flat(), ROWS, name);
   }
 });
 
 test("chunks of two blocks and no symbols are read", async () => {
-  const want = [[[1n, "aaaaaaaa"]], [[2n, "bbbbbbbb"]]];
+  const expected = [[[1n, "aaaaaaaa"]], [[2n, "bbbbbbbb"]]];
   for (const [name, hex] of Object.entries(vectors.twoBlocks)) {
-    assert.deepEqual(await readRows(fromHex(hex)), want, name);
+    assert.deepEqual(await readRows(fromHex(hex)), expected, name);
   }
 });
 
 test("chunks without compression are written byte by byte as Loki's", async () => {
-  const given = async (options: Partial<ChunkOptions>, rows: readonly GivenRow[], want: string) => {
+  const check = async (
+    options: Partial<ChunkOptions>,
+    rows: readonly TestRow[],
+    expected: string,
+  ) => {
     const builder = new ChunkBuilder({ ...OPTIONS, format: 4, encoding: 0, ...options });
     appendAll(builder, rows);
-    assert.equal(toHex(await builder.close()), want);
+    assert.equal(toHex(await builder.close()), expected);
   };
-  await given({ format: 3 }, ROWS, vectors.byVersion["v3 chunk, encoding none"]!);
-  await given({}, ROWS, vectors.byVersion["v4 chunk, encoding none"]!);
-  const two: GivenRow[] = [
+  await check({ format: 3 }, ROWS, vectors.byVersion["v3 chunk, encoding none"]!);
+  await check({}, ROWS, vectors.byVersion["v4 chunk, encoding none"]!);
+  const two: TestRow[] = [
     [1n, "aaaaaaaa"],
     [2n, "bbbbbbbb"],
   ];
-  await given({ blockSize: 8 }, two, vectors.twoBlocks["none"]!);
+  await check({ blockSize: 8 }, two, vectors.twoBlocks["none"]!);
 });
 
 test("chunks of every encoding that is written are read back from their own bytes", async () => {
   for (const [name, encoding] of Object.entries(ENCODINGS)) {
     if (name === "zstd") continue;
-    const chunk = await encodeChunk([blockOf(ROWS)], { ...OPTIONS, format: 4, encoding });
+    const chunk = await encodeChunk([rowsToBlock(ROWS)], { ...OPTIONS, format: 4, encoding });
     assert.deepEqual((await readRows(chunk)).flat(), ROWS, name);
   }
 });
 
 test("small chunks of snappy are byte by byte Loki's", async () => {
   const options = { ...OPTIONS, format: 4, encoding: ENCODINGS.snappy } as const;
-  const chunk = await encodeChunk([blockOf(ROWS)], options);
+  const chunk = await encodeChunk([rowsToBlock(ROWS)], options);
   assert.equal(toHex(chunk), vectors.byEncoding["snappy (4)"]);
 });
 
 test("heads of every format are read", () => {
   const symbols = ["traceID", "abc", "user", "bob"];
-  const given = (name: string, want: readonly GivenRow[]) => {
+  const check = (name: string, expected: readonly TestRow[]) => {
     const block = decodeHead(fromHex(vectors.byVersion[name]!), symbols);
-    assert.deepEqual(block && rowsOf(block), want, name);
+    assert.deepEqual(block && blockToRows(block), expected, name);
   };
-  given("ordered head (also for v2), format byte 3", PLAIN_ROWS);
-  given("unordered head, format 4", PLAIN_ROWS);
-  given("head format 5", ROWS);
+  check("ordered head (also for v2), format byte 3", PLAIN_ROWS);
+  check("unordered head, format 4", PLAIN_ROWS);
+  check("head format 5", ROWS);
 });
 
 test("toCheckpoint() writes Loki's bytes, and fromCheckpoint() takes them", async () => {
@@ -122,8 +134,8 @@ test("toCheckpoint() writes Loki's bytes, and fromCheckpoint() takes them", asyn
   assert.equal(toHex(head), vectors.byVersion["head format 5"]);
   const name = "v4 chunk in **checkpoint** form, zero blocks (head above goes with it)";
   // The recorded one is of encoding none; the form is the same for all.
-  const want = fromHex(vectors.byVersion[name]!).with(5, ENCODINGS.gzip);
-  assert.equal(toHex(data), toHex(want));
+  const expected = fromHex(vectors.byVersion[name]!).with(5, ENCODINGS.gzip);
+  assert.equal(toHex(data), toHex(expected));
 
   const restored = ChunkBuilder.fromCheckpoint({ data, head }, { ...OPTIONS, encoding: 0 });
   assert.deepEqual((await readRows(await restored.close())).flat(), ROWS);
@@ -134,7 +146,7 @@ test("toCheckpoint() writes Loki's bytes, and fromCheckpoint() takes them", asyn
   assert.equal(toHex(plain.toCheckpoint().head), vectors.byVersion["unordered head, format 4"]);
 });
 
-test("an ordered head of old goes on as the chunk's own kind", async () => {
+test("a legacy ordered head is restored in the chunk's format", async () => {
   const head = fromHex(vectors.byVersion["ordered head (also for v2), format byte 3"]!);
   const data = new ChunkBuilder({ ...OPTIONS, format: 3, encoding: 0 }).toCheckpoint().data;
   const builder = ChunkBuilder.fromCheckpoint({ data, head }, { ...OPTIONS, encoding: 0 });
@@ -153,7 +165,7 @@ test("empty lines and times before 1970 are read as Loki left them, and kept whe
     [20n, "b"],
   ]);
 
-  const rows: GivenRow[] = [
+  const rows: TestRow[] = [
     [20n, "b"],
     [10n, "a"],
     [10n, "a"],
@@ -161,16 +173,16 @@ test("empty lines and times before 1970 are read as Loki left them, and kept whe
     [-5n, "neg"],
   ];
   const builder = new ChunkBuilder({ ...OPTIONS, format: 4, encoding: 0 });
-  const appended = rows.map((_, row) => builder.append(blockOf(rows), row));
+  const appended = rows.map((_, row) => builder.append(rowsToBlock(rows), row));
   assert.deepEqual(appended, ["appended", "appended", "duplicate", "appended", "appended"]);
   assert.deepEqual([builder.rows, builder.uncompressedSize], [4, 5]);
-  const want = [
+  const expected = [
     [-5n, "neg"],
     [10n, "a"],
     [10n, ""],
     [20n, "b"],
   ];
-  assert.deepEqual((await readRows(await builder.close())).flat(), want);
+  assert.deepEqual((await readRows(await builder.close())).flat(), expected);
 
   const quirk = new ChunkBuilder({ ...OPTIONS, format: 3, encoding: 0, blockSize: 8 });
   appendAll(quirk, [
@@ -219,23 +231,23 @@ test("the stored object, its checksum and its keys are Loki's", () => {
   );
 });
 
-function appendAll(builder: ChunkBuilder, rows: readonly GivenRow[]): void {
-  const block = blockOf(rows);
+function appendAll(builder: ChunkBuilder, rows: readonly TestRow[]): void {
+  const block = rowsToBlock(rows);
   for (let row = 0; row < block.rows; row++) builder.append(block, row);
 }
 
 /** Every block of a chunk as rows. */
-async function readRows(chunk: Uint8Array): Promise<GivenRow[][]> {
+async function readRows(chunk: Uint8Array): Promise<TestRow[][]> {
   const table = readTable(chunk);
   const symbols = await readSymbols(chunk, table, portableCodecs);
-  const blocks: GivenRow[][] = [];
+  const blocks: TestRow[][] = [];
   for (const meta of table.blocks) {
-    blocks.push(rowsOf(await readBlock(chunk, table, meta, symbols, portableCodecs)));
+    blocks.push(blockToRows(await readBlock(chunk, table, meta, symbols, portableCodecs)));
   }
   return blocks;
 }
 
-function nameOf(encoding: Encoding): string | undefined {
+function getEncodingName(encoding: Encoding): string | undefined {
   const names = Object.keys(ENCODINGS) as EncodingName[];
   return names.find((name) => ENCODINGS[name] === encoding);
 }

@@ -3,10 +3,10 @@ import { crc32c } from "../bytes/crc32c.ts";
 import { compareTimes, lanesOf } from "../bytes/lanes.ts";
 import { ChunkBuilder } from "../chunk/builder.ts";
 import { type ChunkTable, readBlock, readSymbols, readTable } from "../chunk/decode.ts";
+import { withoutDuplicates } from "../chunk/deduplicate.ts";
+import { getRowPairs, sameLine, samePairs } from "../chunk/entry-equality.ts";
 import { mergeBlocks, rowsWithin } from "../chunk/merge.ts";
 import { type ChunkObject, encodeObject, openObject } from "../chunk/object.ts";
-import { pairsOf, sameLine, samePairs } from "../chunk/same-entry.ts";
-import { withoutDuplicates } from "../chunk/twins.ts";
 import type { Pacer } from "../concurrency/pacer.ts";
 import type { Block } from "../model/block.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
@@ -67,7 +67,7 @@ export async function joinChunks(
       if (row % 1024 === 0) await options.pacer.step();
     } while (
       row < block.rows &&
-      (builder.spaceFor(block, row) || block.times[row] === block.times[row - 1])
+      (builder.hasSpaceFor(block, row) || block.times[row] === block.times[row - 1])
     );
     const chunk = await builder.close();
     const { minTime, maxTime } = builder.bounds();
@@ -109,7 +109,7 @@ function findEntries(input: Block, output: Block, found: Uint8Array): void {
     at < output.rows &&
     compareTimes(inputTimes, row, outputTimes, at) === 0 &&
     sameLine(input, row, output, at) &&
-    samePairs(pairsOf(input.metadata, row), pairsOf(output.metadata, at));
+    samePairs(getRowPairs(input.metadata, row), getRowPairs(output.metadata, at));
   for (let row = 0, at = 0; row < input.rows; row++, at++) {
     if (!isSame(row, at)) {
       // Search the rows of this timestamp in a circle: the entry is most often just ahead.

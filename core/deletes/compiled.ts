@@ -3,11 +3,11 @@
  * yielded counts, so nothing is made of it: no line, no labels.
  */
 import { type CompiledMatcher, compileMatcher, matchesAll } from "../labels/matcher.ts";
-import { logHints } from "../logql/stages/hints.ts";
-import { Machine, type RowRange } from "../logql/stages/machine.ts";
-import { Names } from "../logql/stages/names.ts";
+import { BaseLabels } from "../logql/stages/base-labels.ts";
+import { NameTable } from "../logql/stages/name-table.ts";
+import { logHints } from "../logql/stages/parser-hints.ts";
 import { splitTail } from "../logql/stages/pipeline.ts";
-import { StreamBase } from "../logql/stages/stream-base.ts";
+import { type RowRange, StageRunner } from "../logql/stages/stage-runner.ts";
 import { parseLogQuery } from "../logql/syntax/parse.ts";
 import type { Block } from "../model/block.ts";
 import { BadRequest } from "../model/errors.ts";
@@ -19,7 +19,7 @@ export class CompiledQuery {
   readonly takesLines: boolean;
   readonly #readsTextOnly: boolean;
   readonly #matchers: readonly CompiledMatcher[];
-  readonly #machine: Machine | undefined;
+  readonly #machine: StageRunner | undefined;
 
   /** Throws BadRequest in Loki's words when the query is none that yields lines one by one. */
   constructor(query: string, search: ByteSearch) {
@@ -31,7 +31,7 @@ export class CompiledQuery {
     this.takesLines = own.length === 0;
     this.#machine = this.takesLines
       ? undefined
-      : new Machine(new Names(), own, logHints(own), { search });
+      : new StageRunner(new NameTable(), own, logHints(own), { search });
   }
 
   selects(labels: Labels): boolean {
@@ -45,14 +45,14 @@ export class CompiledQuery {
 }
 
 export class RowTest {
-  readonly #machine: Machine;
-  readonly #base: StreamBase;
+  readonly #machine: StageRunner;
+  readonly #base: BaseLabels;
   readonly #readsTextOnly: boolean;
 
-  constructor(machine: Machine, labels: Labels, readsTextOnly: boolean) {
+  constructor(machine: StageRunner, labels: Labels, readsTextOnly: boolean) {
     this.#readsTextOnly = readsTextOnly;
     this.#machine = machine;
-    this.#base = new StreamBase(labels, machine.names);
+    this.#base = new BaseLabels(labels, machine.names);
   }
 
   /** False only if the query yields no row with this text, whatever its metadata. */

@@ -1,7 +1,7 @@
 /**
  * Pushes that name themselves by `Idempotency-Key`. One that comes again, because its answer was lost or its sender was
  * killed, is answered and not stored. This process remembers them; where another gets the repeat its lines are still the
- * same entries (chunk/same-entry.ts), of which queries give one.
+ * same entries (core/chunk/entry-equality.ts), of which queries give one.
  */
 import { crc32c } from "../bytes/crc32c.ts";
 import type { Tenant } from "../model/tenant.ts";

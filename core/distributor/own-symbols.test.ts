@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../bytes/text.ts";
-import { pairsOf, textsOf } from "../chunk/same-entry.ts";
+import { getRowPairs, pairsToStrings } from "../chunk/entry-equality.ts";
 import { labelsOf } from "../labels/labels.ts";
 import type { Block } from "../model/block.ts";
 import { decodeProto } from "./decode-proto.ts";
@@ -33,7 +33,7 @@ function assertOwn({ rows, text, starts, ends, metadata }: Block): void {
   assert.equal(metadata!.symbols.length, 3 + rows);
   for (let row = 0; row < rows; row++) {
     const line = new TextDecoder().decode(text.subarray(starts[row], ends[row]));
-    assert.deepEqual(textsOf(pairsOf(metadata, row)), ["trace_id", line, "zone", "a"]);
+    assert.deepEqual(pairsToStrings(getRowPairs(metadata, row)), ["trace_id", line, "zone", "a"]);
   }
 }
 

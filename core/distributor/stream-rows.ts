@@ -3,7 +3,7 @@
  */
 import { utf8 } from "../bytes/text.ts";
 import { metadataBytes } from "../chunk/metadata-bytes.ts";
-import { pickRows, withOwnSymbols } from "../chunk/sort.ts";
+import { compactSymbols, pickRows } from "../chunk/sort.ts";
 import type { Block, MetadataColumn } from "../model/block.ts";
 import type { Limits } from "../model/limits.ts";
 import { NS_PER_MS } from "../model/time.ts";
@@ -72,7 +72,7 @@ function isBefore(a: Uint32Array, rowA: number, b: Uint32Array, rowB: number): b
 
 /** The chosen rows, in their order, over the same text, with no symbols but theirs. */
 export function selectRows(block: Block, rows: readonly number[]): Block {
-  return withOwnSymbols(pickRows(block, Uint32Array.from(rows)));
+  return compactSymbols(pickRows(block, Uint32Array.from(rows)));
 }
 
 /** What was cut off lines. */

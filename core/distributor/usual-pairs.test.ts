@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ProtoWriter } from "../bytes/proto.ts";
 import { utf8Size } from "../bytes/text.ts";
+import { getRowPairs, pairsToStrings } from "../chunk/entry-equality.ts";
 import { metadataBytes } from "../chunk/metadata-bytes.ts";
-import { pairsOf, textsOf } from "../chunk/same-entry.ts";
 import { BadRequest } from "../model/errors.ts";
 import { Random } from "../sim/random.ts";
 import { decodeProto } from "./decode-proto.ts";
@@ -39,7 +39,7 @@ function decode(streams: Uint8Array[][][], prefix: number[]): string[][][] | str
   try {
     return decodeProto(body.take()).map(({ rows: { rows, metadata } }) =>
       Array.from({ length: rows }, (_, row) => {
-        const texts = [...textsOf(pairsOf(metadata, row))];
+        const texts = [...pairsToStrings(getRowPairs(metadata, row))];
         if (metadata) assert.equal(metadataBytes(metadata, row), utf8Size(texts.join("")));
         return texts;
       }),

@@ -4,7 +4,7 @@
  */
 
 import { fromUtf8, utf8 } from "../bytes/text.ts";
-import { sortTexts } from "../index/texts.ts";
+import { sortByBytes } from "../index/strings.ts";
 import { labelsOf, printLabels } from "../labels/labels.ts";
 import { printMatchers } from "../labels/matcher.ts";
 import { parseSelector } from "../logql/syntax/parse.ts";
@@ -102,7 +102,7 @@ export function metadataService(
   async function labels(path: string, request: SelectorRequest, context: RequestContext) {
     const query = request.matchers.length === 0 ? undefined : printMatchers(request.matchers);
     const found = await list<string>(["labels", path, { query }], request, context);
-    return sortTexts([...new Set(found)]);
+    return sortByBytes([...new Set(found)]);
   }
 
   /** Requests each cacheable split by itself, and the rest of the range at once. */

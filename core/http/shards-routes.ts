@@ -1,7 +1,7 @@
 /** `index/shards`: into how many pieces a query may be cut so that each weighs as much as asked. */
 import { parseByteSize } from "../golang/bytes-size.ts";
 import { parseQuery } from "../logql/syntax/parse.ts";
-import { selectorsOf } from "../logql/syntax/visit.ts";
+import { collectSelectors } from "../logql/syntax/visit.ts";
 import { BadRequest } from "../model/errors.ts";
 import type { IndexStats } from "../ports/query-service.ts";
 import { type AskContext, ask } from "./asking.ts";
@@ -27,7 +27,7 @@ export function shardsRoutes(context: AskContext): Route[] {
     const { form, tenants, now } = asking;
     const target = targetBytes(form.get("targetBytesPerShard"));
     // Loki's frontends ask for metric queries, too.
-    const [matchers = []] = selectorsOf(parseQuery(form.get("query")));
+    const [matchers = []] = collectSelectors(parseQuery(form.get("query")));
     const request = { ...bounds(form, now), matchers };
     const { found, warnings } = await asking.warned((warn, signal) =>
       context.query.indexStats(tenants, { ...request, warn }, signal),

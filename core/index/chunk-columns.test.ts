@@ -1,4 +1,4 @@
-/** Chunks as columns, put in order, against chunks that are sorted as objects. */
+/** Compares sorting chunk columns with sorting chunk objects. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -13,20 +13,20 @@ const chunk: fc.Arbitrary<ChunkRef> = fc.record({
   entries: fc.nat(1000),
 });
 
-test("order() gives each chunk once by start, end and checksum, and of equal ones the first", () => {
+test("sortUnique() sorts by start, end and checksum and keeps the first duplicate", () => {
   const property = fc.property(fc.array(chunk, { maxLength: 40 }), (chunks) => {
     const columns = new ChunkColumns();
     columns.addAll(chunks);
-    columns.order();
+    columns.sortUnique();
     const byKey = new Map<string, ChunkRef>();
-    for (const each of chunks) if (!byKey.has(keyOf(each))) byKey.set(keyOf(each), each);
-    const wanted = [...byKey].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, each]) => ({ ...each }));
-    assert.deepEqual(columns.refs(), wanted);
+    for (const ref of chunks) if (!byKey.has(sortKey(ref))) byKey.set(sortKey(ref), ref);
+    const expected = [...byKey].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, ref]) => ({ ...ref }));
+    assert.deepEqual(columns.refs(), expected);
   });
   fc.assert(property, { seed: 20231207, numRuns: 1000 });
 });
 
 /** Each number has one digit. */
-function keyOf({ fromMs, throughMs, checksum }: ChunkRef): string {
+function sortKey({ fromMs, throughMs, checksum }: ChunkRef): string {
   return `${fromMs} ${throughMs} ${checksum}`;
 }

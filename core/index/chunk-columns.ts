@@ -1,12 +1,11 @@
 /**
- * The chunks of one series as columns, filled anew for series after series: files of ten million chunks
- * are written without an object for each.
+ * Reusable columns for the chunk references of one series, so that ten million chunks can be
+ * written without an object for each.
  */
 import { grown } from "../bytes/copy.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
 
-/** Up to so many chunks are put in order by insertion. */
-const FEW = 16;
+const INSERTION_SORT_MAX = 16;
 
 export class ChunkColumns {
   count = 0;
@@ -23,7 +22,7 @@ export class ChunkColumns {
   /** Takes values one by one: an object for each chunk is what columns are there to avoid. */
   add(fromMs: number, throughMs: number, checksum: number, kb: number, entries: number): void {
     const index = this.count++;
-    if (index === this.fromMs.length) this.#double();
+    if (index === this.fromMs.length) this.#grow();
     this.fromMs[index] = fromMs;
     this.throughMs[index] = throughMs;
     this.checksum[index] = checksum;
@@ -48,11 +47,11 @@ export class ChunkColumns {
   }
 
   /** Sorts by start, end and checksum, each once: of equal ones the first stays. */
-  order(): void {
+  sortUnique(): void {
     // Fast path: most series come from one file, in order already.
     if (this.#isOrdered()) return;
-    if (this.count <= FEW) {
-      this.#orderFew();
+    if (this.count <= INSERTION_SORT_MAX) {
+      this.#insertionSort();
       return;
     }
     const order = new Uint32Array(this.count);
@@ -71,17 +70,17 @@ export class ChunkColumns {
   }
 
   /**
-   * The same for so few that columns of their own would cost more than moving each to its place, step by step: most
-   * often there are two, and a call into the engine for each column would take longer than the step.
+   * Sorts short lists in place. Most have two chunks, for which copying each column would cost
+   * more.
    */
-  #orderFew(): void {
+  #insertionSort(): void {
     let count = 0;
     for (let index = 0; index < this.count; index++) {
-      let place = count;
-      while (place > 0 && this.#compare(place - 1, index) > 0) place--;
-      if (place > 0 && this.#compare(place - 1, index) === 0) continue;
-      // Those that were left out stand behind all that have their place, and stay there.
-      for (let from = index; from > place; from--) this.#swap(from - 1, from);
+      let position = count;
+      while (position > 0 && this.#compare(position - 1, index) > 0) position--;
+      if (position > 0 && this.#compare(position - 1, index) === 0) continue;
+      // Skipped duplicates stay after the sorted prefix.
+      for (let from = index; from > position; from--) this.#swap(from - 1, from);
       count++;
     }
     this.count = count;
@@ -111,7 +110,7 @@ export class ChunkColumns {
     );
   }
 
-  #double(): void {
+  #grow(): void {
     this.fromMs = grown(this.fromMs);
     this.throughMs = grown(this.throughMs);
     this.checksum = grown(this.checksum);

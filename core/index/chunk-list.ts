@@ -1,6 +1,6 @@
 /**
- * The chunks of one series in an index file. Each is written against the end of the one before it.
- * Version 3 puts markers in front, one for a page of chunks, so that a reader skips pages by time.
+ * Encodes the chunks of one series, each as a delta from the previous chunk's end. Version 3
+ * prepends a marker per page of chunks, so that readers can skip pages by time.
  */
 import type { ByteCursor } from "../bytes/cursor.ts";
 import { ByteWriter } from "../bytes/writer.ts";
@@ -15,7 +15,7 @@ export interface Window {
   readonly throughMs: number;
 }
 
-export const ALWAYS: Window = { fromMs: -Infinity, throughMs: Infinity };
+export const UNBOUNDED_WINDOW: Window = { fromMs: -Infinity, throughMs: Infinity };
 
 interface PageMarker {
   readonly chunks: number;
@@ -28,26 +28,26 @@ interface PageMarker {
 /** The chunks inside the window, in the order of the file, which is that of their start. */
 export function readChunks(cursor: ByteCursor, version: IndexVersion, window: Window): ChunkRef[] {
   const list: ChunkRef[] = [];
-  let left = readCount(cursor);
+  let remaining = readCount(cursor);
   let page: PageMarker | undefined;
   if (version === 3) {
-    if (left >= MARKERS_FROM && window !== ALWAYS) {
-      const markers = readMarkers(cursor, left);
+    if (remaining >= MARKERS_FROM && window !== UNBOUNDED_WINDOW) {
+      const markers = readMarkers(cursor, remaining);
       page = markers.find((marker) => overlaps(marker, window));
       if (page === undefined) return list;
       for (const before of markers) {
         if (before === page) break;
-        left -= before.chunks;
+        remaining -= before.chunks;
       }
       cursor.skip(page.offset);
     } else {
-      skipMarkers(cursor, left);
+      skipMarkers(cursor, remaining);
     }
   }
   let lastMs = 0;
-  for (; left > 0; left--) {
+  for (; remaining > 0; remaining--) {
     const delta = readVarint(cursor);
-    // What the first chunk of a page is written against was not read.
+    // The delta base of a page's first chunk was skipped, so the marker supplies its start.
     const fromMs = page === undefined ? lastMs + delta : page.fromMs;
     page = undefined;
     const throughMs = fromMs + cursor.uvarint();
@@ -62,7 +62,7 @@ export function readChunks(cursor: ByteCursor, version: IndexVersion, window: Wi
   return list;
 }
 
-/** Writes chunk lists, one after the other in the same memory: what is measured must be written aside first. */
+/** Writes chunk lists through reusable scratch buffers, since sizes precede the data. */
 export class ChunkListWriter {
   readonly #version: 2 | 3;
   readonly #list = new ByteWriter();
@@ -99,7 +99,7 @@ export class ChunkListWriter {
 /** Adds chunks as version 2 has them, after their count. */
 export function readList(cursor: ByteCursor, count: number, chunks: ChunkColumns): void {
   let lastMs = 0;
-  for (let left = checkedCount(cursor, count); left > 0; left--) {
+  for (let remaining = checkedCount(cursor, count); remaining > 0; remaining--) {
     const fromMs = lastMs + readVarint(cursor);
     const throughMs = fromMs + cursor.uvarint();
     const kb = cursor.uvarint();
@@ -152,7 +152,7 @@ function readMarkers(cursor: ByteCursor, chunks: number): PageMarker[] {
   const size = cursor.u32();
   const end = cursor.at + (chunks === 0 ? 1 : size);
   const markers: PageMarker[] = [];
-  let left = chunks;
+  let remaining = chunks;
   for (let pages = cursor.uvarint(); pages > 0; pages--) {
     const inPage = cursor.uvarint();
     // KiB and entries of the page.
@@ -161,10 +161,10 @@ function readMarkers(cursor: ByteCursor, chunks: number): PageMarker[] {
     const fromMs = readVarint(cursor);
     const throughMs = fromMs + readVarint(cursor);
     markers.push({ chunks: inPage, offset, fromMs, throughMs });
-    left -= inPage;
+    remaining -= inPage;
   }
-  if (cursor.at !== end || left !== 0) {
-    throw new Corrupt(`markers for ${chunks - left} of ${chunks} chunks end at ${cursor.at}`);
+  if (cursor.at !== end || remaining !== 0) {
+    throw new Corrupt(`markers for ${chunks - remaining} of ${chunks} chunks end at ${cursor.at}`);
   }
   return markers;
 }

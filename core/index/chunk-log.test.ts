@@ -1,4 +1,4 @@
-/** The log against a map of lists, however often it is settled. */
+/** Compares ChunkLog with a map of lists, compacting at arbitrary points. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -10,7 +10,7 @@ import { ChunkLog, NO_RECORD } from "./chunk-log.ts";
 import type { RawSeries } from "./series-walk.ts";
 
 /** Series as a file has them. */
-function raw(chunks: readonly ChunkRef[]): RawSeries {
+function encodeSeries(chunks: readonly ChunkRef[]): RawSeries {
   const columns = new ChunkColumns();
   columns.addAll(chunks);
   const out = new ByteWriter();
@@ -57,24 +57,24 @@ const STEPS = fc.array(
   { maxLength: 60 },
 );
 
-test("a series has its chunks in order, each once, whenever the log is settled", () => {
+test("a series returns its chunks sorted and deduplicated, whenever the log is compacted", () => {
   fc.assert(
     fc.property(STEPS, fc.integer({ min: 1, max: 400 }), (steps, openBytes) => {
       const log = new ChunkLog(openBytes);
       const records = new Float64Array(SERIES).fill(NO_RECORD);
-      const wanted = Array.from({ length: SERIES }, () => new Map<string, ChunkRef>());
-      const settle = () => {
+      const expected = Array.from({ length: SERIES }, () => new Map<string, ChunkRef>());
+      const compact = () => {
         const open = [...records.keys()].filter((series) => log.isOpen(records[series]!));
-        log.settle(Uint32Array.from(open), records);
+        log.compact(Uint32Array.from(open), records);
       };
-      for (const [series, chunks, settles] of steps) {
-        records[series] = log.append(records[series]!, raw(chunks));
-        for (const chunk of chunks) wanted[series]!.set(JSON.stringify(chunk), chunk);
-        if (settles || log.isFull) settle();
+      for (const [series, chunks, compacts] of steps) {
+        records[series] = log.append(records[series]!, encodeSeries(chunks));
+        for (const chunk of chunks) expected[series]!.set(JSON.stringify(chunk), chunk);
+        if (compacts || log.isFull) compact();
       }
-      if (!log.isSettled) settle();
+      if (!log.isCompacted) compact();
       const columns = new ChunkColumns();
-      for (const [series, chunks] of wanted.entries()) {
+      for (const [series, chunks] of expected.entries()) {
         log.take(records[series]!, columns);
         const inOrder = [...chunks.values()].toSorted(
           (a, b) => a.fromMs - b.fromMs || a.throughMs - b.throughMs || a.checksum - b.checksum,
@@ -86,10 +86,10 @@ test("a series has its chunks in order, each once, whenever the log is settled",
   );
 });
 
-test("pages that were taken leave the others as they are", () => {
+test("releasing consumed pages leaves other pages intact", () => {
   const log = new ChunkLog();
   const count = 20_000;
-  const chunkOf = (series: number, part: number): ChunkRef => ({
+  const createChunk = (series: number, part: number): ChunkRef => ({
     fromMs: 1_698_000_000_000 + part,
     throughMs: 1_698_000_050_000 + series,
     checksum: series * 3,
@@ -100,9 +100,9 @@ test("pages that were taken leave the others as they are", () => {
   const all = Uint32Array.from(records.keys());
   for (const part of [0, 1, 2]) {
     for (const series of all) {
-      records[series] = log.append(records[series]!, raw([chunkOf(series, part)]));
+      records[series] = log.append(records[series]!, encodeSeries([createChunk(series, part)]));
     }
-    log.settle(all, records);
+    log.compact(all, records);
   }
   const columns = new ChunkColumns();
   // From both ends, so that the pages in the middle go last.
@@ -112,7 +112,7 @@ test("pages that were taken leave the others as they are", () => {
     if (taken % 97 > 0) continue;
     assert.deepEqual(
       rows(columns),
-      [0, 1, 2].map((part) => chunkOf(series, part)),
+      [0, 1, 2].map((part) => createChunk(series, part)),
     );
   }
 });

@@ -1,12 +1,11 @@
 /**
- * The chunks of many series while files are merged: each series is a chain of records, the last one
- * first. New records wait in the open part in the order they came. Once that is full they are settled:
- * those of a series become one record, and the records lie in the order in which they will be taken, so
- * that page after page can be let go. Ten million chunks take some 140 MB; as objects they would take a
- * gigabyte.
+ * Holds the chunks of many series during an index merge. Each series is a chain of records, newest
+ * first. New records go to an open buffer. When it fills, it is compacted to one record per series,
+ * in consumption order, so that pages can be released progressively. Ten million chunks take about
+ * 140 MB, against 1 GB as objects.
  *
- *     record: uvarint distance back to the record before, 0 for none
- *             uvarint count, then the chunks as index version 2 has them
+ * A record is: uvarint distance to the previous record (0 for none), uvarint count, and the chunks
+ * in the encoding of index version 2.
  */
 import { ByteCursor } from "../bytes/cursor.ts";
 import { release } from "../bytes/release.ts";
@@ -29,7 +28,7 @@ interface Page {
   records: number;
 }
 
-const NOTHING = new Uint8Array(0);
+const NO_BYTES = new Uint8Array(0);
 
 export class ChunkLog {
   readonly #openBytes: number;
@@ -38,10 +37,10 @@ export class ChunkLog {
   /** Where the open part starts. From 1 on, so that 0 is no record. */
   #start = 1;
   readonly #columns = new ChunkColumns();
-  /** Of the records of the series that is read; empty in between. */
-  readonly #places: number[] = [];
+  /** Scratch space for the record offsets of the series being read. */
+  readonly #offsets: number[] = [];
 
-  /** The open part is settled when it has so many bytes. */
+  /** `openBytes` is the size at which the open buffer needs compacting. */
   constructor(openBytes = OPEN_BYTES) {
     this.#openBytes = openBytes;
   }
@@ -60,7 +59,7 @@ export class ChunkLog {
     return this.#open.size >= this.#openBytes;
   }
 
-  get isSettled(): boolean {
+  get isCompacted(): boolean {
     return this.#open.size === 0;
   }
 
@@ -69,18 +68,18 @@ export class ChunkLog {
   }
 
   /** Makes one record of the open ones of each series, in this order, and puts it into `records`. */
-  settle(series: Uint32Array, records: Float64Array): void {
-    // Behind the open part, whose places are still in the chains.
+  compact(series: Uint32Array, records: Float64Array): void {
+    // New pages start after the open buffer, whose offsets the chains still use.
     let start = this.#start + this.#open.size;
     const page = new ByteWriter(PAGE_BYTES);
     let count = 0;
-    const turn = () => {
+    const flushPage = () => {
       this.#pages.push({ start, bytes: page.take(), records: count });
       start += page.size;
       count = 0;
       page.reset();
     };
-    // One cursor for all: another for each series would be as much work as the chunks.
+    // The cursor is reused, since one per series would double the work.
     const cursor = new ByteCursor(this.#open.view());
     for (const number of series) {
       const at = start + page.size;
@@ -90,21 +89,24 @@ export class ChunkLog {
       writeList(page, this.#columns);
       records[number] = at;
       count++;
-      if (page.size >= PAGE_BYTES) turn();
+      if (page.size >= PAGE_BYTES) flushPage();
     }
-    if (count > 0) turn();
+    if (count > 0) flushPage();
     this.#start = start;
     this.#open.reset();
   }
 
-  /** The chunks of a series by its last record, settled, in order, each once. They are not here afterwards. */
+  /**
+   * Removes a series' chunks, given its last compacted record, and writes them sorted and
+   * deduplicated to `chunks`.
+   */
   take(record: number, chunks: ChunkColumns): void {
     const cursors: ByteCursor[] = [];
     const emptied: Page[] = [];
     for (let at = record; at !== NO_RECORD; ) {
-      const page = this.#pageOf(at);
+      const page = this.#findPage(at);
       const cursor = new ByteCursor(page.bytes, at - page.start);
-      at = recordBefore(cursor, at);
+      at = readPreviousOffset(cursor, at);
       cursors.push(cursor);
       if (--page.records === 0) emptied.push(page);
     }
@@ -113,33 +115,33 @@ export class ChunkLog {
       const cursor = cursors.pop()!;
       readList(cursor, cursor.uvarint(), chunks);
     }
-    chunks.order();
+    chunks.sortUnique();
     for (const page of emptied) {
       release(page.bytes);
-      page.bytes = NOTHING;
+      page.bytes = NO_BYTES;
     }
   }
 
-  /** Puts the open records of a series into the columns; gives the settled one before them. */
+  /** Reads a series' open records into the columns and returns the preceding compacted record. */
   #readOpen(record: number, cursor: ByteCursor): number {
-    const places = this.#places;
+    const offsets = this.#offsets;
     let at = record;
     while (this.isOpen(at)) {
       cursor.at = at - this.#start;
-      at = recordBefore(cursor, at);
-      places.push(cursor.at);
+      at = readPreviousOffset(cursor, at);
+      offsets.push(cursor.at);
     }
     this.#columns.clear();
     // From the first record to the last: files come in the order of time, which is little work to sort.
-    while (places.length > 0) {
-      cursor.at = places.pop()!;
+    while (offsets.length > 0) {
+      cursor.at = offsets.pop()!;
       readList(cursor, cursor.uvarint(), this.#columns);
     }
-    this.#columns.order();
+    this.#columns.sortUnique();
     return at;
   }
 
-  #pageOf(at: number): Page {
+  #findPage(at: number): Page {
     let [low, high] = [0, this.#pages.length];
     while (high - low > 1) {
       const middle = (low + high) >>> 1;
@@ -151,7 +153,7 @@ export class ChunkLog {
 }
 
 /** Reads the head of the record at `at`. */
-function recordBefore(cursor: ByteCursor, at: number): number {
+function readPreviousOffset(cursor: ByteCursor, at: number): number {
   const back = cursor.uvarint();
   return back === 0 ? NO_RECORD : at - back;
 }

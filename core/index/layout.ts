@@ -1,4 +1,4 @@
-/** The numbers of the index file format. FORMAT.md beside this file draws it. */
+/** Constants of the index file format. See FORMAT.md. */
 
 export const MAGIC = 0xbaaad700;
 /** Magic and version. The version byte is the only one that no checksum covers. */
@@ -21,10 +21,10 @@ export const MARKERS_FROM = 64;
 /** A chunk takes at least four varints and a checksum. */
 export const CHUNK_BYTES_MIN = 8;
 
-/** Every so many series one goes into the table of fingerprints. */
+/** The sampling interval of the fingerprint table, in series. */
 export const FINGERPRINT_STEP = 1024;
 
-/** Kinds of entry in the two offset tables: how many texts name a list. */
+/** The number of key strings per entry in each of the two offset tables. */
 export const LABEL_INDEX_KEYS = 1;
 export const POSTINGS_KEYS = 2;
 

@@ -1,11 +1,14 @@
-/** The series of one tenant out of many files, each once, in columns: labels as numbers, chunks in a log. */
+/**
+ * One tenant's deduplicated series from many index files, with labels as string IDs and chunks in a
+ * ChunkLog.
+ */
 import { grown } from "../bytes/copy.ts";
 import type { ChunkColumns } from "./chunk-columns.ts";
 import { ChunkLog, NO_RECORD } from "./chunk-log.ts";
 import type { RawSeries } from "./series-walk.ts";
 
 export class MergedTenant {
-  /** What the numbers of labels mean; shared by all tenants, and growing. */
+  /** The strings by ID; append-only and shared by all tenants. */
   readonly texts: readonly string[];
   readonly #log = new ChunkLog();
   #count = 0;
@@ -28,31 +31,31 @@ export class MergedTenant {
 
   /** Adds the chunks of a series. Its identity are the fingerprint and the labels. */
   add(raw: RawSeries, pairs: Uint32Array, count: number): void {
-    const series = this.#find(raw, pairs, count);
+    const series = this.#findOrAdd(raw, pairs, count);
     this.#records[series] = this.#log.append(this.#records[series]!, raw);
-    if (this.#log.isFull) this.#settle();
+    if (this.#log.isFull) this.#compactLog();
   }
 
-  fingerprintOf(series: number): bigint {
+  getFingerprint(series: number): bigint {
     return (BigInt(this.#high[series]!) << 32n) | BigInt(this.#low[series]!);
   }
 
   /** Numbers of texts: name, value, name, value. */
-  pairsOf(series: number): Uint32Array {
+  getPairs(series: number): Uint32Array {
     return this.#pairs.subarray(2 * this.#firsts[series]!, 2 * this.#firsts[series + 1]!);
   }
 
   /**
-   * Gives the chunks of a series, sorted, each once, and forgets them. Asked in the order of
-   * fingerprints, memory is given back all along.
+   * Removes a series' chunks, sorted and deduplicated. Calling in fingerprint order frees memory
+   * progressively.
    */
   takeChunks(series: number, chunks: ChunkColumns): void {
-    if (!this.#log.isSettled) this.#settle();
+    if (!this.#log.isCompacted) this.#compactLog();
     this.#log.take(this.#records[series]!, chunks);
     this.#records[series] = NO_RECORD;
   }
 
-  #settle(): void {
+  #compactLog(): void {
     const [high, low] = [this.#high, this.#low];
     const series = new Uint32Array(this.#count);
     let count = 0;
@@ -61,20 +64,20 @@ export class MergedTenant {
     }
     const ordered = series.subarray(0, count);
     ordered.sort((a, b) => high[a]! - high[b]! || low[a]! - low[b]!);
-    this.#log.settle(ordered, this.#records);
+    this.#log.compact(ordered, this.#records);
   }
 
-  #find(raw: RawSeries, pairs: Uint32Array, count: number): number {
+  #findOrAdd(raw: RawSeries, pairs: Uint32Array, count: number): number {
     const { fingerprintHigh: high, fingerprintLow: low } = raw;
     const mask = this.#slots.length - 1;
-    let slot = hashOf(high, low) & mask;
+    let slot = mixFingerprint(high, low) & mask;
     for (; ; slot = (slot + 1) & mask) {
       const series = this.#slots[slot]! - 1;
       if (series < 0) break;
       if (
         this.#low[series] === low &&
         this.#high[series] === high &&
-        this.#is(series, pairs, count)
+        this.#hasLabels(series, pairs, count)
       )
         return series;
     }
@@ -84,7 +87,7 @@ export class MergedTenant {
     return series;
   }
 
-  #is(series: number, pairs: Uint32Array, count: number): boolean {
+  #hasLabels(series: number, pairs: Uint32Array, count: number): boolean {
     const first = 2 * this.#firsts[series]!;
     if (2 * this.#firsts[series + 1]! - first !== 2 * count) return false;
     for (let index = 0; index < 2 * count; index++) {
@@ -120,7 +123,7 @@ export class MergedTenant {
     const slots = new Uint32Array(2 * this.#slots.length);
     const mask = slots.length - 1;
     for (let series = 0; series < this.#count; series++) {
-      let slot = hashOf(this.#high[series]!, this.#low[series]!) & mask;
+      let slot = mixFingerprint(this.#high[series]!, this.#low[series]!) & mask;
       while (slots[slot] !== 0) slot = (slot + 1) & mask;
       slots[slot] = series + 1;
     }
@@ -129,6 +132,6 @@ export class MergedTenant {
 }
 
 /** A fingerprint is a hash already; a file may still bring ones that were made to collide. */
-function hashOf(high: number, low: number): number {
+function mixFingerprint(high: number, low: number): number {
   return Math.imul(high ^ Math.imul(low, 0x9e3779b1), 0x85ebca6b) >>> 0;
 }

@@ -1,6 +1,6 @@
 /**
- * Which series have a label value. The table names a list for each name and value, in byte order; the
- * lists stand elsewhere and are read when asked for. The first entry, of no name, lists every series.
+ * The inverted index from label pairs to series. The offset table is sorted by name and value
+ * bytes, and lists are read on demand. The first entry, with an empty name, lists every series.
  */
 import type { ByteCursor } from "../bytes/cursor.ts";
 import { utf8 } from "../bytes/text.ts";
@@ -8,7 +8,7 @@ import { Corrupt } from "../model/errors.ts";
 import { POSTINGS_KEYS } from "./layout.ts";
 import { NO_REFS, type Refs } from "./refs.ts";
 import { readSection } from "./section.ts";
-import { SLICE_BYTES, TextRegion } from "./texts.ts";
+import { SLICE_BYTES, TextRegion } from "./strings.ts";
 
 /** An entry takes a count of keys, two lengths and an offset. */
 const ENTRY_BYTES_MIN = 4;
@@ -82,15 +82,15 @@ export class Postings {
   list(name: string, value: string): Refs {
     const entries = this.#names.get(name);
     if (entries === undefined) return NO_REFS;
-    const wanted = utf8(value);
+    const target = utf8(value);
     let low = entries.first;
     let high = entries.end;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (this.#compareValue(middle, wanted) < 0) low = middle + 1;
+      if (this.#compareValue(middle, target) < 0) low = middle + 1;
       else high = middle;
     }
-    if (low === entries.end || this.#compareValue(low, wanted) !== 0) return NO_REFS;
+    if (low === entries.end || this.#compareValue(low, target) !== 0) return NO_REFS;
     return this.#read(low);
   }
 
@@ -143,14 +143,14 @@ export class Postings {
     );
   }
 
-  #compareValue(entry: number, wanted: Uint8Array): number {
+  #compareValue(entry: number, target: Uint8Array): number {
     const start = this.#base + this.#valueStarts[entry]!;
     const size = this.#valueEnds[entry]! - this.#valueStarts[entry]!;
-    for (let index = 0; index < size && index < wanted.length; index++) {
-      const order = this.#bytes[start + index]! - wanted[index]!;
+    for (let index = 0; index < size && index < target.length; index++) {
+      const order = this.#bytes[start + index]! - target[index]!;
       if (order !== 0) return order;
     }
-    return size - wanted.length;
+    return size - target.length;
   }
 
   #read(entry: number): Refs {

@@ -1,22 +1,22 @@
 /**
- * An index file in memory: matchers in, series with their chunks out. What every question needs is
- * read and proven when the file is opened; series and postings lists are proven when they are read.
+ * Reads an in-memory index file, resolving matchers to series and chunks. Shared tables are
+ * verified on open; series and postings lists are verified when read.
  */
 import { ByteCursor } from "../bytes/cursor.ts";
 import type { CompiledMatcher } from "../labels/matcher.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
 import { Corrupt } from "../model/errors.ts";
 import type { Labels } from "../model/labels.ts";
-import { ALWAYS } from "./chunk-list.ts";
+import { UNBOUNDED_WINDOW } from "./chunk-list.ts";
 import { type FingerprintTable, readFingerprints } from "./fingerprints.ts";
 import { HEADER_BYTES, type IndexVersion, MAGIC } from "./layout.ts";
 import { Postings } from "./postings.ts";
 import { lowerBound, RefSet, type Refs } from "./refs.ts";
 import { readSection } from "./section.ts";
 import { select } from "./select.ts";
-import { SeriesCursor } from "./series.ts";
 import { SeriesCache } from "./series-cache.ts";
-import { type FingerprintRange, rangeOf, type Shard } from "./shard.ts";
+import { SeriesCursor } from "./series-cursor.ts";
+import { type FingerprintRange, getShardRange, type Shard } from "./shard.ts";
 import { SymbolTable } from "./symbols.ts";
 import { readToc, type Toc } from "./toc.ts";
 
@@ -35,12 +35,12 @@ export class IndexReader {
   readonly version: IndexVersion;
   /** Checksum of the table of contents; part of the name of a compacted file. */
   readonly checksum: number;
-  /** First and last moment of any chunk, Unix milliseconds, both inclusive. */
+  /** The time range of all chunks, in Unix milliseconds, inclusive. */
   readonly fromMs: number;
   readonly throughMs: number;
   /** The file itself. */
   readonly bytes: Uint8Array;
-  /** Names and values of labels, each once. */
+  /** The number of distinct label names and values. */
   readonly symbolCount: number;
   readonly #toc: Toc;
   readonly #symbols: SymbolTable;
@@ -64,7 +64,7 @@ export class IndexReader {
     this.symbolCount = this.#symbols.count;
     this.#postings = new Postings(bytes, readSection(bytes, toc.postingsTable, "postings table"));
     this.#fingerprints = readFingerprints(bytes, toc.fingerprintOffsets);
-    this.#proveVersion();
+    this.#verifyVersion();
   }
 
   /** Held in memory, roughly: the file, its tables, and the texts that were asked for so far. */
@@ -87,10 +87,10 @@ export class IndexReader {
     }
   }
 
-  /** Series that match with all their chunks, those without any among them. */
+  /** Yields the matching series with all their chunks, including series that have none. */
   *wholeSeries(matchers: readonly CompiledMatcher[] = []): Generator<SeriesRefs> {
     for (const cursor of this.#walk(matchers, {})) {
-      const chunks = cursor.chunks(ALWAYS);
+      const chunks = cursor.chunks(UNBOUNDED_WINDOW);
       yield { labels: cursor.labels(), fingerprint: cursor.fingerprint, chunks };
     }
   }
@@ -111,10 +111,10 @@ export class IndexReader {
     const values = this.#postings.values(name);
     if (matchers.length === 0) return [...values];
     const refs = this.select(matchers);
-    // Fast path: what all series match takes nothing away, as in a file of one tenant.
+    // Fast path: every series matches, as in a single-tenant file.
     if (refs.length === this.#postings.all().length) return [...values];
     const wanted = new RefSet(refs);
-    return values.filter((_, index) => wanted.meets(this.#postings.listAt(name, index)));
+    return values.filter((_, index) => wanted.intersects(this.#postings.listAt(name, index)));
   }
 
   /** Number of series that match, at whatever time. */
@@ -143,7 +143,7 @@ export class IndexReader {
   prove(): void {
     for (const cursor of this.#walk([], {})) {
       cursor.labels();
-      cursor.chunks(ALWAYS);
+      cursor.chunks(UNBOUNDED_WINDOW);
     }
     for (const name of this.#postings.names()) {
       for (let index = 0; index < this.#postings.valueCount(name); index++) {
@@ -152,7 +152,7 @@ export class IndexReader {
     }
   }
 
-  /** One cursor that stands at each series in turn. */
+  /** Yields one reused cursor, positioned at each series in turn. */
   *#walk(
     matchers: readonly CompiledMatcher[],
     { shard }: SeriesOptions,
@@ -166,7 +166,7 @@ export class IndexReader {
       }
       return;
     }
-    const range = "of" in shard ? rangeOf(shard) : shard;
+    const range = "of" in shard ? getShardRange(shard) : shard;
     // Version 1 has references of another kind, so there the table is no help.
     const bounds =
       this.version === 1 ? { from: 0, end: Infinity } : this.#fingerprints.bounds(range);
@@ -181,14 +181,16 @@ export class IndexReader {
     return new SeriesCursor(this.bytes, this.#toc, this.version, this.#symbols);
   }
 
-  /** No checksum covers the version. Read as another version, the first series does not come out even. */
-  #proveVersion(): void {
+  /**
+   * The version byte has no checksum, but the first series fails to decode under a wrong version.
+   */
+  #verifyVersion(): void {
     const [first] = this.#postings.all();
     if (first === undefined) return;
     const cursor = this.#cursor();
     cursor.seek(first);
     cursor.labels();
-    cursor.chunks(ALWAYS);
+    cursor.chunks(UNBOUNDED_WINDOW);
   }
 }
 

@@ -1,7 +1,6 @@
 /**
- * Files that Loki wrote: they are read, and written again from what was read, they have the same
- * bytes. fixtures/index/README.md says where they came from; the whole set is looked at where it lies
- * beside the repository.
+ * Reads index files recorded from Loki and rewrites them byte for byte. See
+ * fixtures/index/README.md.
  */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
@@ -51,7 +50,7 @@ test("IndexReader reads the vectors of Loki", () => {
 });
 
 test("IndexWriter writes the vectors of Loki", () => {
-  const given = (name: keyof typeof VECTORS, write: (writer: IndexWriter) => void) => {
+  const check = (name: keyof typeof VECTORS, write: (writer: IndexWriter) => void) => {
     const writer = new IndexWriter({ version: name === "v2" ? 2 : 3 });
     write(writer);
     assert.equal(toHex(writer.finish()), VECTORS[name], name);
@@ -60,11 +59,11 @@ test("IndexWriter writes the vectors of Loki", () => {
     writer.add(A.labels, A.fingerprint, A_CHUNKS);
     writer.add(B.labels, B.fingerprint, B_CHUNKS);
   };
-  given("v2", both);
-  given("v3", both);
-  given("v3-pages", (writer) => writer.add(labelsOf({ a: "b" }), 0x608891b6a4fd3588n, PAGES));
+  check("v2", both);
+  check("v3", both);
+  check("v3-pages", (writer) => writer.add(labelsOf({ a: "b" }), 0x608891b6a4fd3588n, PAGES));
   // Order and repetition of what is added make no difference.
-  given("v2", (writer) => {
+  check("v2", (writer) => {
     writer.add(B.labels, B.fingerprint, B_CHUNKS);
     for (const chunk of A_CHUNKS.toReversed()) writer.add(A.labels, A.fingerprint, [chunk]);
     both(writer);
@@ -83,7 +82,7 @@ test("IndexWriter writes every golden index again to the byte", () => {
   for (const file of files) checkRecorded(file);
 });
 
-/** Reads a file, looks at what must hold in any, and writes it again. */
+/** Reads a file, checks its invariants and rewrites it. */
 function checkRecorded(path: string): void {
   const bytes = new Uint8Array(gunzipSync(readFileSync(path)));
   const reader = IndexReader.open(bytes);

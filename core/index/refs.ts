@@ -1,4 +1,4 @@
-/** Sets of series as ascending lists of references: what postings are, and what matchers make of them. */
+/** Set operations on ascending lists of series references. */
 import { shortened } from "../bytes/copy.ts";
 
 export type Refs = Uint32Array;
@@ -6,14 +6,14 @@ export type Refs = Uint32Array;
 export const NO_REFS: Refs = new Uint32Array(0);
 
 /** When one list is so many times longer than the other, it is searched instead of walked. */
-const SEARCH_FROM = 16;
+const BINARY_SEARCH_RATIO = 16;
 
 export function intersect(a: Refs, b: Refs): Refs {
   const [short, long] = a.length <= b.length ? [a, b] : [b, a];
   const both = new Uint32Array(short.length);
   let count = 0;
-  eachKnown(short, long, (reference, known) => {
-    if (known) both[count++] = reference;
+  forEachMembership(short, long, (reference, isMember) => {
+    if (isMember) both[count++] = reference;
   });
   return shortened(both, count);
 }
@@ -23,13 +23,13 @@ export function subtract(from: Refs, without: Refs): Refs {
   if (without.length === 0) return from;
   const rest = new Uint32Array(from.length);
   let count = 0;
-  eachKnown(from, without, (reference, known) => {
-    if (!known) rest[count++] = reference;
+  forEachMembership(from, without, (reference, isMember) => {
+    if (!isMember) rest[count++] = reference;
   });
   return shortened(rest, count);
 }
 
-export function unite(lists: readonly Refs[]): Refs {
+export function union(lists: readonly Refs[]): Refs {
   if (lists.length <= 1) return lists[0] ?? NO_REFS;
   const all = new Uint32Array(lists.reduce((sum, list) => sum + list.length, 0));
   let at = 0;
@@ -46,18 +46,22 @@ export function unite(lists: readonly Refs[]): Refs {
 }
 
 /** Index of the first reference that is at least `wanted`, looking from `low` on. */
-export function lowerBound(refs: Refs, wanted: number, low = 0): number {
+export function lowerBound(refs: Refs, target: number, low = 0): number {
   let high = refs.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if (refs[middle]! < wanted) low = middle + 1;
+    if (refs[middle]! < target) low = middle + 1;
     else high = middle;
   }
   return low;
 }
 
-function eachKnown(refs: Refs, among: Refs, visit: (reference: number, known: boolean) => void) {
-  const search = among.length > SEARCH_FROM * refs.length;
+function forEachMembership(
+  refs: Refs,
+  among: Refs,
+  visit: (reference: number, isMember: boolean) => void,
+) {
+  const search = among.length > BINARY_SEARCH_RATIO * refs.length;
   let at = 0;
   for (let index = 0; index < refs.length; index++) {
     const reference = refs[index]!;
@@ -67,7 +71,7 @@ function eachKnown(refs: Refs, among: Refs, visit: (reference: number, known: bo
   }
 }
 
-/** Which references are in a set, a bit each: asked once for every series of every value of a name. */
+/** A bitset of references, probed for every series of every value of a label. */
 export class RefSet {
   readonly #bits: Uint8Array;
   readonly #size: number;
@@ -78,7 +82,7 @@ export class RefSet {
     for (const reference of refs) this.#bits[reference >>> 3]! |= 1 << (reference & 7);
   }
 
-  meets(refs: Refs): boolean {
+  intersects(refs: Refs): boolean {
     for (let index = 0; index < refs.length; index++) {
       const reference = refs[index]!;
       if (reference < this.#size && (this.#bits[reference >>> 3]! & (1 << (reference & 7))) !== 0)

@@ -1,4 +1,4 @@
-/** Sections of an index file: a length, so many bytes, and their CRC-32C. The length itself is not covered. */
+/** Framing of index sections: a length, a payload and the payload's CRC-32C. */
 import { crc32c } from "../bytes/crc32c.ts";
 import { ByteCursor } from "../bytes/cursor.ts";
 import type { ByteWriter } from "../bytes/writer.ts";
@@ -7,28 +7,33 @@ import { CHECKSUM_BYTES } from "./layout.ts";
 
 const LENGTH_BYTES = 4;
 
-/** A cursor over the payload of the section at `at`, its checksum proven. */
-export function readSection(bytes: Uint8Array, at: number, what: string): ByteCursor {
+/** Verifies the section at `at` and returns a cursor over its payload. */
+export function readSection(bytes: Uint8Array, at: number, sectionName: string): ByteCursor {
   const head = new ByteCursor(bytes, at);
   const size = head.u32();
   const start = at + LENGTH_BYTES;
   const end = start + size;
   if (end + CHECKSUM_BYTES > bytes.length) {
-    throw new Corrupt(`${what} at ${at} claims ${size} bytes of a file of ${bytes.length}`);
+    throw new Corrupt(`${sectionName} at ${at} claims ${size} bytes of a file of ${bytes.length}`);
   }
-  checkSum(bytes, start, end, what);
+  verifyChecksum(bytes, start, end, sectionName);
   return new ByteCursor(bytes, start, end);
 }
 
 /** Throws Corrupt unless the four bytes at `end` are the CRC-32C of [start, end). */
-export function checkSum(bytes: Uint8Array, start: number, end: number, what: string): void {
+export function verifyChecksum(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  sectionName: string,
+): void {
   const stored =
     ((bytes[end]! << 24) | (bytes[end + 1]! << 16) | (bytes[end + 2]! << 8) | bytes[end + 3]!) >>>
     0;
   const actual = crc32c(bytes, start, end);
   if (stored !== actual) {
     throw new Corrupt(
-      `${what} at ${start}: checksum is ${stored.toString(16)}, of its bytes ${actual.toString(16)}`,
+      `${sectionName} at ${start}: checksum is ${stored.toString(16)}, of its bytes ${actual.toString(16)}`,
     );
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Selection by postings against the plain way, which tries every series: the same series must come
- * out, whatever the matchers, the bounds of time and the shard.
+ * Compares selection by postings with a scan of every series, for any matchers, time range and
+ * shard.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -13,7 +13,7 @@ import type { Labels } from "../model/labels.ts";
 import type { Matcher } from "../model/matcher.ts";
 import { overlaps } from "./chunk-list.ts";
 import { IndexReader } from "./reader.ts";
-import { FINGERPRINT_MAX, rangeOf, type Shard } from "./shard.ts";
+import { FINGERPRINT_MAX, getShardRange, type Shard } from "./shard.ts";
 import { IndexWriter } from "./writer.ts";
 
 const RUNS = { seed: 20231028, numRuns: 300 };
@@ -51,7 +51,7 @@ const chunk = fc
   .map(({ spanMs, ...rest }) => ({ ...rest, throughMs: rest.fromMs + spanMs }));
 const series = fc.uniqueArray(
   fc.record({ labels, chunks: fc.array(chunk, { minLength: 1, maxLength: 6 }) }),
-  { maxLength: 30, selector: (each) => printLabels(each.labels) },
+  { maxLength: 30, selector: (item) => printLabels(item.labels) },
 );
 const matcher: fc.Arbitrary<Matcher> = fc.oneof(
   fc.record({
@@ -96,22 +96,22 @@ test("series() gives what a filter over all series gives", () => {
       (all, matchers, fromMs, spanMs, part, version) => {
         const window = { fromMs, throughMs: fromMs + spanMs };
         const compiled = matchers.map(compileMatcher);
-        const reader = IndexReader.open(indexOf(all, version));
-        const wanted = all
-          .filter((each) => matchesAll(compiled, each.labels) && inShard(each.labels, part))
+        const reader = IndexReader.open(buildIndex(all, version));
+        const expected = all
+          .filter((item) => matchesAll(compiled, item.labels) && inShard(item.labels, part))
           .map(({ labels, chunks }) => ({
             text: printLabels(labels),
-            chunks: chunks.filter((each) => overlaps(each, window)).map((each) => each.checksum),
+            chunks: chunks.filter((item) => overlaps(item, window)).map((item) => item.checksum),
           }))
-          .filter((each) => each.chunks.length > 0);
+          .filter((item) => item.chunks.length > 0);
         const options = { shard: part };
-        const got = [...reader.series(compiled, window.fromMs, window.throughMs, options)].map(
+        const actual = [...reader.series(compiled, window.fromMs, window.throughMs, options)].map(
           ({ labels, chunks }) => ({
             text: printLabels(labels),
-            chunks: chunks.map((each) => each.checksum),
+            chunks: chunks.map((item) => item.checksum),
           }),
         );
-        assert.deepEqual(sorted(got), sorted(wanted));
+        assert.deepEqual(sorted(actual), sorted(expected));
       },
     ),
     RUNS,
@@ -122,41 +122,41 @@ test("labelNames() and labelValues() give what matching series have", () => {
   fc.assert(
     fc.property(series, fc.array(matcher, { maxLength: 3 }), name, (all, matchers, wantedName) => {
       const compiled = matchers.map(compileMatcher);
-      const reader = IndexReader.open(indexOf(all, 3));
-      const matching = all.filter((each) => matchesAll(compiled, each.labels));
+      const reader = IndexReader.open(buildIndex(all, 3));
+      const matching = all.filter((item) => matchesAll(compiled, item.labels));
       assert.deepEqual(
         new Set(reader.labelNames(compiled)),
-        new Set(matching.flatMap((each) => each.labels.map(([name]) => name))),
+        new Set(matching.flatMap((item) => item.labels.map(([name]) => name))),
       );
-      const values = matching.map((each) => labelValue(each.labels, wantedName));
+      const values = matching.map((item) => labelValue(item.labels, wantedName));
       assert.deepEqual(
         new Set(reader.labelValues(wantedName, compiled)),
-        new Set(values.filter((each) => each !== "")),
+        new Set(values.filter((item) => item !== "")),
       );
     }),
     RUNS,
   );
 });
 
-test("a matcher left for the candidates gives what a scan gives", () => {
+test("a matcher deferred to the candidates selects the same series as a scan", () => {
   // One app has few of many pods: only those few are tried.
   const all = Array.from({ length: 500 }, (_, index) => ({
     labels: labelsOf({ app: `app-${index % 100}`, pod: `pod-${index}` }),
     chunks: [{ fromMs: 1, throughMs: 2, checksum: index, kb: 1, entries: 1 }],
   }));
-  const reader = IndexReader.open(indexOf(all, 2));
-  const given = (matchers: Matcher[], want: number[]) => {
+  const reader = IndexReader.open(buildIndex(all, 2));
+  const check = (matchers: Matcher[], expected: number[]) => {
     const compiled = matchers.map(compileMatcher);
-    const got = [...reader.series(compiled, 0, 10)].map((each) => each.chunks[0]!.checksum);
+    const actual = [...reader.series(compiled, 0, 10)].map((item) => item.chunks[0]!.checksum);
     assert.deepEqual(
-      got.sort((a, b) => a - b),
-      want,
+      actual.sort((a, b) => a - b),
+      expected,
     );
   };
   const app: Matcher = { name: "app", op: "=", value: "app-7" };
-  given([app, { name: "pod", op: "=~", value: "pod-[12]07" }], [107, 207]);
-  given([app, { name: "pod", op: "!~", value: "pod-[12]?07|pod-7" }], [307, 407]);
-  given(
+  check([app, { name: "pod", op: "=~", value: "pod-[12]07" }], [107, 207]);
+  check([app, { name: "pod", op: "!~", value: "pod-[12]?07|pod-7" }], [307, 407]);
+  check(
     [app, { name: "pod", op: "!=", value: "" }, { name: "nope", op: "=", value: "" }],
     [7, 107, 207, 307, 407],
   );
@@ -167,24 +167,24 @@ test("a shard of a large file is found through the table of fingerprints", () =>
     labels: labelsOf({ pod: `pod-${index}` }),
     chunks: [{ fromMs: 1, throughMs: 2, checksum: index, kb: 1, entries: 1 }],
   }));
-  const reader = IndexReader.open(indexOf(all, 3));
-  const hashes = all.map((each) => fingerprint(each.labels));
+  const reader = IndexReader.open(buildIndex(all, 3));
+  const hashes = all.map((item) => fingerprint(item.labels));
   assert.equal(reader.seriesCount(), 5000);
-  for (const parts of [1, 2, 16, 64]) {
+  for (const shardCount of [1, 2, 16, 64]) {
     let count = 0;
-    for (let index = 0; index < parts; index++) {
-      const { low, high } = rangeOf({ index, of: parts });
-      const wanted = hashes.filter((hash) => hash >= low && hash <= high).length;
-      const got = [...reader.series([], 0, 10, { shard: { index, of: parts } })].length;
-      assert.equal(got, wanted, `${index}_of_${parts}`);
-      count += got;
+    for (let index = 0; index < shardCount; index++) {
+      const { low, high } = getShardRange({ index, of: shardCount });
+      const expected = hashes.filter((hash) => hash >= low && hash <= high).length;
+      const actual = [...reader.series([], 0, 10, { shard: { index, of: shardCount } })].length;
+      assert.equal(actual, expected, `${index}_of_${shardCount}`);
+      count += actual;
     }
     assert.equal(count, 5000);
   }
   const high = hashes[42]!;
   const one = [...reader.series([], 0, 10, { shard: { low: high, high } })];
   assert.deepEqual(
-    one.map((each) => each.fingerprint),
+    one.map((item) => item.fingerprint),
     [high],
   );
   assert.equal(
@@ -193,14 +193,14 @@ test("a shard of a large file is found through the table of fingerprints", () =>
   );
 });
 
-function indexOf(all: readonly Series[], version: 2 | 3): Uint8Array {
+function buildIndex(all: readonly Series[], version: 2 | 3): Uint8Array {
   const writer = new IndexWriter({ version });
   for (const { labels, chunks } of all) writer.add(labels, fingerprint(labels), chunks);
   return writer.finish();
 }
 
 function inShard(labels: Labels, shard: Shard): boolean {
-  const { low, high } = rangeOf(shard);
+  const { low, high } = getShardRange(shard);
   const hash = fingerprint(labels);
   return hash >= low && hash <= high;
 }

@@ -1,11 +1,11 @@
-/** Matchers to series: which lists are united, which intersected, which taken away. */
+/** Resolves matchers to series by uniting, intersecting and subtracting postings lists. */
 import type { CompiledMatcher } from "../labels/matcher.ts";
 import type { Postings } from "./postings.ts";
-import { intersect, type Refs, subtract, unite } from "./refs.ts";
+import { intersect, type Refs, subtract, union } from "./refs.ts";
 
 /**
- * Testing the labels of a candidate costs about as much as testing so many values: with fewer
- * candidates than that, a matcher that would scan its values is left for the candidates.
+ * The cost of testing a candidate series, relative to testing a value. A matcher is deferred to the
+ * candidates when that is cheaper than scanning its values.
  */
 const CANDIDATE_COST = 4;
 
@@ -16,17 +16,17 @@ export interface SelectedRefs {
 }
 
 /**
- * A matcher that a missing label passes tells which series to leave out, any other which to keep.
- * Lists that are found by name and value come first, since they are cheap and leave fewer candidates.
+ * A matcher that accepts a missing label excludes series; any other includes them. Direct lookups
+ * run first, since they are cheap and narrow the candidates.
  */
 export function select(postings: Postings, matchers: readonly CompiledMatcher[]): SelectedRefs {
-  const found = matchers.filter((matcher) => namedValues(matcher) !== undefined);
-  const scanned = matchers.filter((matcher) => namedValues(matcher) === undefined);
+  const direct = matchers.filter((matcher) => getLookupValues(matcher) !== undefined);
+  const scanned = matchers.filter((matcher) => getLookupValues(matcher) === undefined);
 
   let refs: Refs | undefined;
-  const keep = found
+  const keep = direct
     .filter((matcher) => !matcher.matchesEmpty)
-    .map((each) => named(postings, each));
+    .map((matcher) => lookUpPostings(postings, matcher));
   for (const list of keep.sort((a, b) => a.length - b.length)) {
     refs = refs === undefined ? list : intersect(refs, list);
     if (refs.length === 0) return { refs, untested: [] };
@@ -44,42 +44,45 @@ export function select(postings: Postings, matchers: readonly CompiledMatcher[])
   }
 
   refs ??= postings.all();
-  for (const matcher of found) {
-    if (matcher.matchesEmpty) refs = subtract(refs, named(postings, matcher));
+  for (const matcher of direct) {
+    if (matcher.matchesEmpty) refs = subtract(refs, lookUpPostings(postings, matcher));
   }
   return { refs, untested };
 }
 
 /** The lists of the values that a matcher names: `=` and `!=` of one, `=~` and `!~` of literals. */
-function named(postings: Postings, matcher: CompiledMatcher): Refs {
-  const values = new Set(namedValues(matcher));
-  return unite([...values].map((value) => postings.list(matcher.name, value)));
+function lookUpPostings(postings: Postings, matcher: CompiledMatcher): Refs {
+  const values = new Set(getLookupValues(matcher));
+  return union([...values].map((value) => postings.list(matcher.name, value)));
 }
 
-/** Goes through all values of a name, for those that pass, or that do not when a missing label does. */
+/**
+ * Unites the postings of the matching values, or of the non-matching ones if the matcher accepts a
+ * missing label.
+ */
 function scan(postings: Postings, matcher: CompiledMatcher): Refs {
   const { name, matchesEmpty } = matcher;
   const lists: Refs[] = [];
   postings.values(name).forEach((value, index) => {
     if (matcher.test(value) !== matchesEmpty) lists.push(postings.listAt(name, index));
   });
-  return unite(lists);
+  return union(lists);
 }
 
 /**
  * The values whose lists decide a matcher, undefined when all values must be tried: those that pass
  * when a missing label does not, those that fail when it does.
  */
-function namedValues({ op, value, matchesEmpty }: CompiledMatcher): string[] | undefined {
+function getLookupValues({ op, value, matchesEmpty }: CompiledMatcher): string[] | undefined {
   switch (op) {
     case "=":
       return matchesEmpty ? undefined : [value];
     case "!=":
       return matchesEmpty ? [value] : undefined;
     case "=~":
-      return matchesEmpty ? undefined : literals(value);
+      return matchesEmpty ? undefined : parseLiterals(value);
     case "!~":
-      return matchesEmpty ? literals(value) : undefined;
+      return matchesEmpty ? parseLiterals(value) : undefined;
   }
 }
 
@@ -87,7 +90,7 @@ const LITERALS =
   /^(?:[^\\.+*?()|[\]{}^$]|\\[\\.+*?()|[\]{}^$-])+(?:\|(?:[^\\.+*?()|[\]{}^$]|\\[\\.+*?()|[\]{}^$-])+)*$/su;
 
 /** The texts that a pattern such as `a|b\.c` stands for, undefined when it is more than literals. */
-function literals(pattern: string): string[] | undefined {
+function parseLiterals(pattern: string): string[] | undefined {
   if (!LITERALS.test(pattern)) return undefined;
   const parts = pattern.match(/(?:[^\\|]|\\.)+/gsu) ?? [];
   return parts.map((part) => part.replace(/\\(.)/gsu, "$1"));

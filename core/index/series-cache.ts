@@ -6,9 +6,9 @@
 import type { StreamId } from "../model/block.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
 import type { Label, Labels } from "../model/labels.ts";
-import { ALWAYS, overlaps, type Window } from "./chunk-list.ts";
+import { overlaps, UNBOUNDED_WINDOW, type Window } from "./chunk-list.ts";
 import type { Refs } from "./refs.ts";
-import type { SeriesCursor } from "./series.ts";
+import type { SeriesCursor } from "./series-cursor.ts";
 import type { SymbolTable } from "./symbols.ts";
 
 /** Heap sizes, as scripts/index-memory.ts measures them. */
@@ -68,7 +68,7 @@ export class SeriesCache {
     cursor.seek(reference);
     const all = isCached ? this.#labels.labels(cursor.pairs) : cursor.labels();
     const labels = hidden === undefined ? all : all.filter((label) => label[0] !== hidden);
-    const chunks = orderChunks(cursor.chunks(isCached ? ALWAYS : window));
+    const chunks = orderChunks(cursor.chunks(isCached ? UNBOUNDED_WINDOW : window));
     const series = {
       // `known` is set later, and adding a property to so many objects is slow.
       stream: { labels, fingerprint: cursor.fingerprint, known: 0 },

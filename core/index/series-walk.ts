@@ -1,7 +1,6 @@
 /**
- * The series of an index file in the order of the file, for whoever wants all of them: nothing is made
- * of a series but numbers. Series and symbols are proven; what else is in the file is made anew by a
- * merge and not looked at, but for the count of series.
+ * Iterates over all series of an index file without allocating per series. Only series, symbols and
+ * the series count are verified, since a merge rebuilds the other sections.
  */
 import { ByteCursor } from "../bytes/cursor.ts";
 import { Corrupt } from "../model/errors.ts";
@@ -13,10 +12,10 @@ import {
   MAGIC,
   SERIES_ALIGN,
 } from "./layout.ts";
-import { checkSum, readSection } from "./section.ts";
+import { readSection, verifyChecksum } from "./section.ts";
 import { readToc, type Toc } from "./toc.ts";
 
-/** A series as it lies in the file; the same object for each, good until the next. */
+/** An undecoded series. The object is reused and valid until the next one. */
 export interface RawSeries {
   fingerprintHigh: number;
   fingerprintLow: number;
@@ -39,29 +38,34 @@ export interface WalkedFile {
 
 /** Takes a whole, decompressed file. Throws Corrupt, also out of `each`. */
 export function walkFile(bytes: Uint8Array): WalkedFile {
-  const version = versionOf(bytes);
+  const version = readVersion(bytes);
   const { toc } = readToc(bytes);
   const symbols = readSection(bytes, toc.symbols, "symbol table");
   // The first list is that of all series.
-  const all = readSection(bytes, aligned(toc.postings, LIST_ALIGN), "postings list").u32();
+  const expectedCount = readSection(
+    bytes,
+    alignUp(toc.postings, LIST_ALIGN),
+    "postings list",
+  ).u32();
   return {
     version,
     symbols,
     each(visit) {
-      const count = eachSeries(bytes, toc, version, visit);
-      if (count !== all) throw new Corrupt(`${count} series, ${all} in the postings`);
+      const count = forEachSeries(bytes, toc, version, visit);
+      if (count !== expectedCount)
+        throw new Corrupt(`${count} series, ${expectedCount} in the postings`);
     },
   };
 }
 
-function eachSeries(
+function forEachSeries(
   bytes: Uint8Array,
   toc: Toc,
   version: IndexVersion,
   visit: (series: RawSeries) => void,
 ): number {
   const end = toc.labelIndices;
-  // One cursor for all: another for each series would take a quarter of the time.
+  // The cursor is reused, since allocating one per series would take a quarter of the time.
   const cursor = new ByteCursor(bytes, 0, end);
   const raw: RawSeries = {
     fingerprintHigh: 0,
@@ -74,7 +78,7 @@ function eachSeries(
     bytes,
   };
   let count = 0;
-  for (let at = aligned(toc.series); at < end; at = aligned(raw.end + CHECKSUM_BYTES)) {
+  for (let at = alignUp(toc.series); at < end; at = alignUp(raw.end + CHECKSUM_BYTES)) {
     cursor.at = at;
     const size = cursor.uvarint();
     const start = cursor.at;
@@ -82,7 +86,7 @@ function eachSeries(
     if (raw.end + CHECKSUM_BYTES > end) {
       throw new Corrupt(`series at ${at} claims ${size} bytes, series end at ${end}`);
     }
-    checkSum(bytes, start, raw.end, "series");
+    verifyChecksum(bytes, start, raw.end, "series");
     readHead(cursor, raw);
     if (version === 3) skipMarkers(cursor, raw.count);
     raw.chunksAt = cursor.at;
@@ -114,11 +118,11 @@ function skipMarkers(cursor: ByteCursor, chunks: number): void {
   if (chunks === 0) cursor.skip(1);
 }
 
-function aligned(at: number, align: number = SERIES_ALIGN): number {
+function alignUp(at: number, align: number = SERIES_ALIGN): number {
   return Math.ceil(at / align) * align;
 }
 
-function versionOf(bytes: Uint8Array): IndexVersion {
+function readVersion(bytes: Uint8Array): IndexVersion {
   if (bytes.length < HEADER_BYTES) throw new Corrupt(`index file has ${bytes.length} bytes`);
   const cursor = new ByteCursor(bytes);
   const magic = cursor.u32();

@@ -1,4 +1,4 @@
-/** Writes the series of an index file: labels by their symbols, then chunks. FORMAT.md draws them. */
+/** Writes the series section of an index file. See FORMAT.md. */
 import { crc32c } from "../bytes/crc32c.ts";
 import { ByteWriter } from "../bytes/writer.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
@@ -7,8 +7,11 @@ import { ChunkListWriter } from "./chunk-list.ts";
 import { SERIES_ALIGN } from "./layout.ts";
 import { pad } from "./section.ts";
 
-/** A series to be written. Its pairs are numbered: while collected as they came, when written by rank. */
-export interface OpenSeries {
+/**
+ * A series to be written. Its label pairs are numbered by arrival, then renumbered by rank for
+ * writing.
+ */
+export interface PendingSeries {
   readonly pairs: Uint32Array;
   readonly fingerprint: bigint;
   /** The upper 53 bits of the fingerprint as a double, which decides nearly every comparison. */
@@ -39,10 +42,10 @@ export class SeriesWriter {
     this.#lists = new ChunkListWriter(version);
   }
 
-  /** Takes ordered chunks. `out` is aligned; what was written before it is in it or was. */
+  /** The chunks must be sorted and `out` must be aligned. */
   write(
     out: ByteWriter,
-    { fingerprint, pairs }: Pick<OpenSeries, "fingerprint" | "pairs">,
+    { fingerprint, pairs }: Pick<PendingSeries, "fingerprint" | "pairs">,
     chunks: ChunkColumns,
   ): void {
     const body = this.#body;
@@ -54,14 +57,14 @@ export class SeriesWriter {
       body.uvarint(this.#pairs[pair]!.valueSymbol);
     }
     this.#lists.write(body, chunks);
-    this.#widen(chunks);
+    this.#extendBounds(chunks);
     const bytes = body.view();
     out.uvarint(bytes.length);
     out.raw(bytes);
     out.u32(crc32c(bytes));
   }
 
-  #widen({ fromMs, throughMs, count }: ChunkColumns): void {
+  #extendBounds({ fromMs, throughMs, count }: ChunkColumns): void {
     const { bounds } = this;
     for (let index = 0; index < count; index++) {
       const from = fromMs[index]!;
@@ -75,19 +78,19 @@ export class SeriesWriter {
 export function writeSeries(
   out: ByteWriter,
   version: 2 | 3,
-  series: readonly (OpenSeries & { readonly chunks: readonly ChunkRef[] })[],
+  series: readonly (PendingSeries & { readonly chunks: readonly ChunkRef[] })[],
   pairs: readonly RankedPair[],
 ): ChunkBounds & { refs: Uint32Array } {
   const refs = new Uint32Array(series.length);
   const writer = new SeriesWriter(version, pairs);
   const columns = new ChunkColumns();
-  series.forEach((each, ordinal) => {
+  series.forEach((entry, ordinal) => {
     columns.clear();
-    columns.addAll(each.chunks);
-    columns.order();
+    columns.addAll(entry.chunks);
+    columns.sortUnique();
     pad(out, SERIES_ALIGN);
     refs[ordinal] = out.size / SERIES_ALIGN;
-    writer.write(out, each, columns);
+    writer.write(out, entry, columns);
   });
   return { refs, ...writer.bounds };
 }

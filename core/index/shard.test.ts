@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FINGERPRINT_MAX, rangeOf } from "./shard.ts";
+import { FINGERPRINT_MAX, getShardRange } from "./shard.ts";
 
-test("rangeOf() splits the fingerprints by their upper bits", () => {
+test("getShardRange() splits fingerprints by their upper bits", () => {
   for (const parts of [1, 2, 4, 1024]) {
     let next = 0n;
     for (let index = 0; index < parts; index++) {
-      const { low, high } = rangeOf({ index, of: parts });
+      const { low, high } = getShardRange({ index, of: parts });
       assert.equal(low, next);
       if (parts > 1) {
         const bits = BigInt(64 - Math.log2(parts));

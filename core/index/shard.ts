@@ -1,4 +1,4 @@
-/** Shards: a reader is asked for the series of a range of fingerprints only. */
+/** Maps query shards to fingerprint ranges. */
 import { assert } from "../model/errors.ts";
 
 /** Shard `index` of `of` equal ones, `of` a power of two. */
@@ -15,7 +15,7 @@ export interface FingerprintRange {
 
 export const FINGERPRINT_MAX = 2n ** 64n - 1n;
 
-export function rangeOf({ index, of }: Shard): FingerprintRange {
+export function getShardRange({ index, of }: Shard): FingerprintRange {
   assert(isPowerOfTwo(of) && index >= 0 && index < of, `shard ${index} of ${of}`);
   const step = (FINGERPRINT_MAX + 1n) / BigInt(of);
   return { low: BigInt(index) * step, high: BigInt(index + 1) * step - 1n };

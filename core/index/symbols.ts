@@ -2,7 +2,7 @@
 import type { ByteCursor } from "../bytes/cursor.ts";
 import { Corrupt } from "../model/errors.ts";
 import type { IndexVersion } from "./layout.ts";
-import { SLICE_BYTES, TextRegion } from "./texts.ts";
+import { SLICE_BYTES, TextRegion } from "./strings.ts";
 
 /** Three columns of offsets, and a place in the cache. */
 const SYMBOL_BYTES = 3 * Uint32Array.BYTES_PER_ELEMENT + 8;
@@ -17,8 +17,7 @@ export class SymbolTable {
   readonly #base: number;
   readonly #texts: TextRegion;
   readonly #cache: (string | undefined)[];
-  /** Texts that are in the cache. */
-  #known = 0;
+  #cachedCount = 0;
 
   /** Takes the payload of the section. */
   constructor(cursor: ByteCursor, version: IndexVersion) {
@@ -45,14 +44,14 @@ export class SymbolTable {
 
   /** Held in memory besides the file, roughly. */
   get heldBytes(): number {
-    return SYMBOL_BYTES * this.count + SLICE_BYTES * this.#known + this.#texts.heldBytes;
+    return SYMBOL_BYTES * this.count + SLICE_BYTES * this.#cachedCount + this.#texts.heldBytes;
   }
 
   /** The text that a series refers to: by number, in version 1 by the offset of its length in the file. */
   text(reference: number): string {
     const index = this.#byOffset ? this.#indexAt(reference) : reference;
-    const known = this.#cache[index];
-    if (known !== undefined) return known;
+    const cached = this.#cache[index];
+    if (cached !== undefined) return cached;
     if (!(index < this.count)) {
       throw new Corrupt(`symbol ${reference} of ${this.count}`);
     }
@@ -61,19 +60,19 @@ export class SymbolTable {
       this.#base + this.#ends[index]!,
     );
     this.#cache[index] = text;
-    this.#known++;
+    this.#cachedCount++;
     return text;
   }
 
   #indexAt(offset: number): number {
-    const wanted = offset - this.#base;
+    const target = offset - this.#base;
     let low = 0;
     let high = this.count;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (this.#lengthsAt[middle]! < wanted) low = middle + 1;
+      if (this.#lengthsAt[middle]! < target) low = middle + 1;
       else high = middle;
     }
-    return this.#lengthsAt[low] === wanted ? low : this.count;
+    return this.#lengthsAt[low] === target ? low : this.count;
   }
 }

@@ -23,20 +23,20 @@ const SCHEMA: Schema = [
 ];
 
 test("tablesFor() gives every table that a time touches", () => {
-  const given = (fromMs: number, throughMs: number, want: string[]) =>
+  const check = (fromMs: number, throughMs: number, expected: string[]) =>
     assert.deepEqual(
       tablesFor(SCHEMA, fromMs, throughMs).map(({ name }) => name),
-      want,
+      expected,
     );
-  given(1698462000000, 1698462000000, ["index_19658"]);
-  given(1698462000000, 1698721092001, ["index_19658", "index_19659", "new_19660", "new_19661"]);
-  given(19658 * DAY_MS, 19659 * DAY_MS - 1, ["index_19658"]);
-  given(19658 * DAY_MS, 19659 * DAY_MS, ["index_19658", "index_19659"]);
-  given(19659 * DAY_MS + 5, 19659 * DAY_MS, ["index_19659"]);
-  given(19649 * DAY_MS, 19650 * DAY_MS, ["old_19649", "index_19650"]);
+  check(1698462000000, 1698462000000, ["index_19658"]);
+  check(1698462000000, 1698721092001, ["index_19658", "index_19659", "new_19660", "new_19661"]);
+  check(19658 * DAY_MS, 19659 * DAY_MS - 1, ["index_19658"]);
+  check(19658 * DAY_MS, 19659 * DAY_MS, ["index_19658", "index_19659"]);
+  check(19659 * DAY_MS + 5, 19659 * DAY_MS, ["index_19659"]);
+  check(19649 * DAY_MS, 19650 * DAY_MS, ["old_19649", "index_19650"]);
   // The first period reaches back.
-  given(18998 * DAY_MS, 18999 * DAY_MS, ["old_18998", "old_18999"]);
-  given(1698721092001, 1698462000000, []);
+  check(18998 * DAY_MS, 18999 * DAY_MS, ["old_18998", "old_18999"]);
+  check(1698721092001, 1698462000000, []);
 });
 
 test("tableNamed() knows the tables of the schema's periods", () => {
@@ -44,13 +44,13 @@ test("tableNamed() knows the tables of the schema's periods", () => {
   assert.deepEqual(table, tablesFor(SCHEMA, 19658 * DAY_MS, 19658 * DAY_MS)[0]);
   assert.deepEqual([table?.fromMs, table?.throughMs], [19658 * DAY_MS, 19659 * DAY_MS - 1]);
   assert.equal(tableNamed(SCHEMA, "new_19660")?.period.schema, "v13");
-  const refused = (name: string) => assert.equal(tableNamed(SCHEMA, name), undefined, name);
-  refused("index_19660");
-  refused("new_19658");
+  const assertRejected = (name: string) => assert.equal(tableNamed(SCHEMA, name), undefined, name);
+  assertRejected("index_19660");
+  assertRejected("new_19658");
   assert.equal(tableNamed(SCHEMA, "old_19100")?.period.store, "boltdb-shipper");
-  refused("old_19650");
-  refused("index_18000");
-  refused("delete_requests");
+  assertRejected("old_19650");
+  assertRejected("index_18000");
+  assertRejected("delete_requests");
   assert.equal(tableNumber("loki_index_19658"), 19658);
   assert.equal(tableNumber("logs219658"), 19658);
   assert.equal(tableNumber("index_0"), 0);
@@ -69,17 +69,18 @@ test("tableNamed() knows tables of a week, and those that earlier releases made 
   assert.equal(tableNamed([week, home], "new_late_19660"), undefined);
 });
 
-test("ingesterFileName() is one name, whatever the node is called", () => {
-  const given = (node: string, want: string) => assert.equal(ingesterFileName(7, node), want);
-  given("rack1/node2-5", "7-rack1_node2-5.tsdb");
-  given("../../größe 100%?#-5", "7-.._.._gr__e_100___-5.tsdb");
-  given(`${"x".repeat(300)}-5`, `7-${"x".repeat(126)}-5.tsdb`);
+test("ingesterFileName() sanitizes the node name", () => {
+  const check = (node: string, expected: string) =>
+    assert.equal(ingesterFileName(7, node), expected);
+  check("rack1/node2-5", "7-rack1_node2-5.tsdb");
+  check("../../größe 100%?#-5", "7-.._.._gr__e_100___-5.tsdb");
+  check(`${"x".repeat(300)}-5`, `7-${"x".repeat(126)}-5.tsdb`);
 });
 
-test("parseFileName() tells the names apart", () => {
-  const given = (name: string, want: unknown) => {
-    assert.deepEqual(parseFileName(name), want, name);
-    assert.deepEqual(parseFileName(`${name}.gz`), want, `${name}.gz`);
+test("parseFileName() distinguishes ingester and compactor files", () => {
+  const check = (name: string, expected: unknown) => {
+    assert.deepEqual(parseFileName(name), expected, name);
+    assert.deepEqual(parseFileName(`${name}.gz`), expected, `${name}.gz`);
   };
   const compacted = (checksum: number, timeMs = 1795418191000) => ({
     kind: "compacted",
@@ -88,22 +89,22 @@ test("parseFileName() tells the names apart", () => {
     throughMs: 2,
     checksum,
   });
-  given("1795418191-compactor-1-2-abc.tsdb", compacted(0xabc));
-  given("1795418191-compactor-1-2-7fffffff.tsdb", compacted(0x7fffffff));
-  given("1795418191-compactor-1-2-80000000.tsdb", compacted(0x80000000));
-  given("1795418191-compactor-1-2-deadbeef.tsdb", compacted(0xdeadbeef));
-  given("1795418191000000000-compactor-1-2-0.tsdb", compacted(0));
-  given("1795417988-vm-1795417988073092358.tsdb", {
+  check("1795418191-compactor-1-2-abc.tsdb", compacted(0xabc));
+  check("1795418191-compactor-1-2-7fffffff.tsdb", compacted(0x7fffffff));
+  check("1795418191-compactor-1-2-80000000.tsdb", compacted(0x80000000));
+  check("1795418191-compactor-1-2-deadbeef.tsdb", compacted(0xdeadbeef));
+  check("1795418191000000000-compactor-1-2-0.tsdb", compacted(0));
+  check("1795417988-vm-1795417988073092358.tsdb", {
     kind: "ingester",
     timeMs: 1795417988000,
     node: "vm-1795417988073092358",
   });
-  given("1-compactor-1-2.tsdb", { kind: "ingester", timeMs: 1000, node: "compactor-1-2" });
-  given("1-compactor-1-2-xyz.tsdb", { kind: "ingester", timeMs: 1000, node: "compactor-1-2-xyz" });
-  given("x.tsdb", undefined);
-  given("x-y.tsdb", undefined);
-  given("1-x", undefined);
-  given("", undefined);
+  check("1-compactor-1-2.tsdb", { kind: "ingester", timeMs: 1000, node: "compactor-1-2" });
+  check("1-compactor-1-2-xyz.tsdb", { kind: "ingester", timeMs: 1000, node: "compactor-1-2-xyz" });
+  check("x.tsdb", undefined);
+  check("x-y.tsdb", undefined);
+  check("1-x", undefined);
+  check("", undefined);
 });
 
 test("names are written as Loki writes them", () => {
@@ -121,32 +122,33 @@ test("names are written as Loki writes them", () => {
   );
 });
 
-test("parseIndexKey() takes apart what indexKey() puts together", () => {
-  const given = (key: string, table: string, file: string, tenant?: string) => {
+test("parseIndexKey() inverts indexKey()", () => {
+  const check = (key: string, table: string, file: string, tenant?: string) => {
     assert.equal(indexKey("index/", table, file, tenant), key);
     assert.deepEqual(parseIndexKey("index/", key), { table, tenant, file: `${file}.gz` });
   };
-  given("index/index_19658/1-a.tsdb.gz", "index_19658", "1-a.tsdb");
-  given("index/index_19658/fake/1-a.tsdb.gz", "index_19658", "1-a.tsdb", "fake");
-  const refused = (key: string) => assert.equal(parseIndexKey("index/", key), undefined, key);
-  refused("index/a");
-  refused("index/a/b/c/d");
-  refused("index/a//b");
-  refused("chunks/a/b");
+  check("index/index_19658/1-a.tsdb.gz", "index_19658", "1-a.tsdb");
+  check("index/index_19658/fake/1-a.tsdb.gz", "index_19658", "1-a.tsdb", "fake");
+  const assertRejected = (key: string) =>
+    assert.equal(parseIndexKey("index/", key), undefined, key);
+  assertRejected("index/a");
+  assertRejected("index/a/b/c/d");
+  assertRejected("index/a//b");
+  assertRejected("chunks/a/b");
 });
 
 test("withTenant() puts the label in its place and withoutTenant() takes it away", () => {
-  const given = (labels: Record<string, string>, want: string[]) => {
+  const check = (labels: Record<string, string>, expected: string[]) => {
     const with_ = withTenant(labelsOf(labels), "fake");
     assert.deepEqual(
       with_.map(([name]) => name),
-      want,
+      expected,
     );
     assert.deepEqual(withoutTenant(with_), labelsOf(labels));
   };
-  given({}, ["__loki_tenant__"]);
-  given({ app: "x" }, ["__loki_tenant__", "app"]);
-  given({ A: "x", __aa__: "y", z: "1" }, ["A", "__aa__", "__loki_tenant__", "z"]);
+  check({}, ["__loki_tenant__"]);
+  check({ app: "x" }, ["__loki_tenant__", "app"]);
+  check({ A: "x", __aa__: "y", z: "1" }, ["A", "__aa__", "__loki_tenant__", "z"]);
 });
 
 function period(day: number, rest: Partial<SchemaPeriod>): SchemaPeriod {

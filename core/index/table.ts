@@ -1,14 +1,14 @@
 /**
- * Where index files lie and what they are called. A table holds a day; its files are common to all
- * tenants, as ingesters upload them, or of one tenant, as the compactor leaves them. Which of the two
- * a file is, its place says and not its name.
+ * Names and keys of index tables and files. A table covers a day. Ingesters upload multi-tenant
+ * files and the compactor writes per-tenant files; a file's folder, not its name, determines which
+ * it is.
  */
 import { compareText } from "../bytes/text.ts";
 import { type CompiledMatcher, compileMatcher } from "../labels/matcher.ts";
 import type { Labels } from "../model/labels.ts";
 import { reachOf, type Schema, type SchemaPeriod } from "../model/schema.ts";
 
-/** In common files every series has its tenant as a label; its fingerprint is that without it. */
+/** In multi-tenant files each series has this label, which its fingerprint excludes. */
 export const TENANT_LABEL = "__loki_tenant__";
 
 /** The folder beside the tables where delete requests are kept. */
@@ -24,7 +24,7 @@ export interface Table {
   /** Days since 1970 for tables of a day, weeks for those of a week. */
   readonly number: number;
   readonly period: SchemaPeriod;
-  /** First and last moment, Unix milliseconds, both inclusive. */
+  /** The time range in Unix milliseconds, inclusive. */
   readonly fromMs: number;
   readonly throughMs: number;
 }
@@ -36,7 +36,7 @@ export function tablesFor(schema: Schema, fromMs: number, throughMs: number): Ta
     const first = Math.floor(Math.max(fromMs, reach.fromMs) / period.tableMs);
     const final = Math.floor(Math.min(throughMs, reach.endMs - 1) / period.tableMs);
     const count = Math.max(0, final - first + 1);
-    return Array.from({ length: count }, (_, at) => tableOf(period, first + at));
+    return Array.from({ length: count }, (_, at) => createTable(period, first + at));
   });
 }
 
@@ -48,7 +48,7 @@ export function tableNamed(schema: Schema, name: string): Table | undefined {
     const { late } = period;
     const isLate = late !== undefined && name === `${late.indexPrefix}${number}`;
     if (!isLate && name !== `${period.indexPrefix}${number}`) continue;
-    const table = { ...tableOf(isLate ? late.home : period, number), name };
+    const table = { ...createTable(isLate ? late.home : period, number), name };
     const { fromMs, endMs } = reachOf(schema, index);
     if (table.throughMs >= fromMs && table.fromMs < endMs) return table;
   }
@@ -64,7 +64,7 @@ export function tableNumber(name: string): number | undefined {
   return digits === null ? undefined : Number(digits[0]);
 }
 
-function tableOf(period: SchemaPeriod, number: number): Table {
+function createTable(period: SchemaPeriod, number: number): Table {
   const fromMs = number * period.tableMs;
   return {
     name: `${period.indexPrefix}${number}`,
@@ -91,7 +91,9 @@ export type IndexFileName =
       readonly checksum: number;
     };
 
-/** Characters of a node that are kept in a file's name: its end, which has the time of the start. */
+/**
+ * A file name keeps this many trailing characters of the node name, which ends with its start time.
+ */
 const NODE_MAX = 128;
 
 /**
@@ -99,10 +101,10 @@ const NODE_MAX = 128;
  * called anything; here a slash would be a folder, in which no query looks.
  */
 export function ingesterFileName(unixSeconds: number, node: string): string {
-  return `${unixSeconds}-${nodeName(node)}${SUFFIX}`;
+  return `${unixSeconds}-${sanitizeNodeName(node)}${SUFFIX}`;
 }
 
-function nodeName(node: string): string {
+function sanitizeNodeName(node: string): string {
   return node.replace(/[^\w.-]/g, "_").slice(-NODE_MAX);
 }
 
@@ -123,19 +125,19 @@ const BOLT = /^(?:(compactor)-(\d{9,19})(?:\.r)?|(.+)-(\d{9,19}))$/s;
 
 /** `vm-1797607627501175782-1797607638`, of an ingester's file that began at that second. */
 export function boltIngesterName(unixSeconds: number, node: string): string {
-  return `${nodeName(node)}-${unixSeconds}`;
+  return `${sanitizeNodeName(node)}-${unixSeconds}`;
 }
 
 export function boltCompactedName(unixSeconds: number): string {
   return `compactor-${unixSeconds}`;
 }
 
-/** Numbers from this on are days: as weeks they would lie in the next century. */
+/** Table numbers from this value are days; as weeks they would be in the next century. */
 const FIRST_DAY = 7305;
 
 /**
- * How many days the table of a file has, for those who have no schema: older indexes had tables of a week, whose numbers
- * would be days before 1990.
+ * Infers a table's length without a schema. BoltDB indexes had weekly tables, whose numbers would
+ * be days before 1990.
  */
 export function tableDays(key: string, number: number): 1 | 7 {
   return number < FIRST_DAY && isBoltKey(key) ? 7 : 1;
@@ -146,7 +148,7 @@ export function isIndexKey(key: string): boolean {
   return /\.tsdb(\.gz)?$/.test(key) || isBoltKey(key);
 }
 
-/** Whether a key is that of a file of the older index. */
+/** Whether a key names a BoltDB index file. */
 export function isBoltKey(key: string): boolean {
   return parseFileName(key.slice(key.lastIndexOf("/") + 1))?.kind === "bolt";
 }
@@ -160,7 +162,7 @@ export function parseFileName(name: string): IndexFileName | undefined {
   if (compacted !== null) {
     return {
       kind: "compacted",
-      timeMs: stampMs(compacted[1]!),
+      timeMs: parseTimestampMs(compacted[1]!),
       fromMs: Number(compacted[2]),
       throughMs: Number(compacted[3]),
       checksum: Number.parseInt(compacted[4]!, 16),
@@ -168,18 +170,18 @@ export function parseFileName(name: string): IndexFileName | undefined {
   }
   const ingester = /^(\d{1,19})-(.*)$/s.exec(stem);
   if (ingester === null) return undefined;
-  return { kind: "ingester", timeMs: stampMs(ingester[1]!), node: ingester[2]! };
+  return { kind: "ingester", timeMs: parseTimestampMs(ingester[1]!), node: ingester[2]! };
 }
 
 function parseBoltName(name: string): IndexFileName | undefined {
   const found = BOLT.exec(name);
   if (found === null) return undefined;
   const [, compactor, compacted, node = compactor!, begun = compacted!] = found;
-  return { kind: "bolt", timeMs: stampMs(begun), node };
+  return { kind: "bolt", timeMs: parseTimestampMs(begun), node };
 }
 
 /** Up to ten digits are seconds (Loki 2.9.1), more are nanoseconds (3.x). */
-function stampMs(digits: string): number {
+function parseTimestampMs(digits: string): number {
   return digits.length <= 10 ? Number(digits) * 1000 : Math.floor(Number(digits) / 1e6);
 }
 
@@ -208,18 +210,17 @@ export function parseIndexKey(
     : { table, tenant: middle, file: last };
 }
 
-/** Labels as a common file has them. */
+/** Adds the tenant label of multi-tenant files. */
 export function withTenant(labels: Labels, tenant: string): Labels {
   const at = labels.findIndex(([name]) => compareText(name, TENANT_LABEL) > 0);
   return labels.toSpliced(at < 0 ? labels.length : at, 0, [TENANT_LABEL, tenant]);
 }
 
-/** Labels as the tenant knows them. */
 export function withoutTenant(labels: Labels): Labels {
   return labels.filter(([name]) => name !== TENANT_LABEL);
 }
 
-/** What a question to a common file has to ask besides its own matchers. */
+/** The extra matcher needed to query a multi-tenant file. */
 export function tenantMatcher(tenant: string): CompiledMatcher {
   return compileMatcher({ name: TENANT_LABEL, op: "=", value: tenant });
 }

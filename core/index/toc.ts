@@ -4,7 +4,7 @@ import { ByteCursor } from "../bytes/cursor.ts";
 import type { ByteWriter } from "../bytes/writer.ts";
 import { Corrupt } from "../model/errors.ts";
 import { CHECKSUM_BYTES, HEADER_BYTES, TOC_BYTES } from "./layout.ts";
-import { checkSum } from "./section.ts";
+import { verifyChecksum } from "./section.ts";
 
 export interface Toc {
   readonly symbols: number;
@@ -14,7 +14,7 @@ export interface Toc {
   readonly postings: number;
   readonly postingsTable: number;
   readonly fingerprintOffsets: number;
-  /** First and last moment of any chunk, Unix milliseconds, both inclusive; 0 when there is none. */
+  /** The time range of all chunks, in Unix milliseconds, inclusive; 0 without chunks. */
   readonly fromMs: number;
   readonly throughMs: number;
 }
@@ -23,7 +23,7 @@ export function readToc(bytes: Uint8Array): { toc: Toc; checksum: number } {
   const end = bytes.length - CHECKSUM_BYTES;
   const start = bytes.length - TOC_BYTES;
   if (start < HEADER_BYTES) throw new Corrupt(`index file has ${bytes.length} bytes`);
-  checkSum(bytes, start, end, "table of contents");
+  verifyChecksum(bytes, start, end, "table of contents");
   const cursor = new ByteCursor(bytes, start);
   const offset = (): number => {
     const value = cursor.size64();

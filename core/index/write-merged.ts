@@ -7,13 +7,13 @@ import { ChunkColumns } from "./chunk-columns.ts";
 import { MAGIC, SERIES_ALIGN } from "./layout.ts";
 import type { MergedTenant } from "./merged-tenant.ts";
 import { pad } from "./section.ts";
-import { encodeSymbols, writeSymbols } from "./sections.ts";
-import { type OpenSeries, type RankedPair, SeriesWriter } from "./series-writer.ts";
-import { writeTail } from "./tail.ts";
-import { sortTexts } from "./texts.ts";
+import { encodeSymbols, writeSymbols } from "./section-writers.ts";
+import { type PendingSeries, type RankedPair, SeriesWriter } from "./series-writer.ts";
+import { sortByBytes } from "./strings.ts";
+import { writeTrailer } from "./trailer.ts";
 import { compareSeries } from "./writer.ts";
 
-/** What names the file, and what is in it. */
+/** The fields of the file's name, and its series and chunk counts. */
 export interface WrittenIndex {
   readonly fromMs: number;
   readonly throughMs: number;
@@ -22,21 +22,21 @@ export interface WrittenIndex {
   readonly chunks: number;
 }
 
-/** Takes a piece of the file; the bytes are its own until it resolves. */
+/** Receives a part of the file. The bytes are valid until it resolves. */
 export type Sink = (piece: Uint8Array) => void | Promise<void>;
 
-const PIECE_BYTES = 1 << 20;
+const FLUSH_BYTES = 1 << 20;
 
-/** Takes the chunks out of what was merged, so that memory goes while the file grows. */
+/** Consumes the merged chunks, freeing memory as the file grows. */
 export async function writeIndex(
   merged: MergedTenant,
   version: 2 | 3,
   sink: Sink,
 ): Promise<WrittenIndex> {
-  const { symbols, pairs, series } = ordered(merged);
+  const { symbols, pairs, series } = sortContents(merged);
   const encoded = encodeSymbols(symbols);
   const out = new ByteWriter(64 * 1024);
-  /** Where in the file what `out` holds starts: always a multiple of 16, so that padding is the same. */
+  /** The file offset of `out`, always a multiple of 16 so that padding is unaffected. */
   let base = 0;
   out.u32(MAGIC);
   out.u8(version);
@@ -48,20 +48,20 @@ export async function writeIndex(
   const writer = new SeriesWriter(version, pairs);
   const columns = new ChunkColumns();
   let chunks = 0;
-  for (const [ordinal, each] of series.entries()) {
-    merged.takeChunks(each.number, columns);
+  for (const [ordinal, entry] of series.entries()) {
+    merged.takeChunks(entry.number, columns);
     chunks += columns.count;
     pad(out, SERIES_ALIGN);
-    if (out.size >= PIECE_BYTES) {
+    if (out.size >= FLUSH_BYTES) {
       base += out.size;
       await sink(out.view());
       out.reset();
     }
     refs[ordinal] = (base + out.size) / SERIES_ALIGN;
-    writer.write(out, each, columns);
+    writer.write(out, entry, columns);
   }
 
-  writeTail(out, { encoded, pairs, series, refs, symbolsAt, seriesAt, ...writer.bounds }, base);
+  writeTrailer(out, { encoded, pairs, series, refs, symbolsAt, seriesAt, ...writer.bounds }, base);
   const last = out.view();
   // The checksum of the table of contents ends the file.
   const checksum = new DataView(last.buffer).getUint32(last.length - 4);
@@ -70,30 +70,30 @@ export async function writeIndex(
 }
 
 /** A series in the order of the file: its labels by rank, and its number in the merge. */
-type RankedSeries = OpenSeries & { readonly number: number };
+type RankedSeries = PendingSeries & { readonly number: number };
 
 /** Symbols in byte order, label pairs in the order of their symbols, series by fingerprint and labels. */
-function ordered(merged: MergedTenant): {
+function sortContents(merged: MergedTenant): {
   symbols: string[];
   pairs: RankedPair[];
   series: RankedSeries[];
 } {
   const numbers = new Set<number>();
-  const known = new Map<number, { name: number; value: number; rank: number }>();
+  const pairsByKey = new Map<number, { name: number; value: number; rank: number }>();
   for (let number = 0; number < merged.seriesCount; number++) {
-    const own = merged.pairsOf(number);
-    for (let index = 0; index < own.length; index += 2) {
-      const [name, value] = [own[index]!, own[index + 1]!];
-      const key = keyOf(name, value);
-      if (known.has(key)) continue;
-      known.set(key, { name, value, rank: 0 });
+    const labelIds = merged.getPairs(number);
+    for (let index = 0; index < labelIds.length; index += 2) {
+      const [name, value] = [labelIds[index]!, labelIds[index + 1]!];
+      const key = packPair(name, value);
+      if (pairsByKey.has(key)) continue;
+      pairsByKey.set(key, { name, value, rank: 0 });
       numbers.add(name).add(value);
     }
   }
-  const symbols = sortTexts([...numbers].map((number) => merged.texts[number]!));
+  const symbols = sortByBytes([...numbers].map((number) => merged.texts[number]!));
   const symbolOf = new Map(symbols.map((symbol, index) => [symbol, index]));
   const symbolBy = (number: number) => symbolOf.get(merged.texts[number]!)!;
-  const ranked = [...known.values()]
+  const ranked = [...pairsByKey.values()]
     .map((pair) => ({
       pair,
       nameSymbol: symbolBy(pair.name),
@@ -104,18 +104,18 @@ function ordered(merged: MergedTenant): {
     pair.rank = rank;
   });
   const series = Array.from({ length: merged.seriesCount }, (_, number): RankedSeries => {
-    const own = merged.pairsOf(number);
-    const pairs = new Uint32Array(own.length / 2);
+    const labelIds = merged.getPairs(number);
+    const pairs = new Uint32Array(labelIds.length / 2);
     for (let pair = 0; pair < pairs.length; pair++) {
-      pairs[pair] = known.get(keyOf(own[2 * pair]!, own[2 * pair + 1]!))!.rank;
+      pairs[pair] = pairsByKey.get(packPair(labelIds[2 * pair]!, labelIds[2 * pair + 1]!))!.rank;
     }
-    const fingerprint = merged.fingerprintOf(number);
+    const fingerprint = merged.getFingerprint(number);
     return { number, pairs, fingerprint, rank: Number(fingerprint >> 11n) };
   });
   return { symbols, pairs: ranked, series: series.sort(compareSeries) };
 }
 
 /** One number for two, each below 2^26. */
-function keyOf(name: number, value: number): number {
+function packPair(name: number, value: number): number {
   return name * 2 ** 26 + value;
 }

@@ -8,17 +8,17 @@ import type { ChunkRef } from "../model/chunk-ref.ts";
 import { assert } from "../model/errors.ts";
 import type { Labels } from "../model/labels.ts";
 import { MAGIC } from "./layout.ts";
-import { encodeSymbols, writeSymbols } from "./sections.ts";
-import { type OpenSeries, type RankedPair, writeSeries } from "./series-writer.ts";
-import { writeTail } from "./tail.ts";
-import { sortTexts } from "./texts.ts";
+import { encodeSymbols, writeSymbols } from "./section-writers.ts";
+import { type PendingSeries, type RankedPair, writeSeries } from "./series-writer.ts";
+import { sortByBytes } from "./strings.ts";
+import { writeTrailer } from "./trailer.ts";
 
 interface Pair {
   readonly name: string;
   readonly value: string;
 }
 
-type FullSeries = OpenSeries & { readonly chunks: ChunkRef[] };
+type FullSeries = PendingSeries & { readonly chunks: ChunkRef[] };
 
 export class IndexWriter {
   readonly #version: 2 | 3;
@@ -36,29 +36,29 @@ export class IndexWriter {
   }
 
   /**
-   * Adds a series, or chunks to one that was added before. Labels are the identity of a series: the
-   * fingerprint is what it came with first. Keeps the chunks but not their array.
+   * Adds a series, or more chunks to an existing one. Labels identify the series, and its first
+   * fingerprint is kept. The chunk array is copied.
    */
   add(labels: Labels, fingerprint: bigint, chunks: readonly ChunkRef[]): void {
     assert(!this.#finished, "series added to a finished index");
-    const pairs = this.#numbersOf(labels);
-    const key = keyOf(pairs);
-    const known = this.#series.get(key);
-    if (known === undefined) {
+    const pairs = this.#internPairs(labels);
+    const key = encodeSeriesKey(pairs);
+    const existing = this.#series.get(key);
+    if (existing === undefined) {
       const rank = Number(fingerprint >> 11n);
       this.#series.set(key, { pairs, fingerprint, rank, chunks: [...chunks] });
     } else {
-      for (const chunk of chunks) known.chunks.push(chunk);
+      for (const chunk of chunks) existing.chunks.push(chunk);
     }
   }
 
-  /** The file. Nothing can be added after. */
+  /** Returns the file. No series can be added afterwards. */
   finish(): Uint8Array<ArrayBuffer> {
     this.#finished = true;
     const { symbols, pairs, rankOf } = this.#order();
     const encoded = encodeSymbols(symbols);
     const series = [...this.#series.values()];
-    for (const each of series) renumber(each.pairs, rankOf);
+    for (const entry of series) renumber(entry.pairs, rankOf);
     series.sort(compareSeries);
 
     const out = new ByteWriter(64 * 1024);
@@ -70,11 +70,11 @@ export class IndexWriter {
     const seriesAt = out.size;
     const written = writeSeries(out, this.#version, series, pairs);
     const { refs, fromMs, throughMs } = written;
-    writeTail(out, { encoded, pairs, series, refs, symbolsAt, seriesAt, fromMs, throughMs });
+    writeTrailer(out, { encoded, pairs, series, refs, symbolsAt, seriesAt, fromMs, throughMs });
     return out.take();
   }
 
-  #numbersOf(labels: Labels): Uint32Array {
+  #internPairs(labels: Labels): Uint32Array {
     const numbers = new Uint32Array(labels.length);
     let before = "";
     for (let index = 0; index < labels.length; index++) {
@@ -97,11 +97,11 @@ export class IndexWriter {
     return numbers;
   }
 
-  /** Symbols in byte order, pairs in the order of their symbols, and the place of each pair in it. */
+  /** Sorts symbols by bytes and pairs by symbols, and returns each pair's rank. */
   #order(): { symbols: string[]; pairs: RankedPair[]; rankOf: Uint32Array } {
     const texts = new Set<string>();
     for (const { name, value } of this.#pairs) texts.add(name).add(value);
-    const symbols = sortTexts([...texts]);
+    const symbols = sortByBytes([...texts]);
     const numbers = new Map(symbols.map((symbol, index) => [symbol, index]));
 
     const ranked = this.#pairs.map(({ name, value }, pair) => ({
@@ -123,14 +123,14 @@ function renumber(pairs: Uint32Array, rankOf: Uint32Array): void {
 }
 
 /** Distinct lists of numbers give distinct keys: two UTF-16 units a number. */
-function keyOf(numbers: Uint32Array): string {
+function encodeSeriesKey(numbers: Uint32Array): string {
   let key = "";
   for (const number of numbers) key += String.fromCharCode(number & 0xffff, number >>> 16);
   return key;
 }
 
 /** By fingerprint, then pair by pair; a set of labels that starts another comes first. */
-export function compareSeries(a: OpenSeries, b: OpenSeries): number {
+export function compareSeries(a: PendingSeries, b: PendingSeries): number {
   if (a.rank !== b.rank) return a.rank - b.rank;
   if (a.fingerprint !== b.fingerprint) return a.fingerprint < b.fingerprint ? -1 : 1;
   const size = Math.min(a.pairs.length, b.pairs.length);

@@ -5,7 +5,12 @@
  */
 
 import { lanesOf } from "../bytes/lanes.ts";
-import { pairsOf, samePairs, sameTimeAndLine, type TimedLines } from "../chunk/same-entry.ts";
+import {
+  getRowPairs,
+  samePairs,
+  sameTimeAndLine,
+  type TimedLines,
+} from "../chunk/entry-equality.ts";
 import { TokenBucket } from "../concurrency/token-bucket.ts";
 import { type Block, lineBytes } from "../model/block.ts";
 import { DAY_MS } from "../model/schema.ts";
@@ -131,7 +136,7 @@ export function appendRows(stream: Stream, rows: Block, context: AppendContext):
     }
     let chunk = lateDay === undefined ? current : ifOpen(stream.lateChunks?.get(lateDay));
     const isLeap = isNewest && high - highestHigh > LEAP_HIGH && isTooLong(chunk, times[row]!);
-    if (chunk === undefined || isLeap || !chunk.builder.spaceFor(rows, row)) {
+    if (chunk === undefined || isLeap || !chunk.builder.hasSpaceFor(rows, row)) {
       if (chunk !== undefined) {
         chunk.closed = true;
         filled += chunk.builder.compressedSize;
@@ -211,7 +216,9 @@ export function repeatsRow(rows: Block, lines: TimedLines, before: number, row: 
   if (lines.lanes[2 * row] !== lines.lanes[2 * before]) return false;
   if (!sameTimeAndLine(lines, before, row)) return false;
   const { metadata } = rows;
-  return metadata === undefined || samePairs(pairsOf(metadata, before), pairsOf(metadata, row));
+  return (
+    metadata === undefined || samePairs(getRowPairs(metadata, before), getRowPairs(metadata, row))
+  );
 }
 
 type RateContext = Pick<AppendContext, "rate" | "nowMs">;
@@ -245,7 +252,7 @@ function addChunk(
     flushedMs: undefined,
     indexed: false,
   };
-  if (full !== undefined) chunk.builder.follow(full.builder);
+  if (full !== undefined) chunk.builder.preallocateFrom(full.builder);
   stream.chunks.push(chunk);
   return chunk;
 }

@@ -1,6 +1,6 @@
 /** Which streams have which label: the index over what is in memory. */
 import { compareText } from "../bytes/text.ts";
-import { sortTexts } from "../index/texts.ts";
+import { sortByBytes } from "../index/strings.ts";
 import { labelValue } from "../labels/labels.ts";
 import { type CompiledMatcher, compileMatcher } from "../labels/matcher.ts";
 import type { Labels } from "../model/labels.ts";
@@ -78,7 +78,7 @@ export class LabelIndex<T extends { readonly labels: Labels }> {
     if (values === undefined) return [];
     let sorted = this.#sorted.get(name);
     if (sorted === undefined) {
-      sorted = sortTexts([...values.keys()]).map((value) => [value, values.get(value)!] as const);
+      sorted = sortByBytes([...values.keys()]).map((value) => [value, values.get(value)!] as const);
       this.#sorted.set(name, sorted);
     }
     return sorted;

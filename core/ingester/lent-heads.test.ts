@@ -1,7 +1,7 @@
 /** The buffer of a head is used again once the queries that saw it are over. Does any of them see what came into it afterwards? */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { blockOf, rowsOf } from "../../fixtures/chunk/rows.ts";
+import { blockToRows, rowsToBlock } from "../../fixtures/chunk/rows.ts";
 import { portableSearch as search } from "../bytes/search.ts";
 import { BufferLoan, takeBuffer } from "../bytes/spare.ts";
 import { HeadBlock } from "../chunk/head.ts";
@@ -41,7 +41,7 @@ async function asking(query: string) {
   ingester.accept();
   const labels = labelsOf({ app: "a" });
   const push = (numbers: number[]) => {
-    const rows = blockOf(numbers.map((at) => [EPOCH + BigInt(at) * SECOND, lineOf(at)]));
+    const rows = rowsToBlock(numbers.map((at) => [EPOCH + BigInt(at) * SECOND, lineOf(at)]));
     return ingester.push(SINGLE_TENANT, [{ labels, labelText: printLabels(labels), rows }]);
   };
   await push([1, 2, 3, 4, 5, 6]);
@@ -84,12 +84,12 @@ test("so has a count", async () => {
 
 test("a head that moves to a larger buffer for a line that it has already shows none of the old one", () => {
   const head = new HeadBlock(4, new SymbolTable());
-  const rows = blockOf([[1n, "x".repeat(60_000)]]);
+  const rows = rowsToBlock([[1n, "x".repeat(60_000)]]);
   head.append(rows, 0);
   const loan = new BufferLoan();
   head.block(loan);
   assert.equal(head.append(rows, 0), "duplicate");
   loan.end();
   useSpares();
-  assert.deepEqual(rowsOf(head.block()), rowsOf(rows));
+  assert.deepEqual(blockToRows(head.block()), blockToRows(rows));
 });

@@ -5,7 +5,7 @@
 import { Unavailable } from "../model/errors.ts";
 import type { LogDisk } from "../ports/log-disk.ts";
 import type { ChunkSink } from "../store/sink.ts";
-import { replay } from "../wal/reader.ts";
+import { replay } from "../wal/replay.ts";
 import { WalWriter } from "../wal/writer.ts";
 import { checkpoint } from "./checkpoints.ts";
 import { Flusher, type FlushProgress } from "./flush.ts";

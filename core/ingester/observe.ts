@@ -1,5 +1,5 @@
 /** Shows the rows of a push to whoever finds patterns in them. That takes longer than all the rest of a push, so it gives turns. */
-import { sliceRows } from "../chunk/copies.ts";
+import { sliceRows } from "../chunk/replicas.ts";
 import { Pacer } from "../concurrency/pacer.ts";
 import type { Block, StreamId } from "../model/block.ts";
 import type { Tenant } from "../model/tenant.ts";

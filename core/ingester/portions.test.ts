@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fromUtf8 } from "../bytes/text.ts";
-import { pairsOf, textsOf } from "../chunk/same-entry.ts";
+import { getRowPairs, pairsToStrings } from "../chunk/entry-equality.ts";
 import { portableCodecs } from "../compress/codecs.ts";
 import { labelsOf, printLabels } from "../labels/labels.ts";
 import { DEFAULT_LIMITS } from "../model/default-limits.ts";
@@ -73,7 +73,7 @@ function streamOf(timeOf = (row: number) => START + BigInt(row), numberOf = (row
 function entriesOf(rows: PushStream["rows"]): string[] {
   return Array.from({ length: rows.rows }, (_, row) => {
     const line = fromUtf8(rows.text, rows.starts[row]!, rows.ends[row]!);
-    return `${rows.times[row]} ${line} ${textsOf(pairsOf(rows.metadata, row))}`;
+    return `${rows.times[row]} ${line} ${pairsToStrings(getRowPairs(rows.metadata, row))}`;
   });
 }
 

@@ -4,8 +4,8 @@
  * not answered may be there: sent again, they are repeats.
  */
 import { lanesOf } from "../bytes/lanes.ts";
-import { sliceRows } from "../chunk/copies.ts";
-import { withOwnSymbols } from "../chunk/sort.ts";
+import { sliceRows } from "../chunk/replicas.ts";
+import { compactSymbols } from "../chunk/sort.ts";
 import type { Block } from "../model/block.ts";
 import type { PushStream } from "../model/push.ts";
 import { repeatsRow } from "./append.ts";
@@ -69,5 +69,5 @@ function pieceOf(rows: Block, first: number, end: number): Block {
   const [from, to] = [firsts[0]!, firsts.at(-1)!];
   if (symbols.length <= 2 * (to - from)) return piece;
   const own = { firsts: firsts.map((at) => at - from), pairs: pairs.subarray(2 * from, 2 * to) };
-  return withOwnSymbols({ ...piece, metadata: { symbols, ...own } });
+  return compactSymbols({ ...piece, metadata: { symbols, ...own } });
 }

@@ -1,7 +1,7 @@
 /** When stored chunks leave memory, and that nobody who still reads their blocks sees what comes into the buffers afterwards. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { blockOf, rowsOf } from "../../fixtures/chunk/rows.ts";
+import { blockToRows, rowsToBlock } from "../../fixtures/chunk/rows.ts";
 import { portableSearch as search } from "../bytes/search.ts";
 import { releaseUnwanted, takeSharedCopy } from "../bytes/spare.ts";
 import { portableCodecs as codecs } from "../compress/codecs.ts";
@@ -57,7 +57,7 @@ async function given() {
     uploader: "a",
   });
   const labels = labelsOf({ app: "a" });
-  const rows = blockOf(LINES.map((line, at) => [EPOCH + BigInt(at + 1) * SECOND, line]));
+  const rows = rowsToBlock(LINES.map((line, at) => [EPOCH + BigInt(at + 1) * SECOND, line]));
   await ingester.push(tenant, [{ labels, labelText: printLabels(labels), rows }]);
   const chunks = () => [...ingester.find(tenant)!.streams()].flatMap((stream) => stream.chunks);
   await chunks()[0]!.builder.settle();
@@ -113,7 +113,8 @@ test("a reader without a loan has the blocks for good", async () => {
   await sweep(true);
   assert.equal(useSpares(), 1);
   const lines = [];
-  for (const handle of await found!.spans[0]!.open()) lines.push(...rowsOf(await handle.read()));
+  for (const handle of await found!.spans[0]!.open())
+    lines.push(...blockToRows(await handle.read()));
   assert.deepEqual(
     lines.map(([, line]) => line),
     LINES,

@@ -1,7 +1,7 @@
 /** What is in memory, as a LogSource: every chunk has its spans, whether it is open, full or already stored. */
 
 import { Pacer } from "../concurrency/pacer.ts";
-import { sortTexts } from "../index/texts.ts";
+import { sortByBytes } from "../index/strings.ts";
 import { labelValue } from "../labels/labels.ts";
 import type { StreamId } from "../model/block.ts";
 import type { Labels } from "../model/labels.ts";
@@ -61,7 +61,7 @@ export class IngesterSource implements LogSource {
       last = stream.labels;
       for (const [name] of last) names.add(name);
     }
-    return sortTexts([...names]);
+    return sortByBytes([...names]);
   }
 
   async labelValues(select: Select, name: string): Promise<string[]> {
@@ -83,7 +83,7 @@ export class IngesterSource implements LogSource {
       if (isAlive(stream, select, inner)) values.add(labelValue(stream.labels, name));
     }
     values.delete("");
-    return sortTexts([...values]);
+    return sortByBytes([...values]);
   }
 
   async series(select: Select): Promise<StreamId[]> {

@@ -1,7 +1,13 @@
 /** One stream in memory: its chunks, oldest first, and what decides about the next entry. */
 
 import type { ChunkBuilder } from "../chunk/builder.ts";
-import { pairsOf, pairsOfTexts, sameLine, samePairs, textsOf } from "../chunk/same-entry.ts";
+import {
+  getRowPairs,
+  pairsFromStrings,
+  pairsToStrings,
+  sameLine,
+  samePairs,
+} from "../chunk/entry-equality.ts";
 import type { TokenBucket } from "../concurrency/token-bucket.ts";
 import type { Block, StreamId } from "../model/block.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
@@ -56,7 +62,7 @@ export class Stream implements StreamId {
   keepLast({ times, text, starts, ends, metadata }: Block, row: number): void {
     this.lastTime = times[row]!;
     this.lastLine = text.slice(starts[row]!, ends[row]!);
-    this.#lastPairs = metadata === undefined ? NONE : textsOf(pairsOf(metadata, row));
+    this.#lastPairs = metadata === undefined ? NONE : pairsToStrings(getRowPairs(metadata, row));
   }
 
   removeChunk(chunk: MemChunk): void {
@@ -81,7 +87,7 @@ export class Stream implements StreamId {
     if (rows.times[row] !== this.lastTime) return false;
     const last = { text: lastLine, starts: START, ends: Uint32Array.of(lastLine.length) };
     if (!sameLine(last, 0, rows, row)) return false;
-    return samePairs(pairsOfTexts(pairs), pairsOf(rows.metadata, row));
+    return samePairs(pairsFromStrings(pairs), getRowPairs(rows.metadata, row));
   }
 }
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { blockOf } from "../../fixtures/chunk/rows.ts";
+import { rowsToBlock } from "../../fixtures/chunk/rows.ts";
 import { fingerprint } from "../labels/fingerprint.ts";
 import { labelsOf } from "../labels/labels.ts";
 import type { Block } from "../model/block.ts";
@@ -13,7 +13,7 @@ test("every line is handed out, named as dropped, or counted", () => {
   const labels = labelsOf({ app: "a" });
   const stream = { labels, fingerprint: fingerprint(labels) };
   const offer = (count: number, line: string) => {
-    const rows = blockOf(Array.from({ length: count }, (_, at) => [BigInt(at), line]));
+    const rows = rowsToBlock(Array.from({ length: count }, (_, at) => [BigInt(at), line]));
     tailers.offer(SINGLE_TENANT, stream, rows, undefined);
   };
   offer(9, "x".repeat(900_000));
@@ -33,7 +33,7 @@ test("what waits for a slow follower is bounded also where lines are empty", () 
     for (let push = 0; push < pushes; push++) tailers.offer(SINGLE_TENANT, stream, rows, undefined);
     return tailer.take().rows.length;
   };
-  const empty = blockOf(Array.from({ length: 100_000 }, (_, at) => [BigInt(at), ""]));
+  const empty = rowsToBlock(Array.from({ length: 100_000 }, (_, at) => [BigInt(at), ""]));
   assert.equal(waiting(empty, 7), 5);
-  assert.equal(waiting(blockOf([[1n, "", [["dump", "x".repeat(1 << 20)]]]]), 20), 7);
+  assert.equal(waiting(rowsToBlock([[1n, "", [["dump", "x".repeat(1 << 20)]]]]), 20), 7);
 });

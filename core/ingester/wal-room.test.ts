@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Machine, numbered, textOf } from "../../fixtures/machine.ts";
 import { Unavailable } from "../model/errors.ts";
-import { logSize } from "../wal/log-size.ts";
+import { measureWalSize } from "../wal/disk-usage.ts";
 import { DEFAULT_INGESTER } from "./settings.ts";
 import { LOOK_MS } from "./wal-room.ts";
 
@@ -49,7 +49,7 @@ test("after the first refusal memory goes to the store, the segments go, and pus
   const { lines, next } = await fill(machine);
   // Nobody pushes meanwhile.
   await pass(machine, 1000);
-  assert.ok((await logSize(machine.disk)) < CAPACITY / 4, "the log is still there");
+  assert.ok((await measureWalSize(machine.disk)) < CAPACITY / 4, "the log is still there");
   const again = numbered(next, next + LINES_A_PUSH);
   await machine.push({ app: "a" }, again);
   const all = textOf([...lines, ...again]);

@@ -7,7 +7,7 @@
  * midway a replay finds a part of what is stored already, and queries show it once.
  */
 import type { LogDisk } from "../ports/log-disk.ts";
-import { logSize } from "../wal/log-size.ts";
+import { measureWalSize } from "../wal/disk-usage.ts";
 import type { WalWriter } from "../wal/writer.ts";
 import type { Flusher } from "./flush.ts";
 import type { Ingester } from "./ingester.ts";
@@ -41,7 +41,7 @@ export class WalRoom {
     const space = threshold > 0 ? await disk.space() : undefined;
     if (space === undefined || space.free > (1 - threshold) * space.total) return;
     // On a disk that others fill, letting go of a small log would help nobody.
-    if ((await logSize(disk)) > space.free) await this.make();
+    if ((await measureWalSize(disk)) > space.free) await this.make();
   }
 
   /** Resolves when the attempt that runs now, if any, is over: until then it writes to the disk. */

@@ -1,6 +1,6 @@
 /** Reads one named field of a JSON or logfmt line. */
 import { fromUtf8, utf8 } from "../bytes/text.ts";
-import { LogfmtScan } from "../logql/stages/logfmt-scan.ts";
+import { LogfmtScanner } from "../logql/stages/logfmt-scan.ts";
 
 /** The text of a field: of JSON when the line begins like an object, else of logfmt. `a.b` is b in a. */
 export function fieldOf(line: string, field: string): string | undefined {
@@ -43,7 +43,7 @@ function digitsOf(line: string, field: string, value: number): string | undefine
 
 function logfmtField(line: string, field: string): string | undefined {
   const text = utf8(line);
-  const scan = new LogfmtScan();
+  const scan = new LogfmtScanner();
   scan.start(text, 0, text.length);
   while (scan.next()) {
     if (scan.error !== undefined) continue;

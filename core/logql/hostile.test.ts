@@ -1,6 +1,6 @@
 /**
- * Queries made to hurt. Each is answered or ends with the number of the limit that it ran into, and none
- * takes long: GUARD_MS only says that nothing explodes, it does not measure.
+ * Pathological queries must succeed or fail with the limit they exceeded. GUARD_MS only catches
+ * runaway work; it is not a benchmark.
  */
 import assert from "node:assert/strict";
 import { cpuUsage } from "node:process";
@@ -33,14 +33,14 @@ const PARAMS = {
   instant: false,
 } as const;
 
-interface Ask {
+interface RunOptions {
   readonly lines?: readonly string[];
   readonly entries?: readonly TestEntry[];
   readonly params?: Partial<QueryParams>;
   readonly limits?: Partial<Limits>;
 }
 
-function entriesOf(lines: readonly string[], labels = { app: "x" }): TestEntry[] {
+function createEntries(lines: readonly string[], labels = { app: "x" }): TestEntry[] {
   return lines.map((line, index) => ({
     labels: labelsOf(labels),
     time: EPOCH + BigInt(index + 1) * 1_000_000n,
@@ -49,14 +49,17 @@ function entriesOf(lines: readonly string[], labels = { app: "x" }): TestEntry[]
   }));
 }
 
-async function ask(query: string, { lines = ["x"], entries, params, limits }: Ask = {}) {
+async function runQuery(
+  query: string,
+  { lines = ["x"], entries, params, limits }: RunOptions = {},
+) {
   const start = cpuUsage();
   try {
     return await evaluate(
       parseQuery(query),
       { ...PARAMS, ...params, limits: { ...DEFAULT_LIMITS, ...limits } },
       {
-        scanner: new MemoryScanner(entries ?? entriesOf(lines)),
+        scanner: new MemoryScanner(entries ?? createEntries(lines)),
         search: portableSearch,
         clock: CLOCK,
         stats: newScanStats(),
@@ -70,8 +73,12 @@ async function ask(query: string, { lines = ["x"], entries, params, limits }: As
 }
 
 /** The query ends with the user's error. */
-async function refused(query: string, message: RegExp, options: Ask = {}): Promise<void> {
-  await assert.rejects(ask(query, options), (error: unknown) => {
+async function assertRejected(
+  query: string,
+  message: RegExp,
+  options: RunOptions = {},
+): Promise<void> {
+  await assert.rejects(runQuery(query, options), (error: unknown) => {
     assert.ok(error instanceof BadRequest, String(error));
     assert.equal(Math.floor(error.status / 100), 4);
     assert.match(error.message, message);
@@ -80,8 +87,12 @@ async function refused(query: string, message: RegExp, options: Ask = {}): Promi
 }
 
 /** The query ends with a limit, named in the error and with the numbers. */
-async function limited(query: string, limit: string, options: Ask = {}): Promise<void> {
-  await assert.rejects(ask(query, options), (error: unknown) => {
+async function assertLimitExceeded(
+  query: string,
+  limit: string,
+  options: RunOptions = {},
+): Promise<void> {
+  await assert.rejects(runQuery(query, options), (error: unknown) => {
     assert.ok(error instanceof LimitExceeded, String(error));
     assert.equal(error.limit, limit);
     assert.match(error.message, /\d/);
@@ -97,35 +108,41 @@ function count(result: QueryResult): number {
   return result.kind === "vector" ? result.samples.length : 1;
 }
 
-test("texts without end", async () => {
+test("oversized queries are rejected", async () => {
   const size = 1_000_000;
-  await refused(`{app="${"x".repeat(size)}"}`, /input size too long \(1000008 > 131072\)/);
-  await refused("(".repeat(size), /input size too long/);
-  await refused("\u{1f600}".repeat(size), /input size too long/);
-  await refused(`{app="x"} ${"|=`x` ".repeat(25_000)}`, /input size too long/);
-  await refused(`${"+1".repeat(60_000)}`, /too many tokens \(\d+ > 50000\)/);
+  await assertRejected(`{app="${"x".repeat(size)}"}`, /input size too long \(1000008 > 131072\)/);
+  await assertRejected("(".repeat(size), /input size too long/);
+  await assertRejected("\u{1f600}".repeat(size), /input size too long/);
+  await assertRejected(`{app="x"} ${"|=`x` ".repeat(25_000)}`, /input size too long/);
+  await assertRejected(`${"+1".repeat(60_000)}`, /too many tokens \(\d+ > 50000\)/);
 });
 
-test("things inside things", async () => {
+test("deeply nested queries are rejected", async () => {
   const nested = (open: string, inner: string, close: string, times: number) =>
     open.repeat(times) + inner + close.repeat(times);
   const rate = 'rate({app="x"}[1m])';
-  await refused(nested("(", rate, ")", 10_000), /parentheses nest too deep \(1000\d > 128\)/);
-  await refused("(".repeat(10_000), /parentheses nest too deep \(10000 > 128\)/);
-  await refused(nested("sum(", rate, ")", 10_000), /nest too deep/);
-  await refused(
+  await assertRejected(
+    nested("(", rate, ")", 10_000),
+    /parentheses nest too deep \(1000\d > 128\)/,
+  );
+  await assertRejected("(".repeat(10_000), /parentheses nest too deep \(10000 > 128\)/);
+  await assertRejected(nested("sum(", rate, ")", 10_000), /nest too deep/);
+  await assertRejected(
     `{app="x"} | ${nested("(", "a=`1`", ")", 10_000)}`,
     /parentheses nest too deep \(10000 > 128\)/,
   );
-  await refused(`${rate}${` + ${rate}`.repeat(1500)}`, /query nests too deep \(\d+ > 1000\)/);
-  await refused(`{app="x"} | a=\`1\`${" or a=`1`".repeat(5000)}`, /query nests too deep/);
-  await refused(`{app="x"} | a=\`1\`${",a=`1`".repeat(5000)}`, /query nests too deep/);
-  assert.equal(count(await ask(nested("(", rate, ")", 100))), 1);
-  assert.equal(count(await ask(`${rate}${` + ${rate}`.repeat(200)}`)), 1);
-  assert.equal(count(await ask(`1${"^1".repeat(900)}`)), 1);
+  await assertRejected(
+    `${rate}${` + ${rate}`.repeat(1500)}`,
+    /query nests too deep \(\d+ > 1000\)/,
+  );
+  await assertRejected(`{app="x"} | a=\`1\`${" or a=`1`".repeat(5000)}`, /query nests too deep/);
+  await assertRejected(`{app="x"} | a=\`1\`${",a=`1`".repeat(5000)}`, /query nests too deep/);
+  assert.equal(count(await runQuery(nested("(", rate, ")", 100))), 1);
+  assert.equal(count(await runQuery(`${rate}${` + ${rate}`.repeat(200)}`)), 1);
+  assert.equal(count(await runQuery(`1${"^1".repeat(900)}`)), 1);
 });
 
-test("stages without end", async () => {
+test("long pipelines run, up to the stage limit", async () => {
   const line = `a=1 b="x" ${"y".repeat(300)}`;
   const chains = [
     "|= `y` ".repeat(1000),
@@ -144,10 +161,10 @@ test("stages without end", async () => {
     `|= \`y\`${" or `z`".repeat(2000)}`,
   ];
   for (const chain of chains) {
-    const result = await ask(`{app="x"} ${chain}`, { lines: [line, line] });
+    const result = await runQuery(`{app="x"} ${chain}`, { lines: [line, line] });
     assert.equal(count(result), 2, chain.slice(0, 30));
   }
-  await refused(`{app="x"} ${"| json ".repeat(1001)}`, /too many stages \(1001 > 1000\)/);
+  await assertRejected(`{app="x"} ${"| json ".repeat(1001)}`, /too many stages \(1001 > 1000\)/);
 });
 
 /** Patterns that make backtracking engines stop for years, and a text for them of about a length. */
@@ -170,25 +187,25 @@ const CATASTROPHES: readonly (readonly [pattern: string, text: (size: number) =>
   ["[ab]*a[ab]{12}c", (size) => "abaabbab".repeat(size / 8)],
 ];
 
-test("catastrophic patterns on long lines", async () => {
+test("patterns with catastrophic backtracking finish on long lines", async () => {
   for (const [pattern, text] of CATASTROPHES) {
     const line = text(100_000);
     for (const stage of [`|~ \`${pattern}\``, `| logfmt a | a=~\`${pattern}\``]) {
-      assert.equal(count(await ask(`{app="x"} ${stage}`, { lines: [line] })), 0, pattern);
+      assert.equal(count(await runQuery(`{app="x"} ${stage}`, { lines: [line] })), 0, pattern);
     }
-    await ask(`{app="x"} | regexp \`(?P<a>${pattern})\``, { lines: [line] });
-    await ask(
+    await runQuery(`{app="x"} | regexp \`(?P<a>${pattern})\``, { lines: [line] });
+    await runQuery(
       `{app="x"} | line_format \`{{ regexReplaceAll "${pattern.replaceAll("\\", "\\\\").replaceAll('"', "'")}" __line__ "x" }}\``,
       { lines: [line] },
     );
   }
 });
 
-test("the time of a catastrophic pattern grows with the text", () => {
+test("catastrophic patterns match in linear time", () => {
   for (const [pattern, text] of CATASTROPHES) {
     const regex = compileRegex(pattern);
     const bytes = (size: number) => new TextEncoder().encode(text(size));
-    linear(pattern, 100_000, (size) => {
+    assertLinearTime(pattern, 100_000, (size) => {
       const line = bytes(size);
       return () => regex.testBytes(line, 0, line.length);
     });
@@ -200,124 +217,142 @@ test("the time of a catastrophic pattern grows with the text", () => {
  * blurred, and work that grows with the square would take 64 times as long. What counts is the time of
  * the processor: on a machine that others use too, long work waits more often than short work.
  */
-function linear(name: string, size: number, prepare: (size: number) => () => unknown): void {
+function assertLinearTime(
+  name: string,
+  size: number,
+  prepare: (size: number) => () => unknown,
+): void {
   const [small, large] = [prepare(size), prepare(8 * size)];
   let [smallMs, largeMs] = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY];
   for (let round = 0; round < 40; round++) {
-    smallMs = Math.min(smallMs, msOf(small));
-    largeMs = Math.min(largeMs, msOf(large));
+    smallMs = Math.min(smallMs, measureCpuMs(small));
+    largeMs = Math.min(largeMs, measureCpuMs(large));
     if (round >= 2 && largeMs <= 2.5 ** 3 * smallMs) return;
   }
   assert.fail(`${name}: ${smallMs} ms for ${size}, ${largeMs} ms for eight times that`);
 }
 
-function msOf(work: () => unknown): number {
+function measureCpuMs(work: () => unknown): number {
   const start = cpuUsage();
   work();
   const { user, system } = cpuUsage(start);
   return (user + system) / 1000;
 }
 
-test("patterns too large for any engine", async () => {
+test("oversized patterns are rejected", async () => {
   for (const pattern of ["(a{1000}){1000}", "((a{100}){100}){100}", "(x{1000}y{1000}){1000}"]) {
-    await refused(`{app=~"${pattern}"}`, /invalid repeat count|too large/);
-    await refused(`{app="x"} |~ "${pattern}"`, /invalid repeat count|too large/);
-    await refused(`{app="x"} | regexp "(?P<a>${pattern})"`, /invalid repeat count|too large/);
+    await assertRejected(`{app=~"${pattern}"}`, /invalid repeat count|too large/);
+    await assertRejected(`{app="x"} |~ "${pattern}"`, /invalid repeat count|too large/);
+    await assertRejected(
+      `{app="x"} | regexp "(?P<a>${pattern})"`,
+      /invalid repeat count|too large/,
+    );
   }
-  await refused(
+  await assertRejected(
     `{app="x"} |~ "${"(".repeat(5000)}x${")".repeat(5000)}"`,
     /expression nests too deeply/,
   );
   const words = Array.from({ length: 10_000 }, (_, index) => `w${index}`).join("|");
-  assert.equal(count(await ask(`{app="x"} |~ "${words}"`, { lines: ["x".repeat(100_000)] })), 0);
-  assert.equal(count(await ask(`{app=~"${words}|x"}`)), 1);
+  assert.equal(
+    count(await runQuery(`{app="x"} |~ "${words}"`, { lines: ["x".repeat(100_000)] })),
+    0,
+  );
+  assert.equal(count(await runQuery(`{app=~"${words}|x"}`)), 1);
 });
 
-test(".* everywhere", async () => {
+test("repeated wildcards stay within limits", async () => {
   const line = "a.b=c ".repeat(20_000);
   const stages = `|~ ".*" |~ ".*.*.*" !~ ".*x.*x.*" |~ "(.*)(.*)(.*)" | regexp "(?P<a>.*)(?P<b>.*)" | a=~".*" | b!~".+"`;
-  assert.equal(count(await ask(`{app=~".*", app=~".+"} ${stages}`, { lines: [line] })), 1);
-  await refused('{app=~".*"}', /at least one regexp or equality matcher/);
+  assert.equal(count(await runQuery(`{app=~".*", app=~".+"} ${stages}`, { lines: [line] })), 1);
+  await assertRejected('{app=~".*"}', /at least one regexp or equality matcher/);
   const replaced = `label_replace(count_over_time({app="x"}[1m]), "a", "${"$0".repeat(1000)}", "app", ".*")`;
-  assert.equal(count(await ask(replaced)), 1);
+  assert.equal(count(await runQuery(replaced)), 1);
   let doubled = 'count_over_time({app="x"}[1m])';
   for (let times = 0; times < 40; times++) {
     doubled = `label_replace(${doubled}, "app", "$0$0", "app", ".*")`;
   }
-  await limited(doubled, "label_replace_size");
+  await assertLimitExceeded(doubled, "label_replace_size");
 });
 
-test("tiny steps over years", async () => {
+test("tiny steps over years exceed the resolution limit", async () => {
   const years = { start: EPOCH - 50n * YEAR, end: EPOCH + 50n * YEAR };
   const query = 'rate({app="x"}[1m])';
   const message = /maximum resolution of 11,000 points/;
-  await refused(query, message, { params: { ...years, step: 1_000_000n } });
-  await refused(query, message, { params: { ...years, step: 1000n * SECOND } });
-  await refused("1", message, { params: { ...years, step: SECOND } });
-  await refused("vector(1)", message, { params: { ...years, step: SECOND } });
+  await assertRejected(query, message, { params: { ...years, step: 1_000_000n } });
+  await assertRejected(query, message, { params: { ...years, step: 1000n * SECOND } });
+  await assertRejected("1", message, { params: { ...years, step: SECOND } });
+  await assertRejected("vector(1)", message, { params: { ...years, step: SECOND } });
   const many = { ...years, step: YEAR / 100n };
   for (const range of ["1ms", "100y", "0"]) {
-    assert.ok(count(await ask(`rate({app="x"}[${range}])`, { params: many })) <= 1);
+    assert.ok(count(await runQuery(`rate({app="x"}[${range}])`, { params: many })) <= 1);
   }
   const quantile = 'quantile_over_time(0.5, {app="x"} | logfmt | unwrap a [100y])';
   const lines = Array.from({ length: 5000 }, (_, index) => `a=${index}`);
-  assert.ok(count(await ask(quantile, { params: many, lines })) >= 1);
+  assert.ok(count(await runQuery(quantile, { params: many, lines })) >= 1);
 });
 
-test("templates that grow without end", async () => {
-  const given = async (template: string, limit: string) => {
-    await limited(`{app="x"} | line_format \`${template}\``, limit);
-    await limited(`{app="x"} | label_format a=\`${template}\``, limit);
+test("unbounded templates hit their limits", async () => {
+  const check = async (template: string, limit: string) => {
+    await assertLimitExceeded(`{app="x"} | line_format \`${template}\``, limit);
+    await assertLimitExceeded(`{app="x"} | label_format a=\`${template}\``, limit);
   };
-  await given('{{ repeat 1000000000 "x" }}', "template_size");
-  await given('{{ repeat 10000 (repeat 10000 "x") }}', "template_size");
-  await given('{{ alignLeft 2000000000 "x" }}', "template_size");
-  await given('{{ indent 2000000000 "x" }}', "template_size");
-  await given(
+  await check('{{ repeat 1000000000 "x" }}', "template_size");
+  await check('{{ repeat 10000 (repeat 10000 "x") }}', "template_size");
+  await check('{{ alignLeft 2000000000 "x" }}', "template_size");
+  await check('{{ indent 2000000000 "x" }}', "template_size");
+  await check(
     '{{ define "t" }}{{ template "t" . }}{{ end }}{{ template "t" . }}',
     "template_depth",
   );
-  await given('{{ repeat 1000000 "x" | count "a*" }}', "template_matches");
-  await given('{{ regexReplaceAll "" (repeat 1000000 "x") "y" }}', "template_matches");
+  await check('{{ repeat 1000000 "x" | count "a*" }}', "template_matches");
+  await check('{{ regexReplaceAll "" (repeat 1000000 "x") "y" }}', "template_matches");
   const list = `(fromJson "[${"1,".repeat(200)}1]")`;
-  await given(
+  await check(
     `{{ range ${list} }}{{ range ${list} }}{{ range ${list} }}x{{ end }}{{ end }}{{ end }}`,
     "template_steps",
   );
   const big = '{{ $t := repeat 1000000 "xy" }}';
-  await given(
+  await check(
     `${big}{{ range ${list} }}{{ range ${list} }}{{ contains "z" $t }}{{ end }}{{ end }}`,
     "template_steps",
   );
-  await given(`${big}{{ range ${list} }}{{ count "(x+)+z|x" $t }}{{ end }}`, "template_matches");
-  await given(`${big}{{ range ${list} }}{{ count "(x+)+z" $t }}{{ end }}`, "template_steps");
-  await given(`{{ printf "%999999v" ${list} }}`, "template_size");
-  await limited(`{app="x"} | logfmt | line_format \`${"{{.a}}".repeat(5000)}\``, "template_size", {
-    lines: [`a=${"x".repeat(2000)}`],
-  });
-  // The templates of a row share what they may do.
+  await check(`${big}{{ range ${list} }}{{ count "(x+)+z|x" $t }}{{ end }}`, "template_matches");
+  await check(`${big}{{ range ${list} }}{{ count "(x+)+z" $t }}{{ end }}`, "template_steps");
+  await check(`{{ printf "%999999v" ${list} }}`, "template_size");
+  await assertLimitExceeded(
+    `{app="x"} | logfmt | line_format \`${"{{.a}}".repeat(5000)}\``,
+    "template_size",
+    {
+      lines: [`a=${"x".repeat(2000)}`],
+    },
+  );
+  // The templates of a row share one budget.
   const work = `| label_format a=\`{{ count "x" (repeat 50000 "x") }}\` `;
-  assert.equal(count(await ask(`{app="x"} ${work.repeat(5)}`)), 1);
-  await limited(`{app="x"} ${work.repeat(7)}`, "template_matches");
+  assert.equal(count(await runQuery(`{app="x"} ${work.repeat(5)}`)), 1);
+  await assertLimitExceeded(`{app="x"} ${work.repeat(7)}`, "template_matches");
   const many = { lines: Array.from({ length: 2000 }, () => "x") };
-  await limited(`{app="x"} ${work}`, "template_work", many);
-  await limited(`count_over_time({app="x"} ${work} [1m])`, "template_work", many);
+  await assertLimitExceeded(`{app="x"} ${work}`, "template_work", many);
+  await assertLimitExceeded(`count_over_time({app="x"} ${work} [1m])`, "template_work", many);
   const long = { lines: Array.from({ length: 200 }, () => "x y ".repeat(10_000)) };
   const usual =
     '| line_format `{{ count "x" __line__ }} {{ regexReplaceAll "x (y)" __line__ "$1" }}`';
-  assert.equal(count(await ask(`{app="x"} ${usual}`, long)), 200);
+  assert.equal(count(await runQuery(`{app="x"} ${usual}`, long)), 200);
   const doubling = "| label_format a=`{{.a}}{{.a}}x` ".repeat(60);
-  await limited(`{app="x"} ${doubling}`, "template_growth");
+  await assertLimitExceeded(`{app="x"} ${doubling}`, "template_growth");
   const lines = Array.from({ length: 2000 }, () => "x");
   for (const text of [
     "{{ repeat 100000 __line__ }}",
     "{{ printf `%99999d` 1 }}".replaceAll("`", '"'),
   ]) {
-    await limited(`{app="x"} | line_format \`${text}\``, "template_growth", { lines });
-    await limited(`bytes_over_time({app="x"} | line_format \`${text}\` [1m])`, "template_growth", {
-      lines,
-    });
-    await limited(
+    await assertLimitExceeded(`{app="x"} | line_format \`${text}\``, "template_growth", { lines });
+    await assertLimitExceeded(
+      `bytes_over_time({app="x"} | line_format \`${text}\` [1m])`,
+      "template_growth",
+      {
+        lines,
+      },
+    );
+    await assertLimitExceeded(
       `sum by (a) (count_over_time({app="x"} | label_format a=\`${text}\` [1m]))`,
       "template_growth",
       { lines },
@@ -325,71 +360,82 @@ test("templates that grow without end", async () => {
   }
 });
 
-test("a hundred thousand label sets", async () => {
+test("100,000 label sets hit the series and memory limits", async () => {
   const lines = Array.from({ length: 100_000 }, (_, index) => `{"id":${index},"v":1}`);
-  const entries = entriesOf(lines).map((entry) => ({ ...entry, time: EPOCH + 1n }));
+  const entries = createEntries(lines).map((entry) => ({ ...entry, time: EPOCH + 1n }));
   const at = { start: EPOCH + SECOND, end: EPOCH + SECOND, instant: true };
   const counted = 'count_over_time({app="x"} | json [1m])';
-  await limited(counted, "max_query_series", { entries, params: at });
-  await limited(`sum by (id) (${counted})`, "max_query_series", { entries });
+  await assertLimitExceeded(counted, "max_query_series", { entries, params: at });
+  await assertLimitExceeded(`sum by (id) (${counted})`, "max_query_series", { entries });
   const memory = { maxQueryMemoryBytes: 10_000_000 };
-  await limited(`count(${counted})`, "max_query_memory_bytes", { entries, limits: memory });
-  assert.equal(count(await ask('{app="x"} | json', { entries, params: { limit: 5000 } })), 5000);
-  assert.equal(count(await ask(`count(${counted})`, { entries, params: at })), 1);
+  await assertLimitExceeded(`count(${counted})`, "max_query_memory_bytes", {
+    entries,
+    limits: memory,
+  });
+  assert.equal(
+    count(await runQuery('{app="x"} | json', { entries, params: { limit: 5000 } })),
+    5000,
+  );
+  assert.equal(count(await runQuery(`count(${counted})`, { entries, params: at })), 1);
 });
 
-test("group_left explosions", async () => {
+test("large group_left joins hit the series and memory limits", async () => {
   const lines = Array.from({ length: 3000 }, (_, index) => `a=${index % 3} b=${index}`);
   const wide = 'count_over_time({app="x"} | logfmt [1m])';
   const options = { lines, params: { step: 10_000_000n, end: EPOCH + 60n * SECOND } };
   const memory = { ...options, limits: { maxQueryMemoryBytes: 20_000_000 } };
   const joined = `${wide} * on(a) group_left sum by (a) (${wide})`;
-  await limited(joined, "max_query_series", { ...options, params: { step: 10n * SECOND } });
-  await limited(joined, "max_query_memory_bytes", memory);
-  await limited(`${wide} * on(a, b) ${wide}`, "max_query_memory_bytes", memory);
-  await limited(`${wide} and ${wide}`, "max_query_memory_bytes", memory);
+  await assertLimitExceeded(joined, "max_query_series", {
+    ...options,
+    params: { step: 10n * SECOND },
+  });
+  await assertLimitExceeded(joined, "max_query_memory_bytes", memory);
+  await assertLimitExceeded(`${wide} * on(a, b) ${wide}`, "max_query_memory_bytes", memory);
+  await assertLimitExceeded(`${wide} and ${wide}`, "max_query_memory_bytes", memory);
   await assert.rejects(
-    ask(`${wide} * on(a) group_left ${wide}`, { lines }),
+    runQuery(`${wide} * on(a) group_left ${wide}`, { lines }),
     /many-to-many matching not allowed/,
   );
 });
 
-test("one line of many parts", async () => {
+test("parsers handle very wide and very deep lines", async () => {
   const numbers = Array.from({ length: 20_000 }, (_, index) => index);
   const json = `{${numbers.map((number) => `"k${number}":${number}`).join(",")}}`;
   const logfmt = numbers.map((number) => `k${number}=${number}`).join(" ");
-  assert.equal(count(await ask('{app="x"} | json', { lines: [json] })), 1);
-  assert.equal(count(await ask('{app="x"} | logfmt', { lines: [logfmt] })), 1);
+  assert.equal(count(await runQuery('{app="x"} | json', { lines: [json] })), 1);
+  assert.equal(count(await runQuery('{app="x"} | logfmt', { lines: [logfmt] })), 1);
   assert.equal(
-    count(await ask('{app="x"} | json | logfmt | unpack | keep k1', { lines: [json, logfmt] })),
+    count(
+      await runQuery('{app="x"} | json | logfmt | unpack | keep k1', { lines: [json, logfmt] }),
+    ),
     2,
   );
   const deep = '{"a":'.repeat(100_000);
   assert.equal(
-    count(await ask('{app="x"} | json | unpack | json b="a.a.a"', { lines: [deep] })),
+    count(await runQuery('{app="x"} | json | unpack | json b="a.a.a"', { lines: [deep] })),
     1,
   );
 });
 
-test("names of blanks", async () => {
+test("parsers handle keys with long runs of whitespace", async () => {
   const blanks = " ".repeat(300_000);
   const lines = [`{"a${blanks}b":1}`, `{"${blanks}":1}`, `a${"\u00a0".repeat(100_000)}b=1`];
   for (const stage of ["| json", "| logfmt", "| unpack", '| json x="a"', '| logfmt x="a"']) {
-    assert.equal(count(await ask(`{app="x"} ${stage} | keep app`, { lines })), 3, stage);
+    assert.equal(count(await runQuery(`{app="x"} ${stage} | keep app`, { lines })), 3, stage);
   }
 });
 
-test("numbers of a million digits", async () => {
+test("filters and unwrap handle million-digit numbers", async () => {
   const lines = [
     "9".repeat(1_000_000),
     `${"9".repeat(1_000_000)}s`,
     `0.${"0".repeat(1_000_000)}1`,
   ].map((text) => `a=${text}`);
   for (const than of ["1", "1s", "1KB"]) {
-    assert.equal(count(await ask(`{app="x"} | logfmt | a > ${than}`, { lines })) > 0, true);
+    assert.equal(count(await runQuery(`{app="x"} | logfmt | a > ${than}`, { lines })) > 0, true);
   }
   for (const unwrap of ["a", "duration(a)", "bytes(a)"]) {
-    await ask(`sum_over_time({app="x"} | logfmt | unwrap ${unwrap} | __error__="" [1m])`, {
+    await runQuery(`sum_over_time({app="x"} | logfmt | unwrap ${unwrap} | __error__="" [1m])`, {
       lines,
     });
   }

@@ -11,7 +11,7 @@
  */
 
 import { fromUtf8, utf8 } from "../bytes/text.ts";
-import { matchesAt } from "../logql/stages/bytes-find.ts";
+import { matchesAt } from "../logql/stages/find-bytes.ts";
 import { LEVEL_WORDS } from "../model/levels.ts";
 
 /** The limit on tokens per line. The pattern of a longer line ends in a wildcard. */

@@ -6,12 +6,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
   type Answer,
-  ASKED_AT,
-  jsonOf,
+  diffWithRecording,
+  RECORDED_AT,
   type Recorded,
   readCorpus,
   recordedGroups,
-  same,
+  resultToJson,
 } from "../../fixtures/logql/recorded.ts";
 import { portableSearch } from "../bytes/search.ts";
 import { parseQuery } from "../logql/syntax/parse.ts";
@@ -23,7 +23,7 @@ import { evaluate } from "./testing/evaluate.ts";
 import { instantParams, rangeParams } from "./testing/http-params.ts";
 import { MemoryScanner } from "./testing/memory-scanner.ts";
 
-const CLOCK = { now: () => ASKED_AT, nowMs: () => 0, ticksMs: () => 0, sleep: async () => {} };
+const CLOCK = { now: () => RECORDED_AT, nowMs: () => 0, ticksMs: () => 0, sleep: async () => {} };
 
 for (const [file, withMetadata] of [
   ["answers.json", false],
@@ -36,7 +36,7 @@ for (const [file, withMetadata] of [
       const scanner = scannerOf(withMetadata);
       const failed: string[] = [];
       for (const request of requests) {
-        const difference = same(request, await answer(request, scanner));
+        const difference = diffWithRecording(request, await answer(request, scanner));
         if (difference !== null) {
           failed.push(`${request.id} ${request.params["query"]}\n   ${difference}`);
         }
@@ -61,7 +61,7 @@ async function answer(request: Recorded, scanner: MemoryScanner): Promise<Answer
   const limits: Limits = { ...DEFAULT_LIMITS, maxQueryLengthMs: 0 };
   try {
     const instant = request.path.endsWith("/query");
-    const params = (instant ? instantParams : rangeParams)(request.params, ASKED_AT, limits);
+    const params = (instant ? instantParams : rangeParams)(request.params, RECORDED_AT, limits);
     // The frontend checks the steps of log queries, too, and before it looks at the query.
     if (!instant && (params.end - params.start) / params.step > 11_000n) {
       throw new BadRequest(
@@ -80,7 +80,7 @@ async function answer(request: Recorded, scanner: MemoryScanner): Promise<Answer
       clock: CLOCK,
       stats: newScanStats(),
     });
-    return { status: 200, body: { status: "success", data: jsonOf(result) } };
+    return { status: 200, body: { status: "success", data: resultToJson(result) } };
   } catch (error) {
     if (!(error instanceof BadRequest)) return { status: 500, body: String(error) };
     return { status: error.status, body: error.message };

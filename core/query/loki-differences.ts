@@ -1,10 +1,10 @@
 /** Notes for `explain` on the regex filters of a query that Loki evaluates differently. */
 import type { Pacer } from "../concurrency/pacer.ts";
 import { quote } from "../golang/quote.ts";
-import { alternativesOf } from "../logql/stages/line-filter.ts";
+import { getAlternatives } from "../logql/stages/line-filter.ts";
 import type { Expr } from "../logql/syntax/ast.ts";
 import type { LabelFilter } from "../logql/syntax/ast-stages.ts";
-import { filtersOf, logsOf } from "../logql/syntax/visit.ts";
+import { collectLabelFilters, collectLogExprs } from "../logql/syntax/visit.ts";
 import { BadRequest, LimitExceeded } from "../model/errors.ts";
 import type { Matcher } from "../model/matcher.ts";
 import { findLokiDifference } from "../regex/loki-rewrite.ts";
@@ -27,15 +27,15 @@ export async function lokiDifferences(expr: Expr, pacer: Pacer): Promise<string[
 }
 
 function* regexFilters(expr: Expr): Generator<RegexFilter> {
-  for (const stage of logsOf(expr).flatMap(({ stages }) => stages)) {
+  for (const stage of collectLogExprs(expr).flatMap(({ stages }) => stages)) {
     if (stage.kind !== "line-filter" || !stage.op.endsWith("~")) continue;
-    const patterns = alternativesOf(stage).map(({ match }) => match);
+    const patterns = getAlternatives(stage).map(({ match }) => match);
     // Loki evaluates each operand of a negated filter separately.
     const groups = stage.op === "|~" ? [patterns] : patterns.map((pattern) => [pattern]);
     for (const group of groups)
       yield { text: `${stage.op} ${group.map(quote).join(" or ")}`, patterns: group, mode: "line" };
   }
-  for (const { name, op, value } of filtersOf(expr).flatMap(matchersOf)) {
+  for (const { name, op, value } of collectLabelFilters(expr).flatMap(matchersOf)) {
     if (op.endsWith("~"))
       yield { text: `| ${name}${op}${quote(value)}`, patterns: [value], mode: "label" };
   }

@@ -4,14 +4,14 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { readCorpus, recordedGroups } from "../../fixtures/logql/recorded.ts";
 import {
-  assertAnswers,
-  bucketOver,
+  assertRecordedResponses,
+  createCorpusQuerier,
+  createLoadedIngester,
   flush,
-  ingesterWith,
-  querierOver,
-} from "../../fixtures/logql/recorded-lines.ts";
+  openCorpusBucket,
+} from "../../fixtures/logql/corpus-querier.ts";
+import { readCorpus, recordedGroups } from "../../fixtures/logql/recorded.ts";
 import { portableCodecs } from "../compress/codecs.ts";
 import type { GetOptions } from "../ports/object-store.ts";
 import { MemoryObjectStore } from "../sim/store.ts";
@@ -44,8 +44,10 @@ for (const [file, withMetadata] of [
     const requests = [...recordedGroups(file).values()].flat();
     const objects = new CountingStore();
     await flush(
-      await ingesterWith(readCorpus(withMetadata)),
-      bucketOver(objects, { segments: { startBuild: () => startInlineBuild(portableCodecs) } }),
+      await createLoadedIngester(readCorpus(withMetadata)),
+      openCorpusBucket(objects, {
+        segments: { startBuild: () => startInlineBuild(portableCodecs) },
+      }),
     );
     const made = await segments(objects);
     assert.ok(made.size > 0);
@@ -53,8 +55,12 @@ for (const [file, withMetadata] of [
     /** Gives how many chunks were fetched for all answers. */
     const ask = async (place: string) => {
       objects.chunks = 0;
-      const { source } = bucketOver(objects);
-      await assertAnswers(requests, querierOver(source, { inParts: true }), place);
+      const { source } = openCorpusBucket(objects);
+      await assertRecordedResponses(
+        requests,
+        createCorpusQuerier(source, { inParts: true }),
+        place,
+      );
       return objects.chunks;
     };
     const fetched = await ask("made at the flush");

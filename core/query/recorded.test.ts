@@ -7,15 +7,15 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { readCorpus, recordedGroups } from "../../fixtures/logql/recorded.ts";
 import {
-  assertAnswers,
-  bucketOver,
+  assertRecordedResponses,
+  CORPUS_DEPS,
+  createCorpusQuerier,
+  createLoadedIngester,
   flush,
-  ingesterWith,
-  PARTS,
-  querierOver,
-} from "../../fixtures/logql/recorded-lines.ts";
+  openCorpusBucket,
+} from "../../fixtures/logql/corpus-querier.ts";
+import { readCorpus, recordedGroups } from "../../fixtures/logql/recorded.ts";
 import { IngesterSource } from "../ingester/source.ts";
 import { rebuildIndex } from "../repair/rebuild.ts";
 import { MemoryObjectStore } from "../sim/store.ts";
@@ -29,13 +29,21 @@ for (const [file, withMetadata] of [
   }, async () => {
     const requests = [...recordedGroups(file).values()].flat();
     const objects = new MemoryObjectStore();
-    const bucket = bucketOver(objects);
-    const ingester = await ingesterWith(readCorpus(withMetadata));
-    await assertAnswers(requests, querierOver(new IngesterSource(ingester)), "memory");
+    const bucket = openCorpusBucket(objects);
+    const ingester = await createLoadedIngester(readCorpus(withMetadata));
+    await assertRecordedResponses(
+      requests,
+      createCorpusQuerier(new IngesterSource(ingester)),
+      "memory",
+    );
     await flush(ingester, bucket);
-    await assertAnswers(requests, querierOver(bucket.source), "store");
+    await assertRecordedResponses(requests, createCorpusQuerier(bucket.source), "store");
     await loseIndex(objects);
-    await assertAnswers(requests, querierOver(bucketOver(objects).source), "rebuilt");
+    await assertRecordedResponses(
+      requests,
+      createCorpusQuerier(openCorpusBucket(objects).source),
+      "rebuilt",
+    );
   });
 }
 
@@ -45,7 +53,7 @@ async function loseIndex(objects: MemoryObjectStore): Promise<void> {
   assert.ok(lost.length > 0);
   for (const key of lost) await objects.delete(key);
   const report = await rebuildIndex({
-    ...PARTS,
+    ...CORPUS_DEPS,
     store: objects,
     indexPrefix: "index/",
     tablePrefix: "index_",

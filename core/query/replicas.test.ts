@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch } from "../bytes/search.ts";
 import { fromUtf8 } from "../bytes/text.ts";
-import { pairsOf, textsOf } from "../chunk/same-entry.ts";
+import { getRowPairs, pairsToStrings } from "../chunk/entry-equality.ts";
 import { labelsOf } from "../labels/labels.ts";
 import type { Block } from "../model/block.ts";
 import { newScanStats } from "../model/stats.ts";
@@ -38,7 +38,11 @@ function replicaOf(entries: TestEntry[], random: Random): Span {
 
 function printed({ times, text, starts, ends, metadata }: Block): string[] {
   return Array.from(times, (time, row) =>
-    [time, fromUtf8(text, starts[row], ends[row]), textsOf(pairsOf(metadata, row))].join(),
+    [
+      time,
+      fromUtf8(text, starts[row], ends[row]),
+      pairsToStrings(getRowPairs(metadata, row)),
+    ].join(),
   );
 }
 

@@ -1,7 +1,7 @@
 /** The beginning of a tail: the past in order, and what comes in meanwhile once. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { blockOf } from "../../fixtures/chunk/rows.ts";
+import { rowsToBlock } from "../../fixtures/chunk/rows.ts";
 import { portableSearch } from "../bytes/search.ts";
 import { fingerprint } from "../labels/fingerprint.ts";
 import { labelsOf } from "../labels/labels.ts";
@@ -23,7 +23,7 @@ const past = (labels: typeof A, ...lines: [bigint, string][]): ResultStream => (
 
 const live = (labels: typeof A, time: bigint, line: string) => ({
   stream: { labels, fingerprint: fingerprint(labels) },
-  block: blockOf([[time, line]]),
+  block: rowsToBlock([[time, line]]),
 });
 
 /** What a tail shows of a past, and of one round of lines that came in while it was read. */

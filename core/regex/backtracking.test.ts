@@ -1,13 +1,13 @@
 /**
- * Is the bound a bound? A plain backtracking matcher counts the steps that it takes on texts made to
- * mislead it, and no pattern may take more than was promised.
+ * A naive backtracking matcher counts its steps on adversarial input, and must stay within the
+ * estimated bound.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { backtrackingEffort } from "./backtracking.ts";
-import { rangesOfChar } from "./factor.ts";
-import { type Node, partsOf } from "./node.ts";
+import { getChildren, type Node } from "./ast.ts";
+import { estimateBacktrackingCost } from "./backtracking.ts";
+import { getCharRanges } from "./factor.ts";
 import { parseRegex } from "./parse.ts";
 import { hasRune } from "./ranges.ts";
 
@@ -29,43 +29,43 @@ const text = fc.oneof(
   fc.string({ unit: fc.constantFrom("a", "b", "x"), maxLength: 30 }),
 );
 
-test("backtrackingEffort() bounds the steps from a start", () => {
+test("estimateBacktrackingCost() bounds the steps from one start position", () => {
   let bounded = 0;
   const property = fc.property(pattern, fc.array(text, { maxLength: 4 }), (source, texts) => {
     const node = parseRegex(source);
-    const effort = backtrackingEffort(node);
-    if (effort === undefined) return;
+    const cost = estimateBacktrackingCost(node);
+    if (cost === undefined) return;
     bounded += 1;
-    for (const each of texts) {
-      // A miss goes through all ways: the pattern is followed by what the text does not have.
-      const steps = countSteps(node, `${each}!`);
-      const bound: number = size(node) * effort.factor * (each.length + 2) ** effort.degree;
-      assert.ok(steps <= bound, `${source} on ${each}: ${steps} steps, at most ${bound}`);
+    for (const input of texts) {
+      // The match is made to fail, so that every path is explored.
+      const steps = countSteps(node, `${input}!`);
+      const bound: number = size(node) * cost.factor * (input.length + 2) ** cost.degree;
+      assert.ok(steps <= bound, `${source} on ${input}: ${steps} steps, at most ${bound}`);
     }
   });
   fc.assert(property, { seed: 41, numRuns: 3000 });
   assert.ok(bounded > 500, `${bounded} patterns had a bound`);
 });
 
-/** How many nodes there are to step through, twice for going there and back. */
+/** Counts each node twice, for entering it and for backtracking. */
 function size(node: Node): number {
   const own = node.kind === "literal" ? node.runes.length : node.kind === "repeat" ? 4 : 1;
-  return 2 * own + partsOf(node).reduce((sum, part) => sum + size(part), 0) * own;
+  return 2 * own + getChildren(node).reduce((sum, part) => sum + size(part), 0) * own;
 }
 
-function countSteps(node: Node, each: string): number {
+function countSteps(node: Node, input: string): number {
   let steps = 0;
   const match = (part: Node, at: number, then: (at: number) => boolean): boolean => {
     steps += 1;
     switch (part.kind) {
       case "literal": {
         const wanted = String.fromCodePoint(...part.runes);
-        return each.startsWith(wanted, at) && then(at + wanted.length);
+        return input.startsWith(wanted, at) && then(at + wanted.length);
       }
       case "class":
       case "any":
       case "anyNotNewline":
-        return hasRune(rangesOfChar(part), each.charCodeAt(at)) && then(at + 1);
+        return hasRune(getCharRanges(part), input.charCodeAt(at)) && then(at + 1);
       case "capture":
         return match(part.sub, at, then);
       case "concat": {
@@ -88,7 +88,7 @@ function countSteps(node: Node, each: string): number {
       case "beginText":
         return at === 0 && then(at);
       case "endText":
-        return at === each.length && then(at);
+        return at === input.length && then(at);
       default:
         return then(at); // Whether there is a word boundary does not matter here.
     }

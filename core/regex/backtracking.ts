@@ -1,52 +1,62 @@
 /**
- * How long a backtracking engine may take with a pattern. Where one look at the next character always
- * tells which way to go, it takes time by the length of the text. Every loop that could go on or end
- * with the same character multiplies that by the length once more; such a choice within a loop can
- * multiply it without end, and then nothing is promised.
+ * Bounds the time that a backtracking engine needs for a pattern. If one character of lookahead
+ * decides every choice, time is linear in the text. Each loop that can both continue and exit on
+ * the same character multiplies it by the text length. An ambiguous choice inside a loop can be
+ * exponential, so no bound is given.
  */
-import { rangesOfChar } from "./factor.ts";
-import { type First, firstOfRanges, meets, NOTHING, union } from "./first.ts";
-import { EMPTY, isNullable, type Node } from "./node.ts";
-import { casesOf } from "./unicode.ts";
+
+import { EMPTY, isNullable, type Node } from "./ast.ts";
+import { getCharRanges } from "./factor.ts";
+import {
+  EMPTY_FIRST_SET,
+  type FirstSet,
+  firstSetFromRanges,
+  intersects,
+  union,
+} from "./first-set.ts";
+import { getCaseVariants } from "./unicode.ts";
 
 export interface BacktrackingCost {
   /** From a given start it takes at most `factor` × length^`degree` steps. */
   readonly degree: number;
   readonly factor: number;
-  /** Whether any loop is without bound: a failed start may then have looked at the whole text. */
+  /** Whether there is an unbounded loop, so that a failed attempt may scan the whole text. */
   readonly loops: boolean;
 }
 
-/** More ways through than this, or longer copies, are not worth a look. */
+/** A pattern with a larger factor is treated as unbounded. */
 const FACTOR_MAX = 4096;
 
 /** Undefined when no bound is known. */
-export function backtrackingEffort(node: Node): BacktrackingCost | undefined {
-  const analysis = new Analysis();
-  analysis.visit(node, NOTHING);
-  const { degree, factor, isHopeless, loops } = analysis;
-  return isHopeless || factor > FACTOR_MAX ? undefined : { degree, factor, loops };
+export function estimateBacktrackingCost(node: Node): BacktrackingCost | undefined {
+  const analysis = new CostAnalysis();
+  analysis.visit(node, EMPTY_FIRST_SET);
+  const { degree, factor, isUnbounded, loops } = analysis;
+  return isUnbounded || factor > FACTOR_MAX ? undefined : { degree, factor, loops };
 }
 
-class Analysis {
+class CostAnalysis {
   degree = 1;
   factor = 1;
   loops = false;
-  isHopeless = false;
+  isUnbounded = false;
   #loopDepth = 0;
 
-  /** Walks from the end to the start. `next` is what may follow the node; the result what may begin it. */
-  visit(node: Node, next: First): First {
+  /**
+   * Visits from end to start. Takes the first set of what follows the node and returns the node's
+   * own.
+   */
+  visit(node: Node, next: FirstSet): FirstSet {
     switch (node.kind) {
       case "noMatch":
-        return NOTHING;
+        return EMPTY_FIRST_SET;
       case "literal":
         this.#lengthen(node.runes.length);
-        return firstOfLiteral(node.runes[0]!, node.fold);
+        return literalFirstSet(node.runes[0]!, node.fold);
       case "class":
       case "any":
       case "anyNotNewline":
-        return firstOfRanges(rangesOfChar(node));
+        return firstSetFromRanges(getCharRanges(node));
       case "capture":
         return this.visit(node.sub, next);
       case "concat":
@@ -61,41 +71,41 @@ class Analysis {
       case "repeat":
         return this.#repeat(node, next);
       default:
-        return next; // Assertions and the empty text look at nothing of their own.
+        return next; // Assertions and the empty node consume nothing.
     }
   }
 
-  #alternate(subs: readonly Node[], next: First): First {
-    let seen = NOTHING;
+  #alternate(subs: readonly Node[], next: FirstSet): FirstSet {
+    let seen = EMPTY_FIRST_SET;
     for (const sub of subs) {
       const first = this.visit(sub, next);
-      if (meets(seen, first)) this.#choose(2);
+      if (intersects(seen, first)) this.#addAmbiguity(2);
       seen = union(seen, first);
     }
     return seen;
   }
 
-  #optional(sub: Node, next: First): First {
+  #optional(sub: Node, next: FirstSet): FirstSet {
     // RegExp does not let an optional part match the empty text, RE2 does.
-    if (isNullable(sub)) this.isHopeless = true;
+    if (isNullable(sub)) this.isUnbounded = true;
     return this.#alternate([sub, EMPTY], next);
   }
 
-  #loop(sub: Node, next: First, mayBeSkipped: boolean): First {
+  #loop(sub: Node, next: FirstSet, mayBeSkipped: boolean): FirstSet {
     this.loops = true;
-    if (isNullable(sub)) this.isHopeless = true;
-    const again = firstOf(sub, next);
+    if (isNullable(sub)) this.isUnbounded = true;
+    const bodyFirst = computeFirstSet(sub, next);
     this.#loopDepth += 1;
-    const first = this.visit(sub, union(again, next));
+    const first = this.visit(sub, union(bodyFirst, next));
     this.#loopDepth -= 1;
-    if (meets(again, next)) {
-      if (this.#loopDepth > 0) this.isHopeless = true;
+    if (intersects(bodyFirst, next)) {
+      if (this.#loopDepth > 0) this.isUnbounded = true;
       this.degree += 1;
     }
     return mayBeSkipped ? union(first, next) : first;
   }
 
-  #repeat({ min, max, sub }: Node & { kind: "repeat" }, next: First): First {
+  #repeat({ min, max, sub }: Node & { kind: "repeat" }, next: FirstSet): FirstSet {
     if (max < 0) {
       this.#lengthen(min);
       return this.#loop(sub, next, min === 0);
@@ -103,21 +113,21 @@ class Analysis {
     if (max === 0) return next;
     if (max === 1)
       return min === 1 ? this.visit(sub, next) : this.#alternate([sub, { kind: "empty" }], next);
-    // Copies stand behind each other, so what is unsure within one is unsure in all.
-    if (isNullable(sub)) this.isHopeless = true;
-    const again = firstOf(sub, next);
+    // The copies are consecutive, so an ambiguity in one repeats in all.
+    if (isNullable(sub)) this.isUnbounded = true;
+    const bodyFirst = computeFirstSet(sub, next);
     this.#loopDepth += 1;
-    const first = this.visit(sub, union(again, next));
+    const first = this.visit(sub, union(bodyFirst, next));
     this.#loopDepth -= 1;
     this.#lengthen(max);
-    if (max > min && meets(again, next)) this.#choose(max - min + 1);
+    if (max > min && intersects(bodyFirst, next)) this.#addAmbiguity(max - min + 1);
     return min === 0 ? union(first, next) : first;
   }
 
-  /** Several ways on from one place, or so many copies to go through. */
-  #choose(ways: number): void {
-    if (this.#loopDepth > 0) this.isHopeless = true;
-    this.factor *= ways;
+  /** Records an ambiguous choice. */
+  #addAmbiguity(choices: number): void {
+    if (this.#loopDepth > 0) this.isUnbounded = true;
+    this.factor *= choices;
   }
 
   #lengthen(count: number): void {
@@ -126,11 +136,13 @@ class Analysis {
   }
 }
 
-/** What may begin the node, without a look at how hard it is. */
-function firstOf(node: Node, next: First): First {
-  return new Analysis().visit(node, next);
+/** Computes the first set without recording cost. */
+function computeFirstSet(node: Node, next: FirstSet): FirstSet {
+  return new CostAnalysis().visit(node, next);
 }
 
-function firstOfLiteral(rune: number, fold: boolean): First {
-  return firstOfRanges((fold ? casesOf(rune) : [rune]).flatMap((each) => [each, each]));
+function literalFirstSet(rune: number, fold: boolean): FirstSet {
+  return firstSetFromRanges(
+    (fold ? getCaseVariants(rune) : [rune]).flatMap((variant) => [variant, variant]),
+  );
 }

@@ -8,12 +8,12 @@ import { compileRegex } from "./regex.ts";
 const latin1 = (bytes: Uint8Array) =>
   Array.from(bytes, (byte) => String.fromCharCode(byte)).join("");
 
-/** Lines in which something is found, by a search of the text as a whole. */
-function found(pattern: string, lines: readonly string[]): Set<string> {
-  const own = bytePattern(pattern);
-  if (own === undefined) return new Set(lines);
+/** Searches the joined text and returns the lines with a hit. */
+function findCandidates(pattern: string, lines: readonly string[]): Set<string> {
+  const compiled = bytePattern(pattern);
+  if (compiled === undefined) return new Set(lines);
   const text = latin1(utf8(lines.join("\n")));
-  const regex = new RegExp(own.source, "gm");
+  const regex = new RegExp(compiled.source, "gm");
   const numbers = new Set<number>();
   while (regex.test(text)) numbers.add(text.slice(0, regex.lastIndex - 1).split("\n").length - 1);
   return new Set([...numbers].map((number) => lines[number]!));
@@ -67,13 +67,14 @@ test("a byte pattern finds each line that the pattern matches", () => {
     ],
   ]) {
     const regex = compileRegex(pattern);
-    const own = found(pattern, lines);
+    const candidates = findCandidates(pattern, lines);
     for (const line of lines)
-      if (regex.test(line)) assert.ok(own.has(line), `${pattern} in ${JSON.stringify(line)}`);
+      if (regex.test(line))
+        assert.ok(candidates.has(line), `${pattern} in ${JSON.stringify(line)}`);
   }
 });
 
-test("patterns that match everywhere, or may take too long, have none", () => {
+test("nullable or expensive patterns have no byte pattern", () => {
   for (const pattern of ["a*", "", "(a*)*b", "(a|ab)*(b|ba)*c"])
     assert.equal(bytePattern(pattern), undefined, pattern);
   assert.ok(bytePattern("user=[0-9]+ .* 50[03]")!.lineBytesMax > 100);

@@ -1,13 +1,14 @@
 /**
- * A pattern for the runtime's own RegExp over a whole text of many lines, each byte a character. It finds every line
- * that the pattern matches and perhaps some more: where it must choose, as with letters of several bytes, it takes too
- * much. So whoever asks looks at these lines again, and passes over all others.
+ * Translates a pattern into a native RegExp that prefilters many lines at once, with one character
+ * per byte. It finds every matching line, but may add false positives (as with multi-byte
+ * characters), so callers must recheck the candidates.
  */
-import { backtrackingEffort } from "./backtracking.ts";
-import { rangesOfChar } from "./factor.ts";
-import { isNullable, type Node } from "./node.ts";
+
+import { isNullable, type Node } from "./ast.ts";
+import { estimateBacktrackingCost } from "./backtracking.ts";
+import { getCharRanges } from "./factor.ts";
 import { parseRegex } from "./parse.ts";
-import { casesOf } from "./unicode.ts";
+import { getCaseVariants } from "./unicode.ts";
 
 export interface BytePattern {
   readonly source: string;
@@ -18,12 +19,12 @@ export interface BytePattern {
 /** Steps that one line may take: some milliseconds. */
 const STEPS_MAX = 1 << 22;
 
-/** Undefined for patterns that match nothing in particular, or that may take too long on any line. */
+/** Returns undefined if the pattern can match the empty string or has no backtracking bound. */
 export function bytePattern(pattern: string): BytePattern | undefined {
   const node = parseRegex(pattern);
-  const effort = backtrackingEffort(node);
-  if (effort === undefined || isNullable(node)) return undefined;
-  const lineBytesMax = Math.floor((STEPS_MAX / effort.factor) ** (1 / effort.degree));
+  const cost = estimateBacktrackingCost(node);
+  if (cost === undefined || isNullable(node)) return undefined;
+  const lineBytesMax = Math.floor((STEPS_MAX / cost.factor) ** (1 / cost.degree));
   return { source: translate(node), lineBytesMax };
 }
 
@@ -32,11 +33,11 @@ function translate(node: Node): string {
     case "noMatch":
       return "[]";
     case "literal":
-      return node.runes.map((rune) => char(rune, node.fold)).join("");
+      return node.runes.map((rune) => translateRune(rune, node.fold)).join("");
     case "any":
     case "anyNotNewline":
     case "class":
-      return one(node);
+      return translateClass(node);
     // A line ends before its newline, or before a carriage return: with the m flag both count.
     case "beginText":
     case "beginLine":
@@ -52,9 +53,9 @@ function translate(node: Node): string {
     case "capture":
       return `(?:${translate(node.sub)})`;
     case "star":
-      return `${many(node.sub)}*`;
+      return `${translateLoopBody(node.sub)}*`;
     case "plus":
-      return `${many(node.sub)}+`;
+      return `${translateLoopBody(node.sub)}+`;
     case "quest":
       return `(?:${translate(node.sub)})?`;
     case "repeat":
@@ -66,15 +67,15 @@ function translate(node: Node): string {
   }
 }
 
-/** What a loop repeats: of letters beyond ASCII it may take byte by byte. */
-function many(node: Node): string {
+/** Inside a loop, non-ASCII characters may be consumed byte by byte. */
+function translateLoopBody(node: Node): string {
   if (!isChar(node)) return `(?:${translate(node)})`;
-  const { ascii, hasMore } = setOf(node);
+  const { ascii, hasMore } = splitAscii(node);
   return hasMore ? `[${ascii}\\x80-\\xff]` : `[${ascii}]`;
 }
 
-function one(node: Node): string {
-  const { ascii, hasMore } = setOf(node);
+function translateClass(node: Node): string {
+  const { ascii, hasMore } = splitAscii(node);
   if (!hasMore) return `[${ascii}]`;
   return ascii === "" ? "[\\x80-\\xff]{1,4}" : `(?:[${ascii}]|[\\x80-\\xff]{1,4})`;
 }
@@ -85,12 +86,13 @@ function isChar({ kind }: Node): boolean {
 
 const NEWLINE = 0x0a;
 
-/** The ASCII characters of a set but for the newline, and whether it has others. */
-function setOf(node: Node): { ascii: string; hasMore: boolean } {
-  const ranges = rangesOfChar(node);
+/** Returns a set's ASCII characters, without the newline, and whether it has others. */
+function splitAscii(node: Node): { ascii: string; hasMore: boolean } {
+  const ranges = getCharRanges(node);
   let [ascii, hasMore] = ["", false];
   const add = (low: number, high: number) => {
-    if (low <= high) ascii += low === high ? hex(low) : `${hex(low)}-${hex(high)}`;
+    if (low <= high)
+      ascii += low === high ? escapeByte(low) : `${escapeByte(low)}-${escapeByte(high)}`;
   };
   for (let index = 0; index < ranges.length; index += 2) {
     const [low, high] = [ranges[index]!, ranges[index + 1]!];
@@ -106,26 +108,26 @@ function setOf(node: Node): { ascii: string; hasMore: boolean } {
 
 const ENCODER = new TextEncoder();
 
-function char(rune: number, fold: boolean): string {
+function translateRune(rune: number, fold: boolean): string {
   // A match across two lines would hide a match in the first of them.
   if (rune === NEWLINE) return "[]";
-  const cases = fold ? casesOf(rune) : [rune];
-  const texts = cases.map((each) =>
-    each < 0x80
-      ? hex(each)
-      : // U+FFFD also stands for a byte that is no UTF-8.
-        each === 0xfffd
+  const cases = fold ? getCaseVariants(rune) : [rune];
+  const texts = cases.map((variant) =>
+    variant < 0x80
+      ? escapeByte(variant)
+      : // U+FFFD also matches an invalid byte.
+        variant === 0xfffd
         ? "[\\x80-\\xff]{1,3}"
-        : Array.from(ENCODER.encode(String.fromCodePoint(each)), hex).join(""),
+        : Array.from(ENCODER.encode(String.fromCodePoint(variant)), escapeByte).join(""),
   );
-  if (cases.every((each) => each < 0x80))
+  if (cases.every((variant) => variant < 0x80))
     return cases.length === 1 ? texts[0]! : `[${texts.join("")}]`;
   const ascii = texts.filter((_, index) => cases[index]! < 0x80).join("");
   const others = texts.filter((_, index) => cases[index]! >= 0x80);
   return `(?:${[...(ascii === "" ? [] : [`[${ascii}]`]), ...others].join("|")})`;
 }
 
-function hex(byte: number): string {
+function escapeByte(byte: number): string {
   const text = String.fromCharCode(byte);
   return /^\w$/.test(text) ? text : `\\x${byte.toString(16).padStart(2, "0")}`;
 }

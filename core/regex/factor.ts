@@ -3,13 +3,13 @@
  * first parts, then single characters into one class, then repeated empty alternatives.
  * `foo|foobar` becomes `foo(?:|bar)`, `abc|abd` becomes `ab[cd]`.
  */
-import { EMPTY, isOneChar, type Literal, type Node, sameNode } from "./node.ts";
+import { EMPTY, isOneChar, type Literal, type Node, sameNode } from "./ast.ts";
 import { appendRanges, cleanRanges, MAX_RUNE, type Ranges } from "./ranges.ts";
-import { casesOf } from "./unicode.ts";
+import { getCaseVariants } from "./unicode.ts";
 
 const NEWLINE = 0x0a;
 
-/** One node of several: nested nodes of the same kind are taken up, alternatives are factored. */
+/** Combines nodes, flattening nested nodes of the same kind and factoring alternatives. */
 export function collapse(kind: "concat" | "alternate", subs: Node[]): Node {
   if (subs.length === 1) return subs[0]!;
   const flat = subs.flatMap((sub) => (sub.kind === kind ? sub.subs : [sub]));
@@ -85,12 +85,12 @@ export function mergeAll(chars: readonly Node[]): Node {
   const [first] = chars;
   if (first?.kind === "literal" && chars.every((char) => sameNode(first, char))) return first;
   const ranges: Ranges = [];
-  for (const char of chars) appendRanges(ranges, rangesOfChar(char));
-  return tidyClass(ranges);
+  for (const char of chars) appendRanges(ranges, getCharRanges(char));
+  return normalizeClass(ranges);
 }
 
-/** A class, or the dot when that is what the ranges say. */
-export function tidyClass(ranges: Ranges): Node {
+/** Returns a class, or a dot node if the ranges are equivalent to one. */
+export function normalizeClass(ranges: Ranges): Node {
   const clean = cleanRanges(ranges);
   if (clean.length === 2 && clean[0] === 0 && clean[1] === MAX_RUNE) return { kind: "any" };
   const [low, beforeNewline, afterNewline, high] = clean;
@@ -100,11 +100,11 @@ export function tidyClass(ranges: Ranges): Node {
 }
 
 /** What a node of one character accepts. */
-export function rangesOfChar(node: Node): Ranges {
+export function getCharRanges(node: Node): Ranges {
   switch (node.kind) {
     case "literal": {
       const rune = node.runes[0]!;
-      return (node.fold ? casesOf(rune) : [rune]).flatMap((each) => [each, each]);
+      return (node.fold ? getCaseVariants(rune) : [rune]).flatMap((variant) => [variant, variant]);
     }
     case "class":
       return node.ranges;
@@ -144,7 +144,10 @@ function leadingPart(node: Node): Node | undefined {
   return first.kind === "empty" ? undefined : first;
 }
 
-/** Only what takes one path through the text may be factored out: a character, or so many of it. */
+/**
+ * Only a node with a single way to match may be factored out: a character, or a fixed repetition of
+ * one.
+ */
 function isFixed(node: Node): boolean {
   if (node.kind === "repeat") return node.min === node.max && isOneChar(node.sub);
   return isOneChar(node);

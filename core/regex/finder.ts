@@ -1,33 +1,28 @@
 /**
- * Finds matches and their groups in time linear in the text, all matches together. A sweep from the end
- * to the start (reverse-dfa.ts) tells for every place which instructions can still reach a match; the
- * walk from the left (walk.ts) then takes the first way of the program that can, as a backtracking
- * engine would, and never goes back. So text that is looked at far ahead of a match is looked at once,
- * however many matches there are before it.
- *
- *     places   0     1     2     3
- *     text       x     x     y         (x+)y|x
- *     rows    R3 <- R2 <- R1 <- R0     the sweep: what can still match from here
- *              start -> x -> x -> y    the walk: one way through
+ * Finds all matches and their groups in total time linear in the text. A backward sweep
+ * (reverse-dfa.ts) records, for each position, the instructions that can still reach a match. A
+ * forward walk (walk.ts) then takes the highest-priority live path, as a backtracking engine would,
+ * but never backtracks. Text far ahead of a match is therefore scanned once, however many matches
+ * precede it.
  */
 import { Bug } from "../model/errors.ts";
+import type { Node } from "./ast.ts";
 import type { RegexMatch } from "./match.ts";
-import type { Node } from "./node.ts";
 import { compileProgram } from "./program.ts";
-import { holds, type Reach, ReverseDfa } from "./reverse-dfa.ts";
-import { type Places, Walk } from "./walk.ts";
+import { hasInstruction, type InstructionSet, ReverseDfa } from "./reverse-dfa.ts";
+import { type SweptText, Walk } from "./walk.ts";
 
-/** Places that are kept for the next text: four bytes each. */
-const PLACES_KEPT = 1 << 16;
+/** The largest buffer that is kept for reuse, in positions of four bytes. */
+const POOLED_POSITIONS_MAX = 1 << 16;
 
 export class Finder {
   readonly start: number;
   readonly dfa: ReverseDfa;
   readonly walk: Walk;
-  /** The notes of a text that is done with, for the next. */
-  #spare: Int32Array | undefined = new Int32Array(256);
+  /** A row buffer for reuse by the next text. */
+  #pooledRows: Int32Array | undefined = new Int32Array(256);
 
-  /** `groups` counts the whole match. `room` is that of the automaton's table. */
+  /** `groups` includes the whole match. `room` is the capacity of the DFA table. */
   constructor(node: Node, options: { pattern: string; groups: number; room?: number }) {
     const { pattern, groups, room } = options;
     const program = compileProgram(node, pattern, { captures: true });
@@ -44,55 +39,58 @@ export class Finder {
     return match;
   }
 
-  /** A text to be asked for several matches. */
+  /** Prepares a text for several searches. */
   sweep(text: string): Sweep {
     return new Sweep(this, text);
   }
 
-  takeRows(places: number): Int32Array {
-    const spare = this.#spare;
-    this.#spare = undefined;
-    return spare !== undefined && spare.length >= places ? spare : new Int32Array(places);
+  acquireRows(positions: number): Int32Array {
+    const pooled = this.#pooledRows;
+    this.#pooledRows = undefined;
+    return pooled !== undefined && pooled.length >= positions ? pooled : new Int32Array(positions);
   }
 
-  giveRows(rows: Int32Array): void {
-    if (rows.length <= PLACES_KEPT) this.#spare = rows;
+  releaseRows(rows: Int32Array): void {
+    if (rows.length <= POOLED_POSITIONS_MAX) this.#pooledRows = rows;
   }
 }
 
-/** A stretch of a text, both ends included, whose rows were in the automaton's table all at once. */
+/** An inclusive range of the text whose states fitted in the DFA table together. */
 interface Segment {
   readonly start: number;
   readonly end: number;
-  /** What can still match from its end: to begin again when the table was emptied meanwhile. */
-  readonly reach: Reach;
+  /** The live instructions at its end, for sweeping again after the table is cleared. */
+  readonly reach: InstructionSet;
   generation: number;
 }
 
-/** What can still match from each place of one text. Matches are asked for from left to right. */
-export class Sweep implements Places {
+/**
+ * The live instructions at each position of one text. Matches must be requested from left to right.
+ */
+export class Sweep implements SweptText {
   readonly text: string;
   readonly rows: Int32Array;
-  readonly reaches: readonly Reach[];
+  readonly reaches: readonly InstructionSet[];
   readonly #finder: Finder;
-  /** From the right. Most texts are one. */
+  /** Ordered from right to left. Most texts have one segment. */
   readonly #segments: Segment[] = [];
 
   constructor(finder: Finder, text: string) {
     this.text = text;
-    this.rows = finder.takeRows(text.length + 1);
+    this.rows = finder.acquireRows(text.length + 1);
     this.reaches = finder.dfa.reaches;
     this.#finder = finder;
     this.#sweep();
   }
 
-  /** The leftmost match at or behind a place. Places must ascend from call to call. */
+  /** Returns the leftmost match at or after `from`, which must ascend between calls. */
   find(from: number): RegexMatch | undefined {
     const { text, rows, reaches } = this;
     const { start, walk } = this.#finder;
     for (let at = from, last = -1; at <= text.length; at++) {
       if (at > last) last = this.enter(at);
-      if (rows[at] !== 0 && holds(reaches[rows[at]!]!, start)) return walk.from(at, this);
+      if (rows[at] !== 0 && hasInstruction(reaches[rows[at]!]!, start))
+        return walk.matchAt(at, this);
     }
     return undefined;
   }
@@ -104,9 +102,9 @@ export class Sweep implements Places {
     return segment.end;
   }
 
-  /** Gives back what it works with: to be called when no more is asked for. */
+  /** Releases the row buffer. Must be called after the last search. */
   close(): void {
-    this.#finder.giveRows(this.rows);
+    this.#finder.releaseRows(this.rows);
   }
 
   #sweep(): void {
@@ -119,10 +117,10 @@ export class Sweep implements Places {
       const start = dfa.sweep(text, { from: end, row, until: 0 }, rows);
       this.#segments.push({ start, end, reach, generation });
       if (start === 0) return;
-      // The table is full: it begins anew with the state it came to.
+      // The table is full, so it is cleared and seeded with the current state.
       const last = reaches[rows[start]!]!;
-      dfa.empty();
-      row = dfa.rowOf(last);
+      dfa.clear();
+      row = dfa.internState(last);
       end = start;
     }
   }
@@ -130,8 +128,8 @@ export class Sweep implements Places {
   #sweepAgain(segment: Segment): void {
     const { dfa } = this.#finder;
     const { start, end, reach } = segment;
-    dfa.empty();
-    const row = dfa.rowOf(reach);
+    dfa.clear();
+    const row = dfa.internState(reach);
     const reached = dfa.sweep(this.text, { from: end, row, until: start }, this.rows);
     if (reached !== start) throw new Bug(`${reached} reached instead of ${start}`);
     segment.generation = dfa.generation;

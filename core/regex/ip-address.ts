@@ -14,12 +14,12 @@ export interface Address {
 const [DOT, COLON, ZERO] = [0x2e, 0x3a, 0x30];
 const GROUPS = 8;
 
-/** The address that text[start, end) spells, undefined when it is none. */
+/** Parses text[start, end), or returns undefined if it is not an address. */
 export function readAddress(text: Uint8Array, start: number, end: number): Address | undefined {
   for (let at = start; at < end && text[at] !== DOT; at++) {
-    if (text[at] === COLON) return readVersion6(text, start, end);
+    if (text[at] === COLON) return readIpv6(text, start, end);
   }
-  const bits = readVersion4(text, start, end);
+  const bits = readIpv4(text, start, end);
   return bits === undefined ? undefined : { version: 4, words: [0, 0, 0, bits] };
 }
 
@@ -33,7 +33,7 @@ export function compareAddresses(a: Address, b: Address): number {
 }
 
 /** The bits of an address of version 4. */
-function readVersion4(text: Uint8Array, start: number, end: number): number | undefined {
+function readIpv4(text: Uint8Array, start: number, end: number): number | undefined {
   let bits = 0;
   let parts = 0;
   for (let at = start; at <= end; ) {
@@ -51,7 +51,7 @@ function readVersion4(text: Uint8Array, start: number, end: number): number | un
   return parts === 4 ? bits : undefined;
 }
 
-function readVersion6(text: Uint8Array, start: number, end: number): Address | undefined {
+function readIpv6(text: Uint8Array, start: number, end: number): Address | undefined {
   const groups: number[] = [];
   /** How many groups stand before `::`. */
   let gap = -1;
@@ -67,7 +67,7 @@ function readVersion6(text: Uint8Array, start: number, end: number): Address | u
     let group = 0;
     while (at < end && hexValue(text[at]!) >= 0) group = group * 16 + hexValue(text[at++]!);
     if (at < end && text[at] === DOT) {
-      const bits = readVersion4(text, first, end);
+      const bits = readIpv4(text, first, end);
       const fits = gap < 0 ? groups.length === GROUPS - 2 : groups.length <= GROUPS - 2;
       if (bits === undefined || !fits) return undefined;
       groups.push(Math.floor(bits / 65536), bits % 65536);

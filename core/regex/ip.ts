@@ -1,4 +1,4 @@
-/** The ip() filter: finds addresses in text and asks whether they are in a set. */
+/** The ip() filter: finds addresses in text and tests them against a range. */
 import { hexValue, isDigit } from "../bytes/ascii.ts";
 import { quote } from "../golang/quote.ts";
 import { BadRequest } from "../model/errors.ts";
@@ -10,7 +10,7 @@ export interface IpMatcher {
   test(text: string): boolean;
 }
 
-/** Both ends belong to it. They are of one version. */
+/** An inclusive range of one IP version. */
 interface AddressRange {
   readonly first: Address;
   readonly last: Address;
@@ -24,7 +24,7 @@ export function compileIp(pattern: string): IpMatcher {
   const range = readPattern(pattern);
   if (range === undefined) throw new BadRequest(`ip: invalid pattern: ${quote(pattern)}`);
   const testBytes = (text: Uint8Array, start: number, end: number) =>
-    findsAddress(text, start, end, range);
+    containsAddress(text, start, end, range);
   return {
     testBytes,
     test: (text) => {
@@ -35,18 +35,19 @@ export function compileIp(pattern: string): IpMatcher {
 }
 
 function readPattern(pattern: string): AddressRange | undefined {
-  const single = addressOf(pattern);
+  const single = parseAddress(pattern);
   if (single !== undefined) return { first: single, last: single };
   const slash = pattern.lastIndexOf("/");
-  if (slash >= 0) return prefixRange(addressOf(pattern.slice(0, slash)), pattern.slice(slash + 1));
+  if (slash >= 0)
+    return prefixRange(parseAddress(pattern.slice(0, slash)), pattern.slice(slash + 1));
   const dash = pattern.indexOf("-");
-  const first = addressOf(pattern.slice(0, dash));
-  const last = addressOf(pattern.slice(dash + 1));
+  const first = parseAddress(pattern.slice(0, dash));
+  const last = parseAddress(pattern.slice(dash + 1));
   if (dash < 0 || first === undefined || first.version !== last?.version) return undefined;
   return compareAddresses(first, last) <= 0 ? { first, last } : undefined;
 }
 
-function addressOf(text: string): Address | undefined {
+function parseAddress(text: string): Address | undefined {
   const bytes = ENCODER.encode(text);
   return readAddress(bytes, 0, bytes.length);
 }
@@ -56,24 +57,24 @@ function prefixRange(address: Address | undefined, digits: string): AddressRange
   const { version, words } = address;
   const size = Number(digits) + (version === 4 ? 96 : 0);
   if (size > 128) return undefined;
-  /** The bits of a word that the prefix leaves open. */
-  const open = (index: number) => 2 ** Math.min(32, Math.max(0, 32 * (index + 1) - size)) - 1;
-  const low = (index: number) => words[index]! - (words[index]! % (open(index) + 1));
-  const high = (index: number) => low(index) + open(index);
+  /** The host bits of a word. */
+  const hostMask = (index: number) => 2 ** Math.min(32, Math.max(0, 32 * (index + 1) - size)) - 1;
+  const low = (index: number) => words[index]! - (words[index]! % (hostMask(index) + 1));
+  const high = (index: number) => low(index) + hostMask(index);
   // The words before an address of version 4 are zero and stay so.
-  const kept = (word: (index: number) => number, index: number) =>
+  const upperWord = (word: (index: number) => number, index: number) =>
     version === 4 && index < 3 ? 0 : word(index);
   return {
-    first: { version, words: [kept(low, 0), kept(low, 1), kept(low, 2), low(3)] },
-    last: { version, words: [kept(high, 0), kept(high, 1), kept(high, 2), high(3)] },
+    first: { version, words: [upperWord(low, 0), upperWord(low, 1), upperWord(low, 2), low(3)] },
+    last: { version, words: [upperWord(high, 0), upperWord(high, 1), upperWord(high, 2), high(3)] },
   };
 }
 
 /**
- * Looks at each byte where an address may begin and takes the longest run that could be one. A run that
- * is no address of the set is skipped, with the byte after it: so `192.168.0.5.` is no address.
+ * At each possible start, takes the longest run that could be an address. A run that does not match
+ * is skipped with the byte after it, so `192.168.0.5.` is not an address.
  */
-function findsAddress(text: Uint8Array, start: number, end: number, set: AddressRange): boolean {
+function containsAddress(text: Uint8Array, start: number, end: number, set: AddressRange): boolean {
   for (let at = start; at < end; at++) {
     if (MAY_START[text[at]!] === 0) continue;
     const isRun4 = startsVersion4(text, at, end);
@@ -81,7 +82,7 @@ function findsAddress(text: Uint8Array, start: number, end: number, set: Address
     let stop = at;
     while (stop < end && (isRun4 ? isRunByte4(text[stop]!) : isRunByte6(text[stop]!))) stop += 1;
     const address = readAddress(text, at, stop);
-    if (address !== undefined && isIn(address, set)) return true;
+    if (address !== undefined && isInRange(address, set)) return true;
     at = stop;
   }
   return false;
@@ -92,7 +93,7 @@ const MAY_START = Uint8Array.from({ length: 256 }, (_, byte) =>
   hexValue(byte) >= 0 || byte === COLON ? 1 : 0,
 );
 
-function isIn(address: Address, { first, last }: AddressRange): boolean {
+function isInRange(address: Address, { first, last }: AddressRange): boolean {
   if (address.version !== first.version) return false;
   return compareAddresses(first, address) <= 0 && compareAddresses(address, last) <= 0;
 }

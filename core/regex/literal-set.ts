@@ -1,41 +1,41 @@
 /**
- * Patterns that stand for some texts and no others, such as `a|b|c` or `pod-[01]`: people and Grafana
- * write such matchers with thousands of texts, and one look in a set answers them.
+ * Expands patterns that match a finite set of strings, such as `a|b|c` or `pod-[01]`. Users and
+ * Grafana write matchers with thousands of alternatives, which one set lookup can evaluate.
  */
-import { type Node, stringOf } from "./node.ts";
+import { type Node, runesToString } from "./ast.ts";
 
 const TEXTS_MAX = 20_000;
 const SIZE_MAX = 1024 * 1024;
 
-/** All texts that the whole of the pattern stands for, undefined when they are too many or without end. */
-export function literalSetOf(node: Node): ReadonlySet<string> | undefined {
-  const texts = textsOf(node);
+/** Returns every string that the pattern matches in full, or undefined if there are too many. */
+export function expandToLiteralSet(node: Node): ReadonlySet<string> | undefined {
+  const texts = expand(node);
   return texts && new Set(texts);
 }
 
-function textsOf(node: Node): string[] | undefined {
+function expand(node: Node): string[] | undefined {
   switch (node.kind) {
     case "empty":
       return [""];
     case "literal":
-      return node.fold ? undefined : [stringOf(node.runes)];
+      return node.fold ? undefined : [runesToString(node.runes)];
     case "class":
-      return runesOf(node.ranges);
+      return expandRanges(node.ranges);
     case "capture":
-      return textsOf(node.sub);
+      return expand(node.sub);
     case "quest": {
-      const texts = textsOf(node.sub);
+      const texts = expand(node.sub);
       return texts && ["", ...texts];
     }
     case "concat":
       return node.subs.reduce<string[] | undefined>(
-        (heads, sub) => heads && joined(heads, textsOf(sub)),
+        (heads, sub) => heads && crossProduct(heads, expand(sub)),
         [""],
       );
     case "alternate": {
       const all: string[] = [];
       for (const sub of node.subs) {
-        const texts = textsOf(sub);
+        const texts = expand(sub);
         if (texts === undefined || all.length + texts.length > TEXTS_MAX) return undefined;
         for (const text of texts) all.push(text);
       }
@@ -46,8 +46,7 @@ function textsOf(node: Node): string[] | undefined {
   }
 }
 
-/** Each head with each tail behind it. */
-function joined(heads: readonly string[], tails: readonly string[] | undefined) {
+function crossProduct(heads: readonly string[], tails: readonly string[] | undefined) {
   if (tails === undefined || heads.length * tails.length > TEXTS_MAX) return undefined;
   const all = heads.flatMap((head) => tails.map((tail) => head + tail));
   const size = all.reduce((sum, text) => sum + text.length, 0);
@@ -56,7 +55,7 @@ function joined(heads: readonly string[], tails: readonly string[] | undefined) 
 
 const RUNES_MAX = 16;
 
-function runesOf(ranges: readonly number[]): string[] | undefined {
+function expandRanges(ranges: readonly number[]): string[] | undefined {
   const texts: string[] = [];
   for (let index = 0; index < ranges.length; index += 2) {
     for (let rune = ranges[index]!; rune <= ranges[index + 1]!; rune++) {

@@ -4,13 +4,13 @@ import { test } from "node:test";
 import { findLokiDifference, type LokiRewrite, lokiRewrite } from "./loki-rewrite.ts";
 import type { SimplifyMode } from "./simplify.ts";
 
-const given = (mode: SimplifyMode) => (pattern: string, filter: string) => {
+const createChecker = (mode: SimplifyMode) => (pattern: string, filter: string) => {
   const rewrite = lokiRewrite(pattern, mode);
   assert.equal(rewrite ? print(rewrite) : `regex ${pattern}`, filter, pattern);
 };
 
-test("lokiRewrite() makes searches of line filters", () => {
-  const line = given("line");
+test("lokiRewrite() turns line filters into substring searches", () => {
+  const line = createChecker("line");
   line("foo", "contains foo");
   line("(foo)", "contains foo");
   line("(?i)Foo", "contains foo in any case");
@@ -30,7 +30,7 @@ test("lokiRewrite() makes searches of line filters", () => {
 });
 
 test("lokiRewrite() drops branches that are always true", () => {
-  const line = given("line");
+  const line = createChecker("line");
   line("foo|.*", "contains foo");
   line("foo|", "contains foo");
   line(".*|", "true");
@@ -38,29 +38,29 @@ test("lokiRewrite() drops branches that are always true", () => {
   line("foo|.+", "contains foo or not empty");
 });
 
-test("lokiRewrite() forgets what stands between a text and the alternatives after it", () => {
-  given("line")("failed.*(card|expired)", "contains failedcard or contains failedexpired");
+test("lokiRewrite() drops a wildcard between a literal and alternatives", () => {
+  createChecker("line")("failed.*(card|expired)", "contains failedcard or contains failedexpired");
 });
 
 test("lokiRewrite() leaves the rest to the engine", () => {
-  const line = given("line");
-  const kept = (pattern: string) => line(pattern, `regex ${pattern}`);
-  kept("^foo");
-  kept("foo$");
-  kept("fo+");
-  kept("a.c");
-  kept("foo.*bar");
-  kept("foo.+");
-  kept("(ab|cd)foo");
-  kept("[a-z]foo");
-  kept("ab{2}");
-  kept("abc(?i:def|xyz)");
-  kept(".*foo.*.*");
-  kept("(?s)ERROR.*Exception");
+  const line = createChecker("line");
+  const assertUnchanged = (pattern: string) => line(pattern, `regex ${pattern}`);
+  assertUnchanged("^foo");
+  assertUnchanged("foo$");
+  assertUnchanged("fo+");
+  assertUnchanged("a.c");
+  assertUnchanged("foo.*bar");
+  assertUnchanged("foo.+");
+  assertUnchanged("(ab|cd)foo");
+  assertUnchanged("[a-z]foo");
+  assertUnchanged("ab{2}");
+  assertUnchanged("abc(?i:def|xyz)");
+  assertUnchanged(".*foo.*.*");
+  assertUnchanged("(?s)ERROR.*Exception");
 });
 
-test("lokiRewrite() counts as Go's simplification does", () => {
-  const line = given("line");
+test("lokiRewrite() simplifies counted repetitions as Go does", () => {
+  const line = createChecker("line");
   line("(?:foo){1}", "contains foo");
   line(".{0,}", "true");
   line(".{1,}", "not empty");
@@ -69,8 +69,8 @@ test("lokiRewrite() counts as Go's simplification does", () => {
   line("foo.{0,}", "contains foo");
 });
 
-test("lokiRewrite() makes comparisons of label filters", () => {
-  const label = given("label");
+test("lokiRewrite() turns label filters into comparisons", () => {
+  const label = createChecker("label");
   label("foo", "equals foo");
   label("foo|bar", "equals foo or equals bar");
   label("foo.*", "contains foo");

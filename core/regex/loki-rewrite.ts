@@ -4,7 +4,7 @@
  * `foo.*` is not anchored. No query is evaluated this way: `explain` reports the differences, and
  * the printer quotes patterns as Loki does.
  */
-import { type Node, stringOf } from "./node.ts";
+import { type Node, runesToString } from "./ast.ts";
 import { parseRegex } from "./parse.ts";
 import { compileRegex } from "./regex.ts";
 import type { SimplifyMode } from "./simplify.ts";
@@ -22,7 +22,7 @@ interface TextFilter {
   readonly kind: "contains" | "equals";
   /** In lower case when `fold`. */
   readonly literal: string;
-  /** In any case of letters. */
+  /** Case-insensitive. */
   readonly fold: boolean;
 }
 
@@ -51,14 +51,14 @@ export function findLokiDifference(
     rewrite: lokiRewrite(pattern, mode),
     regex: compileRegex(pattern, { anchored: mode === "label" }),
   }));
-  const filters = operands.flatMap(({ rewrite }) => textFiltersOf(rewrite));
+  const filters = operands.flatMap(({ rewrite }) => collectTextFilters(rewrite));
   if (filters.some(({ literal, fold }) => fold && foldsIrregularly(literal)))
     return { kind: "folding" };
 
   const selective = operands.filter(({ rewrite }) => rewrite?.kind !== "true");
   const samples = [
     ...operands.flatMap(({ rewrite, regex }) =>
-      rewrite ? samplesOf(parseRegex(regex.source)) : [],
+      rewrite ? generateSamples(parseRegex(regex.source)) : [],
     ),
     ...filters.map(({ literal }) => literal),
   ]
@@ -75,8 +75,8 @@ export function findLokiDifference(
   return undefined;
 }
 
-function textFiltersOf(rewrite: LokiRewrite | undefined): TextFilter[] {
-  if (rewrite?.kind === "or") return rewrite.filters.flatMap(textFiltersOf);
+function collectTextFilters(rewrite: LokiRewrite | undefined): TextFilter[] {
+  if (rewrite?.kind === "or") return rewrite.filters.flatMap(collectTextFilters);
   return rewrite !== undefined && "literal" in rewrite ? [rewrite] : [];
 }
 
@@ -94,18 +94,18 @@ function passes(rewrite: LokiRewrite, text: string): boolean {
 }
 
 /** Texts that a rewritten pattern matches, with `x` for each repeated dot. */
-function samplesOf(node: Node): string[] {
+function generateSamples(node: Node): string[] {
   const simple = withoutCaptures(node);
   switch (simple?.kind) {
     case "empty":
       return [""];
     case "literal":
-      return [stringOf(simple.runes)];
+      return [runesToString(simple.runes)];
     case "alternate":
-      return simple.subs.flatMap(samplesOf).slice(0, SAMPLES_MAX);
+      return simple.subs.flatMap(generateSamples).slice(0, SAMPLES_MAX);
     case "concat":
       return simple.subs
-        .map(samplesOf)
+        .map(generateSamples)
         .reduce((heads, tails) =>
           heads.flatMap((head) => tails.map((tail) => head + tail)).slice(0, SAMPLES_MAX),
         );
@@ -120,12 +120,12 @@ function simplify(node: Node, mode: SimplifyMode): LokiRewrite | undefined {
     case "capture":
       return simplify(simple.sub, mode);
     case "alternate":
-      return eitherOf(simple.subs.map((sub) => simplify(sub, mode)));
+      return combineBranches(simple.subs.map((sub) => simplify(sub, mode)));
     case "concat":
       return simplifyConcat(simple.subs, undefined);
     case "literal": {
       const kind = mode === "line" ? "contains" : "equals";
-      return textFilter(kind, stringOf(simple.runes), simple.fold);
+      return textFilter(kind, runesToString(simple.runes), simple.fold);
     }
     case "star":
       return isDot(simple.sub) ? { kind: "true" } : undefined;
@@ -138,8 +138,8 @@ function simplify(node: Node, mode: SimplifyMode): LokiRewrite | undefined {
   }
 }
 
-/** All or nothing, and a branch that is always true is left out: what remains decides. */
-function eitherOf(branches: readonly (LokiRewrite | undefined)[]): LokiRewrite | undefined {
+/** Every branch must be rewritable. Always-true branches are dropped, and the rest decide. */
+function combineBranches(branches: readonly (LokiRewrite | undefined)[]): LokiRewrite | undefined {
   const filters: LokiRewrite[] = [];
   for (const branch of branches) {
     if (branch === undefined) return undefined;
@@ -150,67 +150,73 @@ function eitherOf(branches: readonly (LokiRewrite | undefined)[]): LokiRewrite |
   return filters.length === 1 ? filters[0] : { kind: "or", filters };
 }
 
-/** Text found so far on the way into nested alternatives. */
-interface Base {
+/** The literal prefix accumulated while descending into nested alternatives. */
+interface Prefix {
   readonly text: string;
   readonly fold: boolean;
 }
 
-/** One literal, and beside it `.*` or, after it, alternatives of how it goes on. */
-function simplifyConcat(parts: readonly Node[], outer: Base | undefined): LokiRewrite | undefined {
+/** Handles one literal with `.*` beside it or alternatives after it. */
+function simplifyConcat(
+  parts: readonly Node[],
+  outer: Prefix | undefined,
+): LokiRewrite | undefined {
   const subs = parts.map(withoutCaptures).filter((sub) => sub?.kind !== "empty");
   if (subs.length > CONCAT_MAX) return undefined;
-  let base = outer;
+  let prefix = outer;
   let literals = 0;
   const filters: LokiRewrite[] = [];
   for (const sub of subs) {
     if (sub?.kind === "literal") {
       if (++literals > 1) return undefined;
-      base = extend(base, sub);
-      if (base === undefined) return undefined;
-    } else if (sub?.kind === "alternate" && base !== undefined) {
-      const branches = continuations(sub.subs, base);
+      prefix = extend(prefix, sub);
+      if (prefix === undefined) return undefined;
+    } else if (sub?.kind === "alternate" && prefix !== undefined) {
+      const branches = continuations(sub.subs, prefix);
       if (branches === undefined) return undefined;
       filters.push(...branches);
     } else if (sub?.kind !== "star" || !isDot(sub.sub)) return undefined;
   }
-  if (filters.length > 0) return eitherOf(filters);
-  return base === undefined ? undefined : textFilter("contains", base.text, base.fold);
+  if (filters.length > 0) return combineBranches(filters);
+  return prefix === undefined ? undefined : textFilter("contains", prefix.text, prefix.fold);
 }
 
-/** Each branch put behind the text that comes before the alternatives. */
-function continuations(branches: readonly Node[], base: Base): LokiRewrite[] | undefined {
+/** Appends each branch to the prefix. */
+function continuations(branches: readonly Node[], prefix: Prefix): LokiRewrite[] | undefined {
   const filters: LokiRewrite[] = [];
   for (const branch of branches) {
-    const filter = continuation(withoutCounts(branch), base);
+    const filter = continuation(withoutCounts(branch), prefix);
     if (filter === undefined) return undefined;
     filters.push(filter);
   }
   return filters;
 }
 
-function continuation(branch: Node | undefined, base: Base): LokiRewrite | undefined {
+function continuation(branch: Node | undefined, prefix: Prefix): LokiRewrite | undefined {
   switch (branch?.kind) {
     case "empty":
-      return textFilter("contains", base.text, base.fold);
+      return textFilter("contains", prefix.text, prefix.fold);
     case "literal": {
-      const longer = extend(base, branch);
+      const longer = extend(prefix, branch);
       return longer && textFilter("contains", longer.text, longer.fold);
     }
     case "star":
-      return isDot(branch.sub) ? textFilter("contains", base.text, base.fold) : undefined;
+      return isDot(branch.sub) ? textFilter("contains", prefix.text, prefix.fold) : undefined;
     case "concat":
-      return simplifyConcat(branch.subs, base);
+      return simplifyConcat(branch.subs, prefix);
     default:
       return undefined;
   }
 }
 
-/** Undefined when case matters in the text and not in the literal that follows it, or the reverse. */
-function extend(base: Base | undefined, literal: Node & { kind: "literal" }): Base | undefined {
-  const text = stringOf(literal.runes);
-  if (base === undefined) return { text, fold: literal.fold };
-  return base.fold === literal.fold ? { text: base.text + text, fold: base.fold } : undefined;
+/** Returns undefined if the prefix and the literal differ in case sensitivity. */
+function extend(
+  prefix: Prefix | undefined,
+  literal: Node & { kind: "literal" },
+): Prefix | undefined {
+  const text = runesToString(literal.runes);
+  if (prefix === undefined) return { text, fold: literal.fold };
+  return prefix.fold === literal.fold ? { text: prefix.text + text, fold: prefix.fold } : undefined;
 }
 
 function textFilter(kind: "contains" | "equals", literal: string, fold: boolean): TextFilter {

@@ -1,6 +1,6 @@
 /**
- * Which patterns may run on the runtime's own engine, and on texts of which length. That both engines
- * find the same groups is asked of random patterns in regex.test.ts; here of patterns that people write.
+ * Tests which patterns may use the native RegExp, and up to what text length. Groups are compared
+ * here for realistic patterns, and in regex.test.ts for random ones.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,53 +9,53 @@ import { NativeRegex } from "./native.ts";
 import { parseRegex } from "./parse.ts";
 
 /** The longest text of the letter x that the pattern may search natively. */
-function lengthFor(pattern: string): number {
-  const native = NativeRegex.of(parseRegex(pattern));
-  const suits = (length: number) => native?.suits("x".repeat(length)) ?? false;
+function maxNativeLength(pattern: string): number {
+  const native = NativeRegex.tryCreate(parseRegex(pattern));
+  const isSafe = (length: number) => native?.isSafeFor("x".repeat(length)) ?? false;
   let length = 1;
-  while (length < 1 << 20 && suits(2 * length)) length *= 2;
-  return suits(1) ? length : 0;
+  while (length < 1 << 20 && isSafe(2 * length)) length *= 2;
+  return isSafe(1) ? length : 0;
 }
 
-test("patterns that look at each character once may search any text", () => {
-  const given = (pattern: string) => assert.equal(lengthFor(pattern), 1 << 20, pattern);
-  given("abc");
-  given("\\d{3}-\\d{4}");
-  given("(GET|POST) /");
-  given("^(\\S+) (\\S+) (\\S+)$");
-  given('^(?P<ip>\\S+) - (?P<user>\\S+) \\[(?P<ts>[^\\]]+)\\] "(?P<method>\\w+)');
-  given("level=(?P<level>\\w+)"); // The text has no `level=`, so no start at all.
-  given("^(?:\\d+,)*x");
+test("linear patterns run natively on any text", () => {
+  const check = (pattern: string) => assert.equal(maxNativeLength(pattern), 1 << 20, pattern);
+  check("abc");
+  check("\\d{3}-\\d{4}");
+  check("(GET|POST) /");
+  check("^(\\S+) (\\S+) (\\S+)$");
+  check('^(?P<ip>\\S+) - (?P<user>\\S+) \\[(?P<ts>[^\\]]+)\\] "(?P<method>\\w+)');
+  check("level=(?P<level>\\w+)"); // The text has no `level=`, so no start at all.
+  check("^(?:\\d+,)*x");
 });
 
-test("patterns that may look again may search short texts only", () => {
-  const given = (pattern: string, length: number) =>
-    assert.equal(lengthFor(pattern), length, pattern);
-  given("\\w+@", 512);
-  given("(?P<ip>\\S+) - (?P<user>\\S+)", 512);
-  given("^.*level=(\\w+)", 512);
-  given(".*level=(\\w+)", 512);
-  given("x.*level=(\\w+)", 64);
-  given("^(?:[^,]*,)*x", 512);
-  given(".*a.*b.*c.*d", 8);
+test("polynomial patterns run natively only on short texts", () => {
+  const check = (pattern: string, length: number) =>
+    assert.equal(maxNativeLength(pattern), length, pattern);
+  check("\\w+@", 512);
+  check("(?P<ip>\\S+) - (?P<user>\\S+)", 512);
+  check("^.*level=(\\w+)", 512);
+  check(".*level=(\\w+)", 512);
+  check("x.*level=(\\w+)", 64);
+  check("^(?:[^,]*,)*x", 512);
+  check(".*a.*b.*c.*d", 8);
 });
 
-test("patterns that can take time without end may search none", () => {
-  const given = (pattern: string) => assert.equal(lengthFor(pattern), 0, pattern);
-  given("(x+x+)+y");
-  given("(a|aa)+$");
-  given("(.*a){12}");
-  given("(?:a?){50}a{50}");
-  given("(a*)*");
-  given("^(\\S+ ?)*$");
+test("exponential patterns never run natively", () => {
+  const check = (pattern: string) => assert.equal(maxNativeLength(pattern), 0, pattern);
+  check("(x+x+)+y");
+  check("(a|aa)+$");
+  check("(.*a){12}");
+  check("(?:a?){50}a{50}");
+  check("(a*)*");
+  check("^(\\S+ ?)*$");
 });
 
-test("patterns of which RegExp would find other groups may search none", () => {
-  const given = (pattern: string) => assert.equal(lengthFor(pattern), 0, pattern);
-  given("(?:(a)|b)*");
-  given("(?:x(a)?)+");
-  given("(?:(^))?a");
-  given("\\Ba");
+test("patterns whose groups differ in RegExp never run natively", () => {
+  const check = (pattern: string) => assert.equal(maxNativeLength(pattern), 0, pattern);
+  check("(?:(a)|b)*");
+  check("(?:x(a)?)+");
+  check("(?:(^))?a");
+  check("\\Ba");
 });
 
 test("find() gives the groups that re2js gives", () => {
@@ -82,9 +82,9 @@ test("find() gives the groups that re2js gives", () => {
     '"(?:[^"\\\\]|\\\\.)*"',
   ];
   for (const pattern of patterns) {
-    const native = NativeRegex.of(parseRegex(pattern));
+    const native = NativeRegex.tryCreate(parseRegex(pattern));
     assert.ok(native, pattern);
-    for (const line of lines.filter((each) => native.suits(each))) {
+    for (const line of lines.filter((input) => native.isSafeFor(input))) {
       const match = RE2JS.compile(pattern).exec(line);
       const found = native.find(line, 0);
       assert.deepEqual(found && [...found], match && [...match], `${pattern} in ${line}`);

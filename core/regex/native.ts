@@ -1,32 +1,36 @@
 /**
- * The runtime's own RegExp for patterns that cannot hurt it. It is some twenty times as fast at finding
- * groups, but it backtracks: a pattern runs there only when backtracking.ts knows a bound, and only on
- * texts so short that the bound is small. Time stays linear in the text for all texts.
+ * Runs safe patterns on the runtime's RegExp, which finds groups about twenty times faster but
+ * backtracks. It is used only if backtracking.ts finds a bound and the text is short enough to keep
+ * that bound small, so time stays linear overall.
  */
-import { backtrackingEffort } from "./backtracking.ts";
-import { rangesOfChar } from "./factor.ts";
-import { prefixOf } from "./literals.ts";
-import { type Node, partsOf } from "./node.ts";
-import type { Ranges } from "./ranges.ts";
-import { casesOf } from "./unicode.ts";
 
-/** Steps that a search may take where they are not bound to the length of the text. */
+import { getChildren, type Node } from "./ast.ts";
+import { estimateBacktrackingCost } from "./backtracking.ts";
+import { getCharRanges } from "./factor.ts";
+import type { Ranges } from "./ranges.ts";
+import { extractPrefix } from "./required-literals.ts";
+import { getCaseVariants } from "./unicode.ts";
+
+/** The step limit for a superlinear search. */
 const STEPS_MAX = 1 << 18;
 
-/** The same where they are: for each character no more than there are ways and copies in the pattern. */
+/** The step limit for a linear search, whose cost per character depends only on the pattern. */
 const LINEAR_STEPS_MAX = 1 << 22;
 
-/** Of a longer prefix no more is looked for: what begins with all of it begins with this. */
+/** Longer prefixes are truncated, which can only overcount start positions. */
 const PREFIX_MAX = 32;
 
-/** So many starts count as one: each looks at the text at most once. */
+/**
+ * Up to this many start positions count as a constant factor, since each scans the text at most
+ * once.
+ */
 const STARTS_MAX = 8;
 
 export class NativeRegex {
   readonly #search: RegExp;
   /**
-   * Where a match can begin: at the start of the text; where the search does, with `.*` in a text of one line, for it
-   * takes what lies before; or anywhere.
+   * Where a match can begin: at the start of the text, at the search offset (a leading `.*` in
+   * single-line text), or anywhere.
    */
   readonly #start: "text" | "line" | "anywhere";
   readonly #degree: number;
@@ -34,28 +38,31 @@ export class NativeRegex {
   readonly #loops: boolean;
   readonly #prefix: string;
 
-  private constructor(node: Node, effort: { degree: number; factor: number; loops: boolean }) {
-    this.#start = startOf(node);
+  private constructor(node: Node, cost: { degree: number; factor: number; loops: boolean }) {
+    this.#start = getStartAnchor(node);
     this.#search = new RegExp(translate(node), this.#start === "anywhere" ? "gu" : "yu");
-    this.#degree = effort.degree;
-    this.#factor = effort.factor;
-    this.#loops = effort.loops;
-    this.#prefix = prefixOf(node).slice(0, PREFIX_MAX);
+    this.#degree = cost.degree;
+    this.#factor = cost.factor;
+    this.#loops = cost.loops;
+    this.#prefix = extractPrefix(node).slice(0, PREFIX_MAX);
   }
 
-  /** Undefined when the pattern may hurt, or when RegExp would find other groups than RE2. */
-  static of(node: Node): NativeRegex | undefined {
-    const effort = backtrackingEffort(node);
-    if (effort === undefined || losesCaptures(node) || looksForNoBoundary(node)) return undefined;
-    return new NativeRegex(node, effort);
+  /**
+   * Returns undefined if the pattern has no bound, or if RegExp would capture differently from RE2.
+   */
+  static tryCreate(node: Node): NativeRegex | undefined {
+    const cost = estimateBacktrackingCost(node);
+    if (cost === undefined || losesCaptures(node) || hasNonBoundaryAssertion(node))
+      return undefined;
+    return new NativeRegex(node, cost);
   }
 
   /** Whether a search of this text is within the bounds. */
-  suits(text: string): boolean {
+  isSafeFor(text: string): boolean {
     const { length } = text;
     if (this.#start === "line" && text.includes("\n")) return false;
     let degree = this.#degree;
-    if (this.#start === "anywhere" && this.#loops && !this.#startsSeldom(text)) degree += 1;
+    if (this.#start === "anywhere" && this.#loops && !this.#hasFewStarts(text)) degree += 1;
     return this.#factor * length ** degree <= (degree === 1 ? LINEAR_STEPS_MAX : STEPS_MAX);
   }
 
@@ -66,7 +73,7 @@ export class NativeRegex {
     return this.#search.exec(text);
   }
 
-  #startsSeldom(text: string): boolean {
+  #hasFewStarts(text: string): boolean {
     if (this.#prefix === "") return false;
     let starts = 0;
     for (let at = text.indexOf(this.#prefix); at >= 0; starts++) {
@@ -77,14 +84,14 @@ export class NativeRegex {
   }
 }
 
-function startOf(node: Node): "text" | "line" | "anywhere" {
+function getStartAnchor(node: Node): "text" | "line" | "anywhere" {
   switch (node.kind) {
     case "beginText":
       return "text";
     case "capture":
-      return startOf(node.sub);
+      return getStartAnchor(node.sub);
     case "concat":
-      return startOf(node.subs[0]!);
+      return getStartAnchor(node.subs[0]!);
     case "star":
       return node.sub.kind === "anyNotNewline" ? "line" : "anywhere";
     default:
@@ -92,19 +99,19 @@ function startOf(node: Node): "text" | "line" | "anywhere" {
   }
 }
 
-/** RegExp forgets the groups of a loop at each turn, RE2 keeps what an earlier turn found. */
+/** RegExp resets a loop's groups on each iteration, whereas RE2 keeps earlier captures. */
 function losesCaptures(node: Node): boolean {
   const isLoop = node.kind === "star" || node.kind === "plus" || node.kind === "repeat";
   if (isLoop && hasOptionalCapture(node.sub)) return true;
-  return partsOf(node).some(losesCaptures);
+  return getChildren(node).some(losesCaptures);
 }
 
-/** V8 also looks between the two halves of a character, and there finds \B and negative lookaheads. */
-function looksForNoBoundary(node: Node): boolean {
-  return node.kind === "noWordBoundary" || partsOf(node).some(looksForNoBoundary);
+/** V8 also tries the position inside a surrogate pair, where \B and negative lookaheads match. */
+function hasNonBoundaryAssertion(node: Node): boolean {
+  return node.kind === "noWordBoundary" || getChildren(node).some(hasNonBoundaryAssertion);
 }
 
-/** Whether a turn may leave out a capture. */
+/** Whether an iteration may skip a capture. */
 function hasOptionalCapture(node: Node): boolean {
   switch (node.kind) {
     case "alternate":
@@ -113,12 +120,12 @@ function hasOptionalCapture(node: Node): boolean {
     case "repeat":
       return hasCapture(node);
     default:
-      return partsOf(node).some(hasOptionalCapture);
+      return getChildren(node).some(hasOptionalCapture);
   }
 }
 
 function hasCapture(node: Node): boolean {
-  return node.kind === "capture" || partsOf(node).some(hasCapture);
+  return node.kind === "capture" || getChildren(node).some(hasCapture);
 }
 
 /** The pattern as a RegExp of the u flag: every set is spelt out, so that no other flag is needed. */
@@ -129,13 +136,13 @@ function translate(node: Node): string {
     case "empty":
       return "(?:)";
     case "literal":
-      return node.runes.map((rune) => char(rune, node.fold)).join("");
+      return node.runes.map((rune) => translateRune(rune, node.fold)).join("");
     case "any":
       return "[^]";
     case "anyNotNewline":
       return "[^\\n]";
     case "class":
-      return set(rangesOfChar(node));
+      return translateClass(getCharRanges(node));
     case "beginText":
       return "^";
     case "endText":
@@ -167,12 +174,14 @@ function translate(node: Node): string {
   }
 }
 
-function char(rune: number, fold: boolean): string {
-  const cases = fold ? casesOf(rune) : [rune];
-  return cases.length === 1 ? escapeRune(rune) : set(cases.flatMap((each) => [each, each]));
+function translateRune(rune: number, fold: boolean): string {
+  const cases = fold ? getCaseVariants(rune) : [rune];
+  return cases.length === 1
+    ? escapeRune(rune)
+    : translateClass(cases.flatMap((variant) => [variant, variant]));
 }
 
-function set(ranges: Ranges): string {
+function translateClass(ranges: Ranges): string {
   let inside = "";
   for (let index = 0; index < ranges.length; index += 2) {
     const [low, high] = [ranges[index]!, ranges[index + 1]!];

@@ -1,10 +1,10 @@
-/** Character classes and escapes: what stands between brackets or after a backslash. */
+/** Parses character classes and escapes. */
 import { regexError } from "./parse-error.ts";
 import { appendRanges, cleanRanges, MAX_RUNE, negateRanges, type Ranges } from "./ranges.ts";
 import { foldRanges, unicodeClass } from "./unicode.ts";
 
-/** Something read from a pattern, and the offset behind it. */
-export interface Read<T> {
+/** A parsed value and the offset after it. */
+export interface ParseResult<T> {
   readonly value: T;
   readonly end: number;
 }
@@ -33,14 +33,14 @@ const POSIX: Readonly<Record<string, Ranges>> = {
 };
 
 /** `[a-z\d]` at an offset. */
-export function readClass(pattern: string, start: number, fold: boolean): Read<Ranges> {
+export function readClass(pattern: string, start: number, fold: boolean): ParseResult<Ranges> {
   let at = start + 1;
   const isNegated = pattern[at] === "^";
   if (isNegated) at += 1;
   const ranges: Ranges = [];
   // A ] right at the start stands for itself.
   for (let isFirst = true; isFirst || pattern[at] !== "]"; isFirst = false) {
-    const named = readNamed(pattern, at, fold) ?? readGroup(pattern, at, fold);
+    const named = readPosixClass(pattern, at, fold) ?? readClassEscape(pattern, at, fold);
     const part = named ?? readRange(pattern, at, start, fold);
     appendRanges(ranges, part.value);
     at = part.end;
@@ -50,21 +50,25 @@ export function readClass(pattern: string, start: number, fold: boolean): Read<R
 }
 
 /** `\d`, `\PL`, `\p{Greek}` at an offset, undefined when nothing like it is there. */
-export function readGroup(pattern: string, at: number, fold: boolean): Read<Ranges> | undefined {
+export function readClassEscape(
+  pattern: string,
+  at: number,
+  fold: boolean,
+): ParseResult<Ranges> | undefined {
   if (pattern[at] !== "\\") return undefined;
   const letter = pattern[at + 1] ?? "";
   if (letter === "p" || letter === "P") return readUnicode(pattern, at, fold);
   const group = PERL[letter.toLowerCase()];
   if (group === undefined) return undefined;
-  return { value: cased(group, { fold, negate: letter < "a" }), end: at + 2 };
+  return { value: applyFlags(group, { fold, negate: letter < "a" }), end: at + 2 };
 }
 
-function cased(ranges: Ranges, how: { fold: boolean; negate: boolean }): Ranges {
-  const folded = how.fold ? foldRanges(ranges) : ranges;
-  return how.negate ? negateRanges(folded) : folded;
+function applyFlags(ranges: Ranges, flags: { fold: boolean; negate: boolean }): Ranges {
+  const folded = flags.fold ? foldRanges(ranges) : ranges;
+  return flags.negate ? negateRanges(folded) : folded;
 }
 
-function readUnicode(pattern: string, start: number, fold: boolean): Read<Ranges> {
+function readUnicode(pattern: string, start: number, fold: boolean): ParseResult<Ranges> {
   const first = runeText(pattern, start + 2);
   let end = start + 2 + first.length;
   let name = first;
@@ -84,7 +88,11 @@ function readUnicode(pattern: string, start: number, fold: boolean): Read<Ranges
 }
 
 /** `[:alpha:]`, `[:^alpha:]` */
-function readNamed(pattern: string, at: number, fold: boolean): Read<Ranges> | undefined {
+function readPosixClass(
+  pattern: string,
+  at: number,
+  fold: boolean,
+): ParseResult<Ranges> | undefined {
   if (!pattern.startsWith("[:", at) || pattern.length < at + 3) return undefined;
   const close = pattern.indexOf(":]", at + 2);
   if (close < 0) return undefined;
@@ -95,10 +103,15 @@ function readNamed(pattern: string, at: number, fold: boolean): Read<Ranges> | u
   if (!Object.hasOwn(POSIX, name)) {
     throw regexError("invalid character class range", pattern.slice(at, end));
   }
-  return { value: cased(POSIX[name]!, { fold, negate }), end };
+  return { value: applyFlags(POSIX[name]!, { fold, negate }), end };
 }
 
-function readRange(pattern: string, at: number, classAt: number, fold: boolean): Read<Ranges> {
+function readRange(
+  pattern: string,
+  at: number,
+  classAt: number,
+  fold: boolean,
+): ParseResult<Ranges> {
   const low = readClassChar(pattern, at, classAt);
   let high = low;
   // In [a-] the minus stands for itself.
@@ -112,7 +125,7 @@ function readRange(pattern: string, at: number, classAt: number, fold: boolean):
   return { value: fold ? foldRanges(range) : range, end: high.end };
 }
 
-function readClassChar(pattern: string, at: number, classAt: number): Read<number> {
+function readClassChar(pattern: string, at: number, classAt: number): ParseResult<number> {
   if (at >= pattern.length) throw regexError("missing closing ]", pattern.slice(classAt));
   if (pattern[at] === "\\") return readEscape(pattern, at);
   const char = runeText(pattern, at);
@@ -122,7 +135,7 @@ function readClassChar(pattern: string, at: number, classAt: number): Read<numbe
 const CONTROL: Readonly<Record<string, number>> = { a: 7, f: 12, n: 10, r: 13, t: 9, v: 11 };
 
 /** `\n`, `\x{263a}`, `\012`, `\.`: an escape that stands for one rune. */
-export function readEscape(pattern: string, start: number): Read<number> {
+export function readEscape(pattern: string, start: number): ParseResult<number> {
   const char = runeText(pattern, start + 1);
   if (char === "") throw regexError("trailing backslash at end of expression", "");
   const end = start + 1 + char.length;
@@ -138,7 +151,7 @@ export function readEscape(pattern: string, start: number): Read<number> {
   throw regexError("invalid escape sequence", pattern.slice(start, end));
 }
 
-function readHex(pattern: string, start: number): Read<number> {
+function readHex(pattern: string, start: number): ParseResult<number> {
   const digits = start + 2;
   if (pattern[digits] !== "{") {
     const pair = pattern.slice(digits, digits + 2);

@@ -1,4 +1,4 @@
-/** Why a pattern is none, in the words of Go's regexp/syntax. */
+/** Pattern syntax errors, with the texts of Go's regexp/syntax. */
 import { BadRequest } from "../model/errors.ts";
 
 export type Reason =

@@ -1,10 +1,12 @@
 /**
- * The nodes of a pattern that is being read, among which `(` and `|` wait as markers. The order of the steps decides how
- * alternatives are merged, and Loki's rewriting looks at the outcome, so the order is Go's.
+ * The regex parser's stack of nodes and of markers for `(` and `|`. The order of operations is
+ * Go's, because it decides how alternatives merge, and Loki's rewriting depends on the resulting
+ * tree.
  */
-import { collapse, mergeAll, tidyClass } from "./factor.ts";
-import { EMPTY, isOneChar, type Node } from "./node.ts";
-import { casesOf } from "./unicode.ts";
+
+import { EMPTY, isOneChar, type Node } from "./ast.ts";
+import { collapse, mergeAll, normalizeClass } from "./factor.ts";
+import { getCaseVariants } from "./unicode.ts";
 
 export interface Flags {
   /** i: any case. */
@@ -29,8 +31,8 @@ export function withFlags(flags: Flags, on: string, off: string): Flags {
   };
 }
 
-/** A marker remembers what holds again when its group closes. */
-export interface Open {
+/** An open parenthesis, with the flags to restore when its group closes. */
+export interface OpenGroup {
   readonly kind: "(";
   readonly flags: Flags;
   /** 0 when the group does not capture. */
@@ -44,7 +46,7 @@ interface Chars {
   readonly list: Node[];
 }
 
-type Item = Node | Chars | Open | { readonly kind: "|" };
+type Item = Node | Chars | OpenGroup | { readonly kind: "|" };
 
 export class NodeStack {
   readonly #items: Item[] = [];
@@ -53,13 +55,13 @@ export class NodeStack {
     return this.#items.length === 0;
   }
 
-  /** As it is: literals below it stay apart. */
-  put(item: Node | Open): void {
+  /** Pushes without merging the literals below. */
+  pushRaw(item: Node | OpenGroup): void {
     this.#items.push(item);
   }
 
-  /** Undefined when a marker is on top, or nothing. */
-  takeNode(): Node | undefined {
+  /** Returns undefined if the stack is empty or a marker is on top. */
+  popNode(): Node | undefined {
     const top = this.#items.at(-1);
     if (!isNode(top)) return undefined;
     this.#items.pop();
@@ -67,7 +69,7 @@ export class NodeStack {
   }
 
   /** After `alternate`; undefined when no group is open. */
-  takeOpen(): Open | undefined {
+  popOpenGroup(): OpenGroup | undefined {
     const top = this.#items.pop();
     return top?.kind === "(" ? top : undefined;
   }
@@ -75,7 +77,7 @@ export class NodeStack {
   /** A class of one rune, or of one letter in both its cases, is a literal. */
   pushClass(ranges: number[]): void {
     const runes = ranges.length <= 4 ? smallSet(ranges) : undefined;
-    const cases = runes?.length === 2 ? casesOf(runes[0]!) : undefined;
+    const cases = runes?.length === 2 ? getCaseVariants(runes[0]!) : undefined;
     if (runes?.length === 1) this.push({ kind: "literal", fold: false, runes });
     else if (runes !== undefined && cases?.join() === runes.join()) {
       this.push({ kind: "literal", fold: true, runes: [runes[0]!] });
@@ -87,7 +89,10 @@ export class NodeStack {
     this.#items.push(node);
   }
 
-  /** Two literals on top become one. Not sooner: a repetition takes the last rune only. */
+  /**
+   * Merges the top two literals. This is deferred because a repetition applies only to the last
+   * rune.
+   */
   #joinLiterals(): void {
     const [below, top] = this.#items.slice(-2);
     if (below?.kind !== "literal" || top?.kind !== "literal" || below.fold !== top.fold) return;
@@ -95,22 +100,22 @@ export class NodeStack {
     this.#items.pop();
   }
 
-  /** What is above the last marker, as one node on top of it. */
+  /** Replaces the nodes above the last marker with their concatenation. */
   #concat(): void {
     this.#joinLiterals();
     const subs: Node[] = [];
-    for (let top = this.takeNode(); top !== undefined; top = this.takeNode()) subs.push(top);
+    for (let top = this.popNode(); top !== undefined; top = this.popNode()) subs.push(top);
     this.#items.push(subs.length === 0 ? EMPTY : collapse("concat", subs.reverse()));
   }
 
-  bar(): void {
+  pushBar(): void {
     this.#concat();
     if (!this.#swapBar()) this.#items.push({ kind: "|" });
   }
 
   /**
-   * The concatenation on top goes below the bar, where alternatives gather. Two single characters that
-   * meet there are one class. False when there is no bar.
+   * Moves the top concatenation below the bar, where alternatives collect; adjacent single
+   * characters merge into a class. Returns false if there is no bar.
    */
   #swapBar(): boolean {
     const stack = this.#items;
@@ -130,15 +135,15 @@ export class NodeStack {
     if (this.#swapBar()) this.#items.pop();
     const subs: Node[] = [];
     for (let top = this.#items.at(-1); top?.kind === "chars" || isNode(top); ) {
-      subs.push(tidy(top));
+      subs.push(normalize(top));
       this.#items.pop();
       top = this.#items.at(-1);
     }
     return collapse("alternate", subs.reverse());
   }
 
-  /** A group that does not capture leaves its node; a class in it may now prove to be a literal. */
-  pushAgain(node: Node): void {
+  /** Pushes the body of a non-capturing group, whose class may now reduce to a literal. */
+  pushGroupBody(node: Node): void {
     if (node.kind === "class") this.pushClass(node.ranges);
     else this.push(node);
   }
@@ -153,9 +158,9 @@ function isChars(item: Item | undefined): item is Node | Chars {
   return item.kind === "chars" || (isNode(item) && isOneChar(item));
 }
 
-function tidy(item: Node | Chars): Node {
+function normalize(item: Node | Chars): Node {
   if (item.kind === "chars") return mergeAll(item.list);
-  return item.kind === "class" ? tidyClass(item.ranges) : item;
+  return item.kind === "class" ? normalizeClass(item.ranges) : item;
 }
 
 /** The one or two runes of a small class, ascending. */

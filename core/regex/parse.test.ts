@@ -7,111 +7,111 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { RE2JS } from "re2js";
 import { BadRequest } from "../model/errors.ts";
-import type { Node } from "./node.ts";
-import { groupNamesOf, parseRegex } from "./parse.ts";
+import type { Node } from "./ast.ts";
+import { getGroupNames, parseRegex } from "./parse.ts";
 
-const given = (pattern: string, tree: string) =>
+const check = (pattern: string, tree: string) =>
   assert.equal(dump(parseRegex(pattern)), tree, pattern);
 
-test("parseRegex() joins and repeats", () => {
-  given("abc", "lit{abc}");
-  given("ab*", "cat{lit{a}star{lit{b}}}");
-  given("(?:ab)*c", "cat{star{lit{ab}}lit{c}}");
-  given("a{2,3}?", "nrep{2,3 lit{a}}");
-  given("a{2,}", "rep{2,-1 lit{a}}");
-  given("a{,2}", "lit{a{,2}}");
-  given("(?U)a+b+?", "cat{nplus{lit{a}}plus{lit{b}}}");
-  given("^a$", "cat{bot{}lit{a}eot{}}");
-  given("(?m)^a$", "cat{bol{}lit{a}eol{}}");
-  given("\\Aa\\z\\b\\B", "cat{bot{}lit{a}eot{}wb{}nwb{}}");
-  given("a.c", "cat{lit{a}dnl{}lit{c}}");
-  given("(?s)a.c", "cat{lit{a}dot{}lit{c}}");
-  given("\\Qa.b\\E+", "cat{lit{a.}plus{lit{b}}}");
-  given("(?i:a)b", "cat{litfold{A}lit{b}}");
-  given("(?P<m>a)(b)", "cat{cap{m:lit{a}}cap{lit{b}}}");
-  given("", "emp{}");
+test("parseRegex() parses concatenation and repetition", () => {
+  check("abc", "lit{abc}");
+  check("ab*", "cat{lit{a}star{lit{b}}}");
+  check("(?:ab)*c", "cat{star{lit{ab}}lit{c}}");
+  check("a{2,3}?", "nrep{2,3 lit{a}}");
+  check("a{2,}", "rep{2,-1 lit{a}}");
+  check("a{,2}", "lit{a{,2}}");
+  check("(?U)a+b+?", "cat{nplus{lit{a}}plus{lit{b}}}");
+  check("^a$", "cat{bot{}lit{a}eot{}}");
+  check("(?m)^a$", "cat{bol{}lit{a}eol{}}");
+  check("\\Aa\\z\\b\\B", "cat{bot{}lit{a}eot{}wb{}nwb{}}");
+  check("a.c", "cat{lit{a}dnl{}lit{c}}");
+  check("(?s)a.c", "cat{lit{a}dot{}lit{c}}");
+  check("\\Qa.b\\E+", "cat{lit{a.}plus{lit{b}}}");
+  check("(?i:a)b", "cat{litfold{A}lit{b}}");
+  check("(?P<m>a)(b)", "cat{cap{m:lit{a}}cap{lit{b}}}");
+  check("", "emp{}");
 });
 
 test("parseRegex() factors alternatives", () => {
-  given("foo|foobar", "cat{lit{foo}alt{emp{}lit{bar}}}");
-  given("err|error", "cat{lit{err}alt{emp{}lit{or}}}");
-  given("a|b", "cc{61-62}");
-  given("a|b|", "alt{cc{61-62}emp{}}");
-  given("abc|abd", "cat{lit{ab}cc{63-64}}");
-  given("foobar|foobaz", "cat{lit{fooba}cc{72 7a}}");
-  given("abc|x|abd", "alt{lit{abc}lit{x}lit{abd}}");
-  given("[ab]c|[ab]d", "cat{cc{61-62}cc{63-64}}");
-  given("a.b|a.c", "cat{lit{a}cat{dnl{}cc{62-63}}}");
-  given(".*b|.*c", "alt{cat{star{dnl{}}lit{b}}cat{star{dnl{}}lit{c}}}");
-  given("||", "emp{}");
-  given("foo||", "alt{lit{foo}emp{}}");
-  given(".|a", "dnl{}");
-  given(".|\\n", "dot{}");
-  given("a|a", "lit{a}");
+  check("foo|foobar", "cat{lit{foo}alt{emp{}lit{bar}}}");
+  check("err|error", "cat{lit{err}alt{emp{}lit{or}}}");
+  check("a|b", "cc{61-62}");
+  check("a|b|", "alt{cc{61-62}emp{}}");
+  check("abc|abd", "cat{lit{ab}cc{63-64}}");
+  check("foobar|foobaz", "cat{lit{fooba}cc{72 7a}}");
+  check("abc|x|abd", "alt{lit{abc}lit{x}lit{abd}}");
+  check("[ab]c|[ab]d", "cat{cc{61-62}cc{63-64}}");
+  check("a.b|a.c", "cat{lit{a}cat{dnl{}cc{62-63}}}");
+  check(".*b|.*c", "alt{cat{star{dnl{}}lit{b}}cat{star{dnl{}}lit{c}}}");
+  check("||", "emp{}");
+  check("foo||", "alt{lit{foo}emp{}}");
+  check(".|a", "dnl{}");
+  check(".|\\n", "dot{}");
+  check("a|a", "lit{a}");
 });
 
 test("parseRegex() reads classes", () => {
-  given("[a-c]", "cc{61-63}");
-  given("[^a-c]", "cc{0-60 64-10ffff}");
-  given("[]a-]", "cc{2d 5d 61}");
-  given("[a]", "lit{a}");
-  given("[Aa]", "litfold{A}");
-  given("[\\d.]", "cc{2e 30-39}");
-  given("\\D", "cc{0-2f 3a-10ffff}");
-  given("\\s", "cc{9-a c-d 20}");
-  given("[[:^digit:]]", "cc{0-2f 3a-10ffff}");
-  given("[[:word:]-]", "cc{2d 30-39 41-5a 5f 61-7a}");
-  given("\\pZ", "cc{20 a0 1680 2000-200a 2028-2029 202f 205f 3000}");
-  given("\\p{^Z}", dump(parseRegex("\\PZ")));
-  given("(?i)[k-l]", "cc{4b-4c 6b-6c 212a}");
-  given("(?i)k", "litfold{K}");
-  given("(?i)σ", "litfold{Σ}");
-  given("\\x41\\x{263a}\\101\\07\\n\\.\\_", "lit{A☺A\u0007\n._}");
+  check("[a-c]", "cc{61-63}");
+  check("[^a-c]", "cc{0-60 64-10ffff}");
+  check("[]a-]", "cc{2d 5d 61}");
+  check("[a]", "lit{a}");
+  check("[Aa]", "litfold{A}");
+  check("[\\d.]", "cc{2e 30-39}");
+  check("\\D", "cc{0-2f 3a-10ffff}");
+  check("\\s", "cc{9-a c-d 20}");
+  check("[[:^digit:]]", "cc{0-2f 3a-10ffff}");
+  check("[[:word:]-]", "cc{2d 30-39 41-5a 5f 61-7a}");
+  check("\\pZ", "cc{20 a0 1680 2000-200a 2028-2029 202f 205f 3000}");
+  check("\\p{^Z}", dump(parseRegex("\\PZ")));
+  check("(?i)[k-l]", "cc{4b-4c 6b-6c 212a}");
+  check("(?i)k", "litfold{K}");
+  check("(?i)σ", "litfold{Σ}");
+  check("\\x41\\x{263a}\\101\\07\\n\\.\\_", "lit{A☺A\u0007\n._}");
 });
 
-test("parseRegex() refuses in Go's words", () => {
-  const refused = (pattern: string, message: string) =>
+test("parseRegex() rejects invalid patterns with Go's messages", () => {
+  const assertRejected = (pattern: string, message: string) =>
     assert.throws(
       () => parseRegex(pattern),
       new BadRequest(`error parsing regexp: ${message}`),
       pattern,
     );
-  refused("(", "missing closing ): `(`");
-  refused("^(?:()$", "missing closing ): `^(?:()$`");
-  refused("a)b", "unexpected ): `a)b`");
-  refused("[a", "missing closing ]: `[a`");
-  refused("x[]", "missing closing ]: `[]`");
-  refused("*", "missing argument to repetition operator: `*`");
-  refused("a|+", "missing argument to repetition operator: `+`");
-  refused("(?i)*?", "missing argument to repetition operator: `*?`");
-  refused("a**", "invalid nested repetition operator: `**`");
-  refused("a*+?", "invalid nested repetition operator: `*+?`");
-  refused("a{1001}", "invalid repeat count: `{1001}`");
-  refused("a{3,2}", "invalid repeat count: `{3,2}`");
-  refused("((a{100}){11})", "invalid repeat count: `{11}`");
-  refused("\\8", "invalid escape sequence: `\\8`");
-  refused("\\C", "invalid escape sequence: `\\C`");
-  refused("\\x{}", "invalid escape sequence: `\\x{}`");
-  refused("\\x{110000}", "invalid escape sequence: `\\x{110000`");
-  refused("\\x4", "invalid escape sequence: `\\x4`");
-  refused("\\é", "invalid escape sequence: `\\é`");
-  refused("[z-a]", "invalid character class range: `z-a`");
-  refused("[a-\\d]", "invalid escape sequence: `\\d`");
-  refused("[[:foo:]]", "invalid character class range: `[:foo:]`");
-  refused("\\p{Foo}", "invalid character class range: `\\p{Foo}`");
-  refused("\\pX", "invalid character class range: `\\pX`");
-  refused("\\p{Greek", "invalid character class range: `\\p{Greek`");
-  refused("(?=a)", "invalid or unsupported Perl syntax: `(?=`");
-  refused("(?i-)a", "invalid or unsupported Perl syntax: `(?i-)`");
-  refused("(?P=n)", "invalid or unsupported Perl syntax: `(?P`");
-  refused("(?P<n", "invalid named capture: `(?P<n`");
-  refused("(?P<a b>x)", "invalid named capture: `(?P<a b>`");
-  refused("a\\", "trailing backslash at end of expression: ``");
+  assertRejected("(", "missing closing ): `(`");
+  assertRejected("^(?:()$", "missing closing ): `^(?:()$`");
+  assertRejected("a)b", "unexpected ): `a)b`");
+  assertRejected("[a", "missing closing ]: `[a`");
+  assertRejected("x[]", "missing closing ]: `[]`");
+  assertRejected("*", "missing argument to repetition operator: `*`");
+  assertRejected("a|+", "missing argument to repetition operator: `+`");
+  assertRejected("(?i)*?", "missing argument to repetition operator: `*?`");
+  assertRejected("a**", "invalid nested repetition operator: `**`");
+  assertRejected("a*+?", "invalid nested repetition operator: `*+?`");
+  assertRejected("a{1001}", "invalid repeat count: `{1001}`");
+  assertRejected("a{3,2}", "invalid repeat count: `{3,2}`");
+  assertRejected("((a{100}){11})", "invalid repeat count: `{11}`");
+  assertRejected("\\8", "invalid escape sequence: `\\8`");
+  assertRejected("\\C", "invalid escape sequence: `\\C`");
+  assertRejected("\\x{}", "invalid escape sequence: `\\x{}`");
+  assertRejected("\\x{110000}", "invalid escape sequence: `\\x{110000`");
+  assertRejected("\\x4", "invalid escape sequence: `\\x4`");
+  assertRejected("\\é", "invalid escape sequence: `\\é`");
+  assertRejected("[z-a]", "invalid character class range: `z-a`");
+  assertRejected("[a-\\d]", "invalid escape sequence: `\\d`");
+  assertRejected("[[:foo:]]", "invalid character class range: `[:foo:]`");
+  assertRejected("\\p{Foo}", "invalid character class range: `\\p{Foo}`");
+  assertRejected("\\pX", "invalid character class range: `\\pX`");
+  assertRejected("\\p{Greek", "invalid character class range: `\\p{Greek`");
+  assertRejected("(?=a)", "invalid or unsupported Perl syntax: `(?=`");
+  assertRejected("(?i-)a", "invalid or unsupported Perl syntax: `(?i-)`");
+  assertRejected("(?P=n)", "invalid or unsupported Perl syntax: `(?P`");
+  assertRejected("(?P<n", "invalid named capture: `(?P<n`");
+  assertRejected("(?P<a b>x)", "invalid named capture: `(?P<a b>`");
+  assertRejected("a\\", "trailing backslash at end of expression: ``");
   const deep = `${"(".repeat(1001)}${")".repeat(1001)}`;
-  refused(deep, `expression nests too deeply: \`${deep}\``);
+  assertRejected(deep, `expression nests too deeply: \`${deep}\``);
 });
 
-test("parseRegex() takes and refuses what re2js does, in the same words", () => {
+test("parseRegex() accepts and rejects like re2js, with the same messages", () => {
   const pieces = [
     ..."a b ( ) (?: (?i) (?P<n> (?<m> (?s: (?i-s: (?- | * + ? {2} {2,} {1,3} { } [ ] [^ -".split(
       " ",
@@ -124,7 +124,7 @@ test("parseRegex() takes and refuses what re2js does, in the same words", () => 
     ),
   ];
   const source = fc.array(fc.constantFrom(...pieces), { maxLength: 7 }).map((all) => all.join(""));
-  const answerOf = (parse: () => unknown) => {
+  const getOutcome = (parse: () => unknown) => {
     try {
       parse();
       return "ok";
@@ -133,21 +133,21 @@ test("parseRegex() takes and refuses what re2js does, in the same words", () => 
     }
   };
   const property = fc.property(source, (pattern) => {
-    const expected = answerOf(() => RE2JS.compile(pattern));
+    const expected = getOutcome(() => RE2JS.compile(pattern));
     // Go lets groups share a name, and shows the empty rest behind a trailing backslash.
     fc.pre(!expected.includes("duplicate capture"));
-    const goes = expected.replace(/(trailing backslash .*)/, "$1: ``");
+    const goMessage = expected.replace(/(trailing backslash .*)/, "$1: ``");
     assert.equal(
-      answerOf(() => parseRegex(pattern)),
-      goes,
+      getOutcome(() => parseRegex(pattern)),
+      goMessage,
       pattern,
     );
   });
   fc.assert(property, { seed: 71, numRuns: 5000 });
 });
 
-test("groupNamesOf() gives names by index", () => {
-  const names = groupNamesOf(parseRegex("(?P<m>\\w+)(x(?<n>\\d)?)"));
+test("getGroupNames() returns the names by index", () => {
+  const names = getGroupNames(parseRegex("(?P<m>\\w+)(x(?<n>\\d)?)"));
   assert.deepEqual(names, ["", "m", "", "n"]);
 });
 

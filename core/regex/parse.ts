@@ -1,14 +1,14 @@
 /** Reads a pattern of RE2's syntax with Perl's flags, as Go's regexp/syntax does, onto a stack of nodes (parse-stack.ts). */
-import { isDeeperThan, type Node, partsOf, repeatsAtMost } from "./node.ts";
-import { readClass, readEscape, readGroup, runeText } from "./parse-class.ts";
+import { getChildren, isDeeperThan, type Node, repeatsAtMost } from "./ast.ts";
+import { readClass, readClassEscape, readEscape, runeText } from "./parse-class.ts";
 import { regexError } from "./parse-error.ts";
-import { type Flags, NodeStack, type Open, withFlags } from "./parse-stack.ts";
-import { casesOf } from "./unicode.ts";
+import { type Flags, NodeStack, type OpenGroup, withFlags } from "./parse-stack.ts";
+import { getCaseVariants } from "./unicode.ts";
 
 const NESTING_MAX = 1000;
 const REPEAT_MAX = 1000;
 
-/** Throws BadRequest in Go's words when the pattern is none. */
+/** Throws BadRequest with Go's message for an invalid pattern. */
 export function parseRegex(pattern: string): Node {
   const node = new Parser(pattern).parse();
   if (isDeeperThan(node, NESTING_MAX)) throw regexError("expression nests too deeply", pattern);
@@ -16,11 +16,11 @@ export function parseRegex(pattern: string): Node {
 }
 
 /** The names of the capture groups by index; index 0 is the whole match. */
-export function groupNamesOf(node: Node): string[] {
+export function getGroupNames(node: Node): string[] {
   const names = [""];
   const visit = (part: Node): void => {
     if (part.kind === "capture") names[part.index] = part.name ?? "";
-    partsOf(part).forEach(visit);
+    getChildren(part).forEach(visit);
   };
   visit(node);
   return names;
@@ -50,17 +50,17 @@ class Parser {
     return node;
   }
 
-  /** Reads what stands at an offset and gives the offset behind it. */
+  /** Parses the element at an offset and returns the offset after it. */
   #step(at: number, repeatBefore: number | undefined): number {
     const char = runeText(this.#pattern, at);
     switch (char) {
       case "(":
-        return this.#open(at);
+        return this.#openGroup(at);
       case ")":
-        this.#close();
+        this.#closeGroup();
         return at + 1;
       case "|":
-        this.#stack.bar();
+        this.#stack.pushBar();
         return at + 1;
       case "^":
         this.#stack.push({ kind: this.#flags.multiline ? "beginLine" : "beginText" });
@@ -79,42 +79,42 @@ class Parser {
       case "*":
       case "+":
       case "?":
-        return this.#repeat(at, at + 1, char, repeatBefore);
+        return this.#parseRepeat(at, at + 1, char, repeatBefore);
       case "{":
-        return this.#bounded(at, repeatBefore);
+        return this.#parseCountedRepeat(at, repeatBefore);
       case "\\":
-        return this.#backslash(at);
+        return this.#parseEscape(at);
       default:
-        this.#literal(char.codePointAt(0)!);
+        this.#pushLiteral(char.codePointAt(0)!);
         return at + char.length;
     }
   }
 
-  #literal(rune: number): void {
+  #pushLiteral(rune: number): void {
     const { fold } = this.#flags;
-    this.#stack.push({ kind: "literal", fold, runes: [fold ? casesOf(rune)[0]! : rune] });
+    this.#stack.push({ kind: "literal", fold, runes: [fold ? getCaseVariants(rune)[0]! : rune] });
   }
 
-  #open(at: number): number {
+  #openGroup(at: number): number {
     if (++this.#nesting > NESTING_MAX) {
       throw regexError("expression nests too deeply", this.#pattern);
     }
     if (this.#pattern[at + 1] === "?") return this.#openPerl(at);
-    this.#stack.put(this.#marker(++this.#captures));
+    this.#stack.pushRaw(this.#marker(++this.#captures));
     return at + 1;
   }
 
-  #marker(capture: number, name?: string): Open {
+  #marker(capture: number, name?: string): OpenGroup {
     return { kind: "(", flags: this.#flags, capture, name };
   }
 
-  #close(): void {
+  #closeGroup(): void {
     const node = this.#stack.alternate();
-    const open = this.#stack.takeOpen();
+    const open = this.#stack.popOpenGroup();
     if (open === undefined) throw regexError("unexpected )", this.#pattern);
     this.#nesting -= 1;
     this.#flags = open.flags;
-    if (open.capture === 0) this.#stack.pushAgain(node);
+    if (open.capture === 0) this.#stack.pushGroupBody(node);
     else this.#stack.push({ kind: "capture", index: open.capture, name: open.name, sub: node });
   }
 
@@ -129,7 +129,7 @@ class Parser {
       if (!/^\w+$/.test(name)) {
         throw regexError("invalid named capture", pattern.slice(at, close + 1));
       }
-      this.#stack.put(this.#marker(++this.#captures, name));
+      this.#stack.pushRaw(this.#marker(++this.#captures, name));
       return close + 1;
     }
     return this.#openFlags(at);
@@ -147,23 +147,23 @@ class Parser {
     }
     const [all, on = "", off = "", end] = match;
     const flags = withFlags(this.#flags, on, off);
-    if (end === ":") this.#stack.put(this.#marker(0));
+    if (end === ":") this.#stack.pushRaw(this.#marker(0));
     else this.#nesting -= 1;
     this.#flags = flags;
     return at + all.length;
   }
 
-  #repeat(at: number, end: number, char: string, repeatBefore: number | undefined): number {
-    const { sub, greedy, end: after } = this.#repeated(at, end, repeatBefore);
+  #parseRepeat(at: number, end: number, char: string, repeatBefore: number | undefined): number {
+    const { sub, greedy, end: after } = this.#popRepeatOperand(at, end, repeatBefore);
     const kind = char === "*" ? "star" : char === "+" ? "plus" : "quest";
-    this.#stack.put({ kind, greedy, sub });
+    this.#stack.pushRaw({ kind, greedy, sub });
     return after;
   }
 
-  #bounded(at: number, repeatBefore: number | undefined): number {
+  #parseCountedRepeat(at: number, repeatBefore: number | undefined): number {
     const match = /^\{(0|[1-9]\d*)(?:(,)(0|[1-9]\d*)?)?\}/.exec(this.#pattern.slice(at));
     if (match === null) {
-      this.#literal(0x7b); // Not a repetition: the brace stands for itself.
+      this.#pushLiteral(0x7b); // Not a repetition: the brace stands for itself.
       return at + 1;
     }
     const [fragment, low = "", comma, high = ""] = match;
@@ -172,24 +172,24 @@ class Parser {
     if (min > REPEAT_MAX || max > REPEAT_MAX || (max >= 0 && min > max)) {
       throw regexError("invalid repeat count", fragment);
     }
-    const { sub, greedy, end } = this.#repeated(at, at + fragment.length, repeatBefore);
+    const { sub, greedy, end } = this.#popRepeatOperand(at, at + fragment.length, repeatBefore);
     const node: Node = { kind: "repeat", greedy, min, max, sub };
     if ((min >= 2 || max >= 2) && !repeatsAtMost(node, REPEAT_MAX)) {
       throw regexError("invalid repeat count", this.#pattern.slice(at, end));
     }
-    this.#stack.put(node);
+    this.#stack.pushRaw(node);
     return end;
   }
 
   /** Takes what is to be repeated off the stack. */
-  #repeated(at: number, end: number, repeatBefore: number | undefined) {
+  #popRepeatOperand(at: number, end: number, repeatBefore: number | undefined) {
     const isReluctant = this.#pattern[end] === "?";
     const after = isReluctant ? end + 1 : end;
     if (repeatBefore !== undefined) {
       const fragment = this.#pattern.slice(repeatBefore, after);
       throw regexError("invalid nested repetition operator", fragment);
     }
-    const top = this.#stack.takeNode();
+    const top = this.#stack.popNode();
     if (top === undefined) {
       throw regexError("missing argument to repetition operator", this.#pattern.slice(at, after));
     }
@@ -197,7 +197,7 @@ class Parser {
     return { sub: top, greedy: isReluctant === this.#flags.ungreedy, end: after };
   }
 
-  #backslash(at: number): number {
+  #parseEscape(at: number): number {
     const pattern = this.#pattern;
     const assertion = ASSERTIONS[pattern[at + 1] ?? ""];
     if (assertion !== undefined) {
@@ -207,16 +207,16 @@ class Parser {
     if (pattern[at + 1] === "Q") {
       const close = pattern.indexOf("\\E", at + 2);
       const quoted = pattern.slice(at + 2, close < 0 ? pattern.length : close);
-      for (const char of quoted) this.#literal(char.codePointAt(0)!);
+      for (const char of quoted) this.#pushLiteral(char.codePointAt(0)!);
       return close < 0 ? pattern.length : close + 2;
     }
-    const group = readGroup(pattern, at, this.#flags.fold);
+    const group = readClassEscape(pattern, at, this.#flags.fold);
     if (group !== undefined) {
       this.#stack.pushClass(group.value);
       return group.end;
     }
     const { value, end } = readEscape(pattern, at);
-    this.#literal(value);
+    this.#pushLiteral(value);
     return end;
   }
 }

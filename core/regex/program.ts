@@ -1,13 +1,13 @@
 /**
- * A pattern as instructions of a non-deterministic automaton: Thompson's construction, built from the
- * end so that every instruction knows what follows it. Captures are in it only when asked for: they
- * say where the parts of a match are, not whether there is one.
+ * Compiles a pattern to NFA instructions by Thompson's construction, from end to start so that each
+ * successor is known. Captures are optional, since they do not affect whether there is a match.
  */
-import { rangesOfChar } from "./factor.ts";
-import { type Assertion, isNullable, type Node, partsOf } from "./node.ts";
+
+import { type Assertion, getChildren, isNullable, type Node } from "./ast.ts";
+import { getCharRanges } from "./factor.ts";
 import { regexError } from "./parse-error.ts";
 import type { Ranges } from "./ranges.ts";
-import { casesOf } from "./unicode.ts";
+import { getCaseVariants } from "./unicode.ts";
 
 export const OP = { match: 0, rune: 1, split: 2, assert: 3, fail: 4, save: 5 } as const;
 
@@ -31,11 +31,11 @@ export interface Program {
   readonly sets: readonly Ranges[];
   /** All conditions that any instruction asks for. */
   readonly conditions: number;
-  /** Whether a loop may turn without reading anything. */
-  readonly idles: boolean;
+  /** Whether a loop can iterate without consuming input. */
+  readonly hasEmptyLoop: boolean;
 }
 
-/** Copies for counted repetitions included. Go allows more, at a price for the process. */
+/** Includes the copies made for counted repetitions. Go allows more, at a cost to the process. */
 const INSTRUCTIONS_MAX = 200_000;
 
 export function compileProgram(
@@ -56,7 +56,7 @@ class Compiler {
   /** Sets by their bounds, and by the array itself: copies of a long class share it. */
   readonly #setIndex = new Map<string | Ranges, number>();
   #conditions = 0;
-  #idles = false;
+  #hasEmptyLoop = false;
 
   constructor(pattern: string, captures: boolean) {
     this.#pattern = pattern;
@@ -72,7 +72,7 @@ class Compiler {
       start,
       sets: this.#sets,
       conditions: this.#conditions,
-      idles: this.#idles,
+      hasEmptyLoop: this.#hasEmptyLoop,
     };
   }
 
@@ -85,13 +85,13 @@ class Compiler {
         return next;
       case "literal":
         return node.runes.reduceRight(
-          (out, rune) => this.#rune(rangesOfRune(rune, node.fold), out),
+          (out, rune) => this.#rune(getRuneRanges(rune, node.fold), out),
           next,
         );
       case "class":
       case "any":
       case "anyNotNewline":
-        return this.#rune(rangesOfChar(node), next);
+        return this.#rune(getCharRanges(node), next);
       case "capture": {
         if (!this.#captures) return this.#emit(node.sub, next);
         const close = this.#add(OP.save, 2 * node.index + 1, next);
@@ -102,7 +102,7 @@ class Compiler {
       case "plus":
         return this.#plus(node.sub, next, node.greedy);
       case "quest":
-        return this.#choice(this.#emit(node.sub, next), next, node.greedy);
+        return this.#emitSplit(this.#emit(node.sub, next), next, node.greedy);
       case "repeat":
         return this.#repeat(node, next);
       case "concat":
@@ -120,45 +120,45 @@ class Compiler {
   }
 
   #star(sub: Node, next: number, greedy: boolean): number {
-    // As in Go: a turn that may be empty is tried once before the loop is left, (x+)? and not x*.
-    if (isNullable(sub)) return this.#choice(this.#plus(sub, next, greedy), next, greedy);
-    const loop = this.#choice(0, next, greedy);
-    this.#enter(loop, this.#emit(sub, loop), greedy);
+    // As in Go, a nullable x* compiles as (x+)?, so that an empty iteration is tried once.
+    if (isNullable(sub)) return this.#emitSplit(this.#plus(sub, next, greedy), next, greedy);
+    const loop = this.#emitSplit(0, next, greedy);
+    this.#patchSplit(loop, this.#emit(sub, loop), greedy);
     return loop;
   }
 
   #plus(sub: Node, next: number, greedy: boolean): number {
-    if (isNullable(sub)) this.#idles = true;
-    const loop = this.#choice(0, next, greedy);
+    if (isNullable(sub)) this.#hasEmptyLoop = true;
+    const loop = this.#emitSplit(0, next, greedy);
     const start = this.#emit(sub, loop);
-    this.#enter(loop, start, greedy);
+    this.#patchSplit(loop, start, greedy);
     return start;
   }
 
   #repeat({ min, max, sub, greedy }: Node & { kind: "repeat" }, next: number): number {
     if (isEmptyAlways(sub)) {
-      // However often it is there, it is there at one place.
+      // All repetitions of an empty match are at the same position.
       if (!this.#captures || max === 0) return next;
       const once = this.#emit(sub, next);
-      return min > 0 ? once : this.#choice(once, next, greedy);
+      return min > 0 ? once : this.#emitSplit(once, next, greedy);
     }
     // x{3,} is xxx+, and x{2,4} is xx(x(x)?)?: each optional copy may leave for the end.
     let out = next;
     if (max < 0) out = min === 0 ? this.#star(sub, next, greedy) : this.#plus(sub, next, greedy);
     for (let copy = min; copy < max; copy++) {
-      out = this.#choice(this.#emit(sub, out), next, greedy);
+      out = this.#emitSplit(this.#emit(sub, out), next, greedy);
     }
     for (let copy = max < 0 ? 1 : 0; copy < min; copy++) out = this.#emit(sub, out);
     return out;
   }
 
-  /** Goes into a part or past it: which is tried first is a matter of greed. */
-  #choice(part: number, next: number, greedy: boolean): number {
+  /** Emits a split between entering and skipping a part. Greediness sets the priority. */
+  #emitSplit(part: number, next: number, greedy: boolean): number {
     return greedy ? this.#add(OP.split, next, part) : this.#add(OP.split, part, next);
   }
 
-  /** Where the part of a choice starts, when that is known only later. */
-  #enter(choice: number, part: number, greedy: boolean): void {
+  /** Fills in a split's target once it is known. */
+  #patchSplit(choice: number, part: number, greedy: boolean): void {
     if (greedy) this.#outs[choice] = part;
     else this.#args[choice] = part;
   }
@@ -183,15 +183,17 @@ class Compiler {
   }
 }
 
-/** The ranges of a rune: for one of ASCII always the same array, which is found again without a look inside. */
-function rangesOfRune(rune: number, fold: boolean): Ranges {
+/** ASCII runes share their arrays, so that their sets are found by identity. */
+function getRuneRanges(rune: number, fold: boolean): Ranges {
   if (!fold && rune < 0x80) return ASCII_RANGES[rune]!;
-  return (fold ? casesOf(rune) : [rune]).flatMap((each) => [each, each]);
+  return (fold ? getCaseVariants(rune) : [rune]).flatMap((variant) => [variant, variant]);
 }
 
 const ASCII_RANGES: readonly Ranges[] = Array.from({ length: 0x80 }, (_, rune) => [rune, rune]);
 
 /** Whether the node matches the empty text only: repeating it changes nothing. */
 function isEmptyAlways(node: Node): boolean {
-  return node.kind === "empty" || (node.kind === "capture" && partsOf(node).every(isEmptyAlways));
+  return (
+    node.kind === "empty" || (node.kind === "capture" && getChildren(node).every(isEmptyAlways))
+  );
 }

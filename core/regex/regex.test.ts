@@ -1,7 +1,6 @@
 /**
- * The oracle is re2js, which is tested against Go's regexp: on random patterns and texts our automaton,
- * our literals and the groups must agree with it. Then come the promises that re2js does not know:
- * bytes that are no UTF-8, and time linear in the text.
+ * Compares matching, literals and groups on random input with re2js, which is itself tested against
+ * Go's regexp. Invalid UTF-8 and linear time are tested separately.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -12,7 +11,7 @@ import { compileRegex } from "./regex.ts";
 
 const ENCODER = new TextEncoder();
 
-/** Pieces that meet in many ways: repetitions, classes, assertions, letters with odd cases. */
+/** Atoms that overlap in many ways: repetitions, classes, assertions and irregular case folding. */
 const ATOMS = [
   ..."ab1. ",
   ..."[ab] [^a] \\w \\W \\d \\s \\b \\B ^ $ (?m:^) (?m:$) \\A \\z é k (?i:k) (?i:é) (?i:[a-é]) \\pL [^é] [^😀] (?s:.) 😀 \\n ab ba".split(
@@ -65,15 +64,15 @@ test("test(), testBytes() and literals agree with re2js", () => {
     const oracle = RE2JS.compile(source);
     const regex = compileRegex(source);
     const anchored = compileRegex(source, { anchored: true });
-    for (const each of [...texts, ""]) {
-      const bytes = ENCODER.encode(`a${each}b`);
-      const found = oracle.matcher(each).find();
-      const where = `${source} in ${JSON.stringify(each)}`;
-      assert.equal(regex.test(each), found, where);
+    for (const input of [...texts, ""]) {
+      const bytes = ENCODER.encode(`a${input}b`);
+      const found = oracle.matcher(input).find();
+      const where = `${source} in ${JSON.stringify(input)}`;
+      assert.equal(regex.test(input), found, where);
       assert.equal(regex.testBytes(bytes, 1, bytes.length - 1), found, where);
-      assert.equal(anchored.test(each), RE2JS.compile(`^(?:${source})$`).test(each), where);
+      assert.equal(anchored.test(input), RE2JS.compile(`^(?:${source})$`).test(input), where);
       const holds = regex.literals.some((literal) =>
-        each.includes(new TextDecoder().decode(literal)),
+        input.includes(new TextDecoder().decode(literal)),
       );
       assert.ok(!found || regex.literals.length === 0 || holds, where);
     }
@@ -82,11 +81,11 @@ test("test(), testBytes() and literals agree with re2js", () => {
 });
 
 test("exec() gives the leftmost match and its groups as re2js does", () => {
-  const property = fc.property(pattern, text, (source, each) => {
-    const match = RE2JS.compile(source).exec(each);
+  const property = fc.property(pattern, text, (source, input) => {
+    const match = RE2JS.compile(source).exec(input);
     const expected = match === null ? undefined : [...match];
-    const found = compileRegex(source).exec(each);
-    assert.deepEqual(found && [...found], expected, `${source} in ${each}`);
+    const found = compileRegex(source).exec(input);
+    assert.deepEqual(found && [...found], expected, `${source} in ${input}`);
   });
   fc.assert(property, { seed: 12, numRuns: 1000 });
 });
@@ -99,31 +98,31 @@ test("exec() leaves a group that took no part undefined", () => {
 });
 
 test("matchAll() gives what Go's FindAll gives", () => {
-  const given = (source: string, each: string, ...found: string[]) => {
-    const matches = [...compileRegex(source).matchAll(each)];
+  const check = (source: string, input: string, ...found: string[]) => {
+    const matches = [...compileRegex(source).matchAll(input)];
     assert.deepEqual(
       matches.map(({ start, end }) => `${start}-${end}`),
       found,
-      `${source} in ${each}`,
+      `${source} in ${input}`,
     );
   };
-  given("a", "aba", "0-1", "2-3");
-  given("x*", "axb", "0-0", "1-2", "3-3");
-  given("(?:x*)*", "axb", "0-0", "1-2", "3-3"); // The same on the other engine.
-  given("", "é😀", "0-0", "1-1", "3-3");
-  given("^", "aa", "0-0");
-  given("\\b", "ab c", "0-0", "2-2", "3-3", "4-4");
-  given("a|ab", "abab", "0-1", "2-3");
-  given("x", "a");
+  check("a", "aba", "0-1", "2-3");
+  check("x*", "axb", "0-0", "1-2", "3-3");
+  check("(?:x*)*", "axb", "0-0", "1-2", "3-3"); // The same on the other engine.
+  check("", "é😀", "0-0", "1-1", "3-3");
+  check("^", "aa", "0-0");
+  check("\\b", "ab c", "0-0", "2-2", "3-3", "4-4");
+  check("a|ab", "abab", "0-1", "2-3");
+  check("x", "a");
   // What begins with `.*?` begins again behind each match.
-  given(".*?=", "a=1,b=2", "0-2", "2-6");
-  given(".*?", "ab", "0-0", "1-1", "2-2");
-  given(".*=", "a=1,b=2", "0-6");
+  check(".*?=", "a=1,b=2", "0-2", "2-6");
+  check(".*?", "ab", "0-0", "1-1", "2-2");
+  check(".*=", "a=1,b=2", "0-6");
 });
 
-test("an anchored pattern is anchored in its text", () => {
-  const matches = (source: string, each: string) =>
-    compileRegex(source, { anchored: true }).test(each);
+test("anchoring wraps the pattern text, as in Loki", () => {
+  const matches = (source: string, input: string) =>
+    compileRegex(source, { anchored: true }).test(input);
   assert.equal(matches("a|b", "a"), true);
   assert.equal(matches("a|b", "ab"), false);
   assert.equal(matches("a.c", "a\nc"), false);
@@ -138,41 +137,41 @@ test("an anchored pattern is anchored in its text", () => {
   );
 });
 
-test("testBytes() takes a byte that is no UTF-8 for U+FFFD", () => {
-  const given = (source: string, bytes: number[], found: boolean) =>
+test("testBytes() treats an invalid byte as U+FFFD", () => {
+  const check = (source: string, bytes: number[], found: boolean) =>
     assert.equal(
       compileRegex(source).testBytes(Uint8Array.from(bytes), 0, bytes.length),
       found,
       source,
     );
-  given("^.$", [0xff], true);
-  given("^..$", [0xc3, 0x28], true);
-  given("^\\x{fffd}{3}$", [0xe2, 0x82, 0xe2], true);
-  given("^é$", [0xc3, 0xa9], true);
-  given("^.$", [0xed, 0xa0, 0x80], false);
-  given("^...$", [0xed, 0xa0, 0x80], true);
-  given("^.$", [0xf0, 0x9f, 0x98, 0x80], true);
-  given("^....$", [0xf4, 0x90, 0x80, 0x80], true);
-  given("a", [0xff, 0x61], true);
+  check("^.$", [0xff], true);
+  check("^..$", [0xc3, 0x28], true);
+  check("^\\x{fffd}{3}$", [0xe2, 0x82, 0xe2], true);
+  check("^é$", [0xc3, 0xa9], true);
+  check("^.$", [0xed, 0xa0, 0x80], false);
+  check("^...$", [0xed, 0xa0, 0x80], true);
+  check("^.$", [0xf0, 0x9f, 0x98, 0x80], true);
+  check("^....$", [0xf4, 0x90, 0x80, 0x80], true);
+  check("a", [0xff, 0x61], true);
 });
 
 test("literals and required are what every match contains", () => {
-  const given = (source: string, ...literals: string[]) => {
+  const check = (source: string, ...literals: string[]) => {
     const found = compileRegex(source).literals.map((literal) => new TextDecoder().decode(literal));
     assert.deepEqual(found, literals, source);
   };
-  given("level=(warn|error)", "level=");
-  given("error|timeout|fail.*x", "error", "timeout", "fail");
-  given("(?i)error", ...[]);
-  given("(?i)error: 42", ": 42");
-  given("a*", ...[]);
-  given("(abc)+x?", "abc");
-  given("[ab]cd|e", "cd", "e");
+  check("level=(warn|error)", "level=");
+  check("error|timeout|fail.*x", "error", "timeout", "fail");
+  check("(?i)error", ...[]);
+  check("(?i)error: 42", ": 42");
+  check("a*", ...[]);
+  check("(abc)+x?", "abc");
+  check("[ab]cd|e", "cd", "e");
   assert.deepEqual(compileRegex("a.*bcd").required, ENCODER.encode("bcd"));
   assert.equal(compileRegex("x|y.z").required, undefined);
 });
 
-/** Patterns that make backtracking engines take time by the square, the cube, or 2^n. */
+/** Patterns that take quadratic, cubic or exponential time in backtracking engines. */
 const HOSTILE: readonly (readonly [pattern: string, text: (size: number) => string])[] = [
   ["(a*)*b", (size) => "a".repeat(size)],
   ["(a|aa)+$", (size) => `${"a".repeat(size)}b`],
@@ -189,28 +188,28 @@ const HOSTILE: readonly (readonly [pattern: string, text: (size: number) => stri
   ["level=(\\w+) end", (size) => "level=a ".repeat(size / 8)],
 ];
 
-test("hostile patterns come to an end on a long text", () => {
-  // By the square of the length this would take many minutes: there is nothing to measure.
+test("pathological patterns finish on a long text", () => {
+  // Quadratic time would take many minutes, so no timing is needed.
   for (const [source, make] of HOSTILE) {
     const regex = compileRegex(source);
-    const each = make(300_000);
-    assert.equal(regex.exec(each) !== undefined, regex.test(each), source);
+    const input = make(300_000);
+    assert.equal(regex.exec(input) !== undefined, regex.test(input), source);
   }
 });
 
-test("memory is bounded when states do not come to an end", () => {
+test("memory stays bounded when DFA states keep growing", () => {
   const regex = compileRegex("(a|b)*a(a|b){20}c");
   let bits = 1;
-  let each = "";
+  let input = "";
   for (let index = 0; index < 50_000; index++) {
     bits = (bits * 1103515245 + 12345) % 2147483648;
-    each += bits & 65536 ? "a" : "b";
+    input += bits & 65536 ? "a" : "b";
   }
-  assert.equal(regex.test(each), false);
-  assert.equal(regex.test(`${each}a${each.slice(0, 20)}c`), true);
+  assert.equal(regex.test(input), false);
+  assert.equal(regex.test(`${input}a${input.slice(0, 20)}c`), true);
 });
 
-test("a pattern too large for its automaton is refused", () => {
+test("a pattern too large for its automaton is rejected", () => {
   const source = "(?:\\pL{1000})".repeat(250);
   assert.throws(
     () => compileRegex(source),

@@ -1,33 +1,29 @@
 /**
- * Reads a text from its end to its start and finds for every place the instructions from which a match
- * can still be reached. Like dfa.ts it makes a deterministic automaton as texts ask for it: a state is
- * the set of those instructions. Whoever then goes through the text from the left never takes a wrong
- * turn (Frisch and Cardelli, "Greedy regular expression matching").
+ * Scans a text backwards and finds, for each position, the instructions that can still reach a
+ * match. Like dfa.ts it is a lazy DFA over instruction sets. A forward walk then never needs to
+ * backtrack (Frisch and Cardelli, "Greedy regular expression matching").
  */
 import { grown } from "../bytes/copy.ts";
-import { Effort } from "./effort.ts";
-import { textOfUnits } from "./keys.ts";
-import { BEFORE, beforeOf, conditionsAt, LOOK_AROUND, LOOK_AROUND_SETS } from "./look-around.ts";
+import { BEFORE, classifyRune, conditionsAt, LOOK_AROUND, LOOK_AROUND_SETS } from "./assertions.ts";
 import { CONDITION, OP, type Program } from "./program.ts";
 import { type ClassSet, RuneClasses } from "./rune-classes.ts";
+import { stringFromUnits } from "./state-key.ts";
+import { StepBudget } from "./step-budget.ts";
 
-// Sets of a program's instructions, and its edges turned round, for whoever walks it backwards.
+/** A bitset of instructions. */
+export type InstructionSet = Uint32Array;
 
-/** A set of instructions, a bit each. */
-export type Reach = Uint32Array;
-
-/** Whether the set has the instruction. */
-export function holds(reach: Reach, pc: number): boolean {
+export function hasInstruction(reach: InstructionSet, pc: number): boolean {
   return ((reach[pc >> 5]! >>> (pc & 31)) & 1) === 1;
 }
 
-/** What goes on to instruction i: from[first[i]] up to from[first[i + 1]], that one left out. */
+/** The predecessors of instruction i are from[first[i], first[i + 1]). */
 interface Edges {
   readonly first: Int32Array;
   readonly from: Int32Array;
 }
 
-/** The instructions that read a rune, or those that do not, by what they go on to. */
+/** Builds the reverse edges of either the rune-consuming instructions or the others. */
 function edgesInto({ ops, args, outs }: Program, reading: boolean): Edges {
   const edges: [from: number, to: number][] = [];
   const first = new Int32Array(ops.length + 1);
@@ -45,8 +41,8 @@ function edgesInto({ ops, args, outs }: Program, reading: boolean): Edges {
   return { first, from };
 }
 
-/** Those of a set that one of the edges goes on to. */
-function targetsIn(reach: Reach, { first }: Edges): Int32Array {
+/** Returns the members of a set that have a predecessor in `edges`. */
+function targetsIn(reach: InstructionSet, { first }: Edges): Int32Array {
   const targets: number[] = [];
   for (let word = 0; word < reach.length; word++) {
     for (let bits = reach[word]!; bits !== 0; bits &= bits - 1) {
@@ -58,58 +54,61 @@ function targetsIn(reach: Reach, { first }: Edges): Int32Array {
 }
 
 /** Cells of the table, and words that its states take: 4 MiB each. */
-const ROOM = 1 << 20;
-/** So many states are kept whatever they take: emptying the table more often would be no use. */
+const DEFAULT_CAPACITY = 1 << 20;
+/** This many states are kept regardless of size, since clearing more often would not help. */
 const ROWS_MIN = 16;
 
 export class ReverseDfa {
-  /** Goes up when the table is emptied: rows of before are void then. */
+  /** Incremented when the table is cleared, which invalidates all rows. */
   generation = 0;
-  /** By row, what can still match. Nothing in row 0. */
-  readonly reaches: Reach[] = [new Uint32Array(0)];
+  /** The live instructions of each row. Row 0 is empty. */
+  readonly reaches: InstructionSet[] = [new Uint32Array(0)];
   readonly #program: Program;
-  readonly #effort: Effort;
+  readonly #budget: StepBudget;
   readonly #classes: RuneClasses;
   readonly #accepts: readonly ClassSet[];
-  /** Which instructions go on to each one: those that read, and the others. */
-  readonly #readers: Edges;
-  readonly #leaders: Edges;
-  /** Columns of a class: by what the pattern must know of the rune in front of it. */
+  /** Predecessors that consume a rune, and those that do not. */
+  readonly #runeEdges: Edges;
+  readonly #epsilonEdges: Edges;
+  /** Columns per class: one for each lookbehind context that the pattern distinguishes. */
   readonly #kinds: number;
-  /** The column of what stands in front, by its class; the class after the last is the start of the text. */
-  readonly #kindOf: Uint8Array;
+  /**
+   * The context column for each preceding class. An extra last class represents the start of the
+   * text.
+   */
+  readonly #kindByClass: Uint8Array;
   readonly #afters: Uint8Array;
   readonly #width: number;
-  readonly #room: number;
-  /** Rows by number. Row 0 is no state: a 0 in the table is a cell not made yet. */
+  readonly #capacity: number;
+  /** The transition table. Row 0 is unused, so that 0 marks a transition not yet computed. */
   #next: Int32Array;
-  /** By row, those of its set that an instruction which reads a rune goes on to. */
+  /** For each row, the members that have a rune-consuming predecessor. */
   readonly #targets: Int32Array[] = [new Int32Array(0)];
   #rows = new Map<string, number>();
   #words = 0;
-  /** By what stands in front, the row at the end of a text, 0 before it is made. */
+  /** The end-of-text row for each context, or 0 if not yet computed. */
   readonly #ends = new Int32Array(4);
   readonly #seen: Uint32Array;
   #walk = 0;
 
-  /** `room`: cells that the table may have, and words that its states may take. */
-  constructor(program: Program, pattern: string, room = ROOM) {
+  /** `capacity` limits both the table's cells and the words of its states. */
+  constructor(program: Program, pattern: string, capacity = DEFAULT_CAPACITY) {
     const looksAround = (program.conditions & LOOK_AROUND) !== 0;
     const sets = looksAround ? [...program.sets, ...LOOK_AROUND_SETS] : program.sets;
     this.#program = program;
-    this.#room = room;
-    this.#effort = new Effort(pattern);
+    this.#capacity = capacity;
+    this.#budget = new StepBudget(pattern);
     this.#classes = new RuneClasses(sets, pattern);
-    this.#accepts = this.#classes.acceptsOf(program.sets, pattern);
-    this.#readers = edgesInto(program, true);
-    this.#leaders = edgesInto(program, false);
+    this.#accepts = this.#classes.toClassSets(program.sets, pattern);
+    this.#runeEdges = edgesInto(program, true);
+    this.#epsilonEdges = edgesInto(program, false);
     const { count } = this.#classes;
-    const asksForStart = (program.conditions & CONDITION.beginText) !== 0;
-    this.#kinds = looksAround ? 4 : asksForStart ? 2 : 1;
+    const hasBeginAssertion = (program.conditions & CONDITION.beginText) !== 0;
+    this.#kinds = looksAround ? 4 : hasBeginAssertion ? 2 : 1;
     this.#afters = Uint8Array.from({ length: count }, (_, id) =>
-      looksAround ? beforeOf(this.#classes.sample(id)) : BEFORE.other,
+      looksAround ? classifyRune(this.#classes.sample(id)) : BEFORE.other,
     );
-    this.#kindOf = Uint8Array.from({ length: count + 1 }, (_, id) =>
+    this.#kindByClass = Uint8Array.from({ length: count + 1 }, (_, id) =>
       id === count ? 0 : looksAround ? this.#afters[id]! : this.#kinds - 1,
     );
     this.#width = count * this.#kinds;
@@ -119,26 +118,26 @@ export class ReverseDfa {
 
   /** To be called before each text. */
   begin(): void {
-    this.#effort.reset();
+    this.#budget.reset();
   }
 
   /** The row at the end of a text. */
   rowAtEnd(text: string): number {
-    const kind = this.#kindOf[this.#classBefore(text, text.length)]!;
-    const known = this.#ends[kind]!;
-    if (known !== 0) return known;
-    const conditions = conditionsAt(this.#beforeOf(kind), BEFORE.other, true);
-    const row = this.rowOf(this.#closed([], conditions));
+    const kind = this.#kindByClass[this.#classBefore(text, text.length)]!;
+    const existing = this.#ends[kind]!;
+    if (existing !== 0) return existing;
+    const conditions = conditionsAt(this.#getContext(kind), BEFORE.other, true);
+    const row = this.internState(this.#closure([], conditions));
     this.#ends[kind] = row;
     return row;
   }
 
   /** The row of a set. */
-  rowOf(reach: Reach): number {
-    const key = textOfUnits(new Uint16Array(reach.buffer));
-    const known = this.#rows.get(key);
-    if (known !== undefined) return known;
-    const targets = targetsIn(reach, this.#readers);
+  internState(reach: InstructionSet): number {
+    const key = stringFromUnits(new Uint16Array(reach.buffer));
+    const existing = this.#rows.get(key);
+    if (existing !== undefined) return existing;
+    const targets = targetsIn(reach, this.#runeEdges);
     const row = this.reaches.push(reach) - 1;
     this.#targets.push(targets);
     this.#words += targets.length + 2 * reach.length;
@@ -147,7 +146,7 @@ export class ReverseDfa {
     return row;
   }
 
-  empty(): void {
+  clear(): void {
     this.generation += 1;
     this.reaches.length = 1;
     this.#targets.length = 1;
@@ -158,9 +157,8 @@ export class ReverseDfa {
   }
 
   /**
-   * Goes from a place with its row to the left and notes the row of each place in `rows`, 0 within a
-   * character of two units. Gives the place it came to: `until`, or one before that when the table is
-   * full.
+   * Scans left from a position and records each position's row in `rows` (0 inside a surrogate
+   * pair). Returns the position reached: `until`, or short of it if the table fills.
    */
   sweep(
     text: string,
@@ -168,7 +166,7 @@ export class ReverseDfa {
     rows: Int32Array,
   ): number {
     const { ascii } = this.#classes;
-    const kindOf = this.#kindOf;
+    const kindByClass = this.#kindByClass;
     const kinds = this.#kinds;
     const width = this.#width;
     let next = this.#next;
@@ -185,11 +183,11 @@ export class ReverseDfa {
         idBefore = this.#classBefore(text, start);
         startBefore = start - unitsBefore(text, start);
       }
-      const kind = kindOf[idBefore]!;
+      const kind = kindByClass[idBefore]!;
       let target = next[row * width + id * kinds + kind]!;
       if (target === 0) {
         if (this.#isFull) return at;
-        target = this.#make(row, id, kind);
+        target = this.#computeTransition(row, id, kind);
         next = this.#next;
       }
       if (start < at - 1) rows[at - 1] = 0;
@@ -204,14 +202,16 @@ export class ReverseDfa {
 
   get #isFull(): boolean {
     const rows = this.reaches.length;
-    return rows > ROWS_MIN && Math.max(rows * this.#width, this.#words) >= this.#room;
+    return rows > ROWS_MIN && Math.max(rows * this.#width, this.#words) >= this.#capacity;
   }
 
-  /** Makes the cell of a state, the class read in front of it and what stands before that. */
-  #make(row: number, id: number, kind: number): number {
+  /**
+   * Computes and caches the transition for a state, the preceding class and that class's context.
+   */
+  #computeTransition(row: number, id: number, kind: number): number {
     const { args } = this.#program;
-    const { first, from } = this.#readers;
-    const conditions = conditionsAt(this.#beforeOf(kind), this.#afters[id]!, false);
+    const { first, from } = this.#runeEdges;
+    const conditions = conditionsAt(this.#getContext(kind), this.#afters[id]!, false);
     const found: number[] = [];
     const targets = this.#targets[row]!;
     for (let index = 0; index < targets.length; index++) {
@@ -221,16 +221,18 @@ export class ReverseDfa {
         if (this.#accepts[args[pc]!]!.has(id)) found.push(pc);
       }
     }
-    this.#effort.spend(targets.length);
-    const made = this.rowOf(this.#closed(found, conditions));
+    this.#budget.spend(targets.length);
+    const made = this.internState(this.#closure(found, conditions));
     this.#next[row * this.#width + id * this.#kinds + kind] = made;
     return made;
   }
 
-  /** The match, instructions, and all that lead to these without reading, as the conditions allow. */
-  #closed(readers: readonly number[], conditions: number): Reach {
+  /**
+   * Returns the reverse ε-closure of the match and the given instructions, under the conditions.
+   */
+  #closure(readers: readonly number[], conditions: number): InstructionSet {
     const { ops, args } = this.#program;
-    const { first, from } = this.#leaders;
+    const { first, from } = this.#epsilonEdges;
     const reach = new Uint32Array((ops.length >> 5) + 1);
     this.#walk += 1;
     const stack = [MATCH];
@@ -242,34 +244,35 @@ export class ReverseDfa {
       this.#seen[pc] = this.#walk;
       reach[pc >> 5]! |= 1 << (pc & 31);
       for (let edge = first[pc]!; edge < first[pc + 1]!; edge++) {
-        const leader = from[edge]!;
-        if (ops[leader] !== OP.assert || (args[leader]! & conditions) !== 0) stack.push(leader);
+        const predecessor = from[edge]!;
+        if (ops[predecessor] !== OP.assert || (args[predecessor]! & conditions) !== 0)
+          stack.push(predecessor);
       }
     }
-    this.#effort.spend(steps + reach.length);
+    this.#budget.spend(steps + reach.length);
     return reach;
   }
 
-  /** The class of the rune in front of a place; at the start the class after the last. */
+  /** The class of the rune before a position, or the extra class at the start. */
   #classBefore(text: string, at: number): number {
     if (at === 0) return this.#classes.count;
     const unit = text.charCodeAt(at - 1);
     if (unit < 0x80) return this.#classes.ascii[unit]!;
-    if (unitsBefore(text, at) === 2) return this.#classes.of(text.codePointAt(at - 2)!);
-    // A half of a character stands for a byte that is no UTF-8.
-    return this.#classes.of((unit & 0xf800) === 0xd800 ? 0xfffd : unit);
+    if (unitsBefore(text, at) === 2) return this.#classes.classify(text.codePointAt(at - 2)!);
+    // A lone surrogate represents an invalid byte.
+    return this.#classes.classify((unit & 0xf800) === 0xd800 ? 0xfffd : unit);
   }
 
-  #beforeOf(kind: number): number {
+  #getContext(kind: number): number {
     return this.#kinds === 4 || kind === 0 ? kind : BEFORE.other;
   }
 }
 
-/** UTF-16 units of the character in front of a place. */
+/** The UTF-16 length of the character before a position. */
 function unitsBefore(text: string, at: number): number {
   if ((text.charCodeAt(at - 1) & 0xfc00) !== 0xdc00 || at < 2) return 1;
   return (text.charCodeAt(at - 2) & 0xfc00) === 0xd800 ? 2 : 1;
 }
 
-/** The compiler begins with the match. */
+/** The compiler emits the match instruction first. */
 const MATCH = 0;

@@ -1,11 +1,11 @@
 /**
- * Divides all runes into classes that a pattern cannot tell apart: for `[a-z]+\d` there are three.
- * An automaton then has one column a class and not one a rune.
+ * Partitions runes into equivalence classes that a pattern cannot distinguish; `[a-z]+\d` has
+ * three. An automaton then needs one column per class instead of per rune.
  */
 import { regexError } from "./parse-error.ts";
 import { MAX_RUNE, type Ranges } from "./ranges.ts";
 
-/** Stretches of runes in all sets together: what dividing costs. */
+/** Limits the cost of partitioning: the intervals covered by all sets together. */
 const COVERAGE_MAX = 4 * 1024 * 1024;
 
 /** Bits of "this set holds this class" over all sets: 2 MiB. */
@@ -15,7 +15,7 @@ export class RuneClasses {
   readonly count: number;
   /** Classes of the runes below 128. */
   readonly ascii = new Uint16Array(128);
-  /** First rune of each stretch, ascending from 0, and the stretch's class. */
+  /** The first rune of each interval, ascending from 0, and the interval's class. */
   readonly #starts: Int32Array;
   readonly #classes: Uint16Array;
   /** A rune of each class. */
@@ -23,42 +23,42 @@ export class RuneClasses {
 
   /** `pattern` is what an error shows. */
   constructor(sets: readonly Ranges[], pattern: string) {
-    const starts = startsOf(sets);
-    const classes = divide(sets, starts, pattern);
+    const starts = findIntervalStarts(sets);
+    const classes = partition(sets, starts, pattern);
     const dense = new Map<number, number>();
     this.#starts = starts;
     this.#classes = new Uint16Array(starts.length);
-    for (let stretch = 0; stretch < starts.length; stretch++) {
-      let id = dense.get(classes[stretch]!);
+    for (let interval = 0; interval < starts.length; interval++) {
+      let id = dense.get(classes[interval]!);
       if (id === undefined) {
-        id = this.#samples.push(starts[stretch]!) - 1;
-        dense.set(classes[stretch]!, id);
+        id = this.#samples.push(starts[interval]!) - 1;
+        dense.set(classes[interval]!, id);
       }
-      this.#classes[stretch] = id;
+      this.#classes[interval] = id;
     }
     this.count = this.#samples.length;
     if (this.count >= 0xffff) throw regexError("expression too large", pattern);
-    for (let rune = 0; rune < 128; rune++) this.ascii[rune] = this.of(rune);
+    for (let rune = 0; rune < 128; rune++) this.ascii[rune] = this.classify(rune);
   }
 
   /** The class of a rune. */
-  of(rune: number): number {
-    return this.#classes[stretchOf(this.#starts, rune)]!;
+  classify(rune: number): number {
+    return this.#classes[findInterval(this.#starts, rune)]!;
   }
 
-  /** A rune of the class: what holds for it holds for all of the class. */
+  /** Returns a representative rune of the class. */
   sample(id: number): number {
     return this.#samples[id]!;
   }
 
-  /** Tests of each of the sets, which are those of the constructor: whether it holds a class. */
-  acceptsOf(sets: readonly Ranges[], pattern: string): ClassSet[] {
+  /** Converts rune sets that were passed to the constructor into class sets. */
+  toClassSets(sets: readonly Ranges[], pattern: string): ClassSet[] {
     let bits = 0;
     return sets.map((ranges) => {
       const ids = new Set<number>();
       for (let index = 0; index < ranges.length; index += 2) {
-        const last = stretchOf(this.#starts, ranges[index + 1]!);
-        for (let at = stretchOf(this.#starts, ranges[index]!); at <= last; at++) {
+        const last = findInterval(this.#starts, ranges[index + 1]!);
+        for (let at = findInterval(this.#starts, ranges[index]!); at <= last; at++) {
           ids.add(this.#classes[at]!);
         }
       }
@@ -69,7 +69,7 @@ export class RuneClasses {
   }
 }
 
-/** Classes that belong together. Most are a single one. */
+/** A set of classes, optimized for a single member. */
 export class ClassSet {
   readonly #only: number;
   readonly #bits: Uint32Array | undefined;
@@ -87,8 +87,8 @@ export class ClassSet {
   }
 }
 
-/** Where any set begins or has just ended. */
-function startsOf(sets: readonly Ranges[]): Int32Array {
+/** Returns the runes at which any set starts or has just ended. */
+function findIntervalStarts(sets: readonly Ranges[]): Int32Array {
   const starts = new Set([0]);
   for (const ranges of sets) {
     for (let index = 0; index < ranges.length; index += 2) {
@@ -99,24 +99,27 @@ function startsOf(sets: readonly Ranges[]): Int32Array {
   return Int32Array.from(starts).sort();
 }
 
-/** Gives stretches the same number when they are in the same sets: set by set, what is in it is parted from what is not. */
-function divide(sets: readonly Ranges[], starts: Int32Array, pattern: string): Int32Array {
+/**
+ * Refines the partition set by set, so that intervals share a number only if they are in the same
+ * sets.
+ */
+function partition(sets: readonly Ranges[], starts: Int32Array, pattern: string): Int32Array {
   const classes = new Int32Array(starts.length);
   let count = 1;
   let coverage = 0;
   for (const ranges of sets) {
-    /** The new number of what was in a class and is in this set. */
-    const parted = new Map<number, number>();
+    /** Maps an old class to the new class for its part inside this set. */
+    const refined = new Map<number, number>();
     for (let index = 0; index < ranges.length; index += 2) {
-      const first = stretchOf(starts, ranges[index]!);
-      const last = stretchOf(starts, ranges[index + 1]!);
+      const first = findInterval(starts, ranges[index]!);
+      const last = findInterval(starts, ranges[index + 1]!);
       coverage += last - first + 1;
       if (coverage > COVERAGE_MAX) throw regexError("expression too large", pattern);
       for (let at = first; at <= last; at++) {
-        let id = parted.get(classes[at]!);
+        let id = refined.get(classes[at]!);
         if (id === undefined) {
           id = count++;
-          parted.set(classes[at]!, id);
+          refined.set(classes[at]!, id);
         }
         classes[at] = id;
       }
@@ -125,8 +128,7 @@ function divide(sets: readonly Ranges[], starts: Int32Array, pattern: string): I
   return classes;
 }
 
-/** The stretch that a rune is in. */
-function stretchOf(starts: Int32Array, rune: number): number {
+function findInterval(starts: Int32Array, rune: number): number {
   let low = 0;
   let high = starts.length - 1;
   while (low < high) {

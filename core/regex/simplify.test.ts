@@ -4,11 +4,11 @@ import { test } from "node:test";
 import { BadRequest } from "../model/errors.ts";
 import { type Simplified, type SimplifyMode, simplifyRegex } from "./simplify.ts";
 
-const given = (mode: SimplifyMode) => (pattern: string, filter: string) =>
+const createChecker = (mode: SimplifyMode) => (pattern: string, filter: string) =>
   assert.equal(simplifyRegex(pattern, mode).map(print).join(" or "), filter, pattern);
 
-test("simplifyRegex() makes searches of line filters", () => {
-  const line = given("line");
+test("simplifyRegex() turns line filters into substring searches", () => {
+  const line = createChecker("line");
   line("foo", "contains foo");
   line("(foo)", "contains foo");
   line("(?i)Foo", "contains foo in any case");
@@ -28,25 +28,25 @@ test("simplifyRegex() makes searches of line filters", () => {
 });
 
 test("simplifyRegex() leaves the rest to the engine", () => {
-  const line = given("line");
-  const kept = (pattern: string) => line(pattern, `regex ${pattern}`);
-  kept("^foo");
-  kept("foo$");
-  kept("fo+");
-  kept("a.c");
-  kept("foo.*bar");
-  kept("foo.+");
-  kept("(ab|cd)foo");
-  kept("[a-z]foo");
-  kept("ab{2}");
-  kept("abc(?i:def|xyz)");
-  kept("failed.*(card|expired)");
-  kept("(?i)é");
-  kept("(?s)ERROR.*Exception");
+  const line = createChecker("line");
+  const assertUnchanged = (pattern: string) => line(pattern, `regex ${pattern}`);
+  assertUnchanged("^foo");
+  assertUnchanged("foo$");
+  assertUnchanged("fo+");
+  assertUnchanged("a.c");
+  assertUnchanged("foo.*bar");
+  assertUnchanged("foo.+");
+  assertUnchanged("(ab|cd)foo");
+  assertUnchanged("[a-z]foo");
+  assertUnchanged("ab{2}");
+  assertUnchanged("abc(?i:def|xyz)");
+  assertUnchanged("failed.*(card|expired)");
+  assertUnchanged("(?i)é");
+  assertUnchanged("(?s)ERROR.*Exception");
 });
 
-test("simplifyRegex() makes comparisons of label filters", () => {
-  const label = given("label");
+test("simplifyRegex() turns label filters into comparisons", () => {
+  const label = createChecker("label");
   label("foo", "equals foo");
   label("foo|bar", "equals foo or equals bar");
   label("foo.*", "prefix foo");
@@ -70,14 +70,14 @@ test("simplifyRegex() anchors the regexes of labels only", () => {
   assert.equal(test("line", "x404"), true);
 });
 
-test("simplifyRegex() refuses in Go's words", () => {
-  const refused = (mode: SimplifyMode, fragment: string) =>
+test("simplifyRegex() rejects invalid patterns with Go's messages", () => {
+  const assertRejected = (mode: SimplifyMode, fragment: string) =>
     assert.throws(
       () => simplifyRegex("(", mode),
       new BadRequest(`error parsing regexp: missing closing ): \`${fragment}\``),
     );
-  refused("line", "(");
-  refused("label", "^(?:()$");
+  assertRejected("line", "(");
+  assertRejected("label", "^(?:()$");
 });
 
 function print(filter: Simplified<SimplifyMode>): string {

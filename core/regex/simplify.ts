@@ -1,6 +1,6 @@
 /** Replaces a pattern with string comparisons where they accept exactly the texts that RE2 does. */
 import { Memo } from "../cache/cache.ts";
-import { type Literal, type Node, stringOf } from "./node.ts";
+import { type Literal, type Node, runesToString } from "./ast.ts";
 import { parseRegex } from "./parse.ts";
 import { compileRegex, type Regex } from "./regex.ts";
 
@@ -24,16 +24,16 @@ export function simplifyRegex<Mode extends SimplifyMode>(
   mode: Mode,
 ): readonly Simplified<Mode>[] {
   const simplify = mode === "line" ? lineFilters : labelFilters;
-  return simplified.get(`${mode} ${pattern}`, () => simplify(pattern)) as Simplified<Mode>[];
+  return cache.get(`${mode} ${pattern}`, () => simplify(pattern)) as Simplified<Mode>[];
 }
 
 /** The parts of a query share one automaton. There are few entries, because one may take megabytes. */
-const simplified = new Memo<Simplified<SimplifyMode>[]>(4);
+const cache = new Memo<Simplified<SimplifyMode>[]>(4);
 
 const NOT_ASCII = /[^\x00-\x7f]/;
 
 function lineFilters(pattern: string): Simplified<"line">[] {
-  const branches = branchesOf(parseRegex(pattern));
+  const branches = toBranches(parseRegex(pattern));
   if (branches === undefined || branches.some(({ text, fold }) => fold && NOT_ASCII.test(text)))
     return [{ kind: "regex", regex: compileRegex(pattern) }];
   return branches.map(({ text, fold }) => ({
@@ -46,7 +46,7 @@ function lineFilters(pattern: string): Simplified<"line">[] {
 function labelFilters(pattern: string): Simplified<"label">[] {
   // Compiled first, so that an error quotes the anchored pattern.
   const regex = compileRegex(pattern, { anchored: true });
-  const branches = branchesOf(parseRegex(pattern));
+  const branches = toBranches(parseRegex(pattern));
   if (branches === undefined || branches.some(({ text, fold }) => fold || text.includes("\n")))
     return [{ kind: "regex", regex }];
   return branches.map(({ text: literal, openStart, openEnd }) => {
@@ -72,22 +72,22 @@ const PREFIX_CHARS_MAX = 1 << 18;
 const PARTS_MAX = 4;
 
 /** Alternatives that together match what the node does; undefined if it has no such form. */
-function branchesOf(node: Node): Branch[] | undefined {
+function toBranches(node: Node): Branch[] | undefined {
   switch (node.kind) {
     case "empty":
       return [EMPTY_BRANCH];
     case "literal":
       if (!isVerbatim(node)) return undefined;
-      return [{ ...EMPTY_BRANCH, text: stringOf(node.runes), fold: node.fold }];
+      return [{ ...EMPTY_BRANCH, text: runesToString(node.runes), fold: node.fold }];
     case "capture":
-      return branchesOf(node.sub);
+      return toBranches(node.sub);
     case "star":
       return node.sub.kind === "anyNotNewline" ? [WILDCARD] : undefined;
     case "alternate":
-      return allDefined(node.subs.map(branchesOf))?.flat();
+      return allDefined(node.subs.map(toBranches))?.flat();
     case "concat":
       if (node.subs.length > PARTS_MAX) return undefined;
-      return node.subs.map(branchesOf).reduce(concatenate);
+      return node.subs.map(toBranches).reduce(concatenate);
     default:
       return undefined;
   }

@@ -10,29 +10,30 @@ const RANGES = new Map<string, Ranges | undefined>();
 /** `\p{name}`: a category such as `Lu`, a script such as `Greek`, or `Any`. Undefined when there is none. */
 export function unicodeClass(name: string, fold: boolean): Ranges | undefined {
   if (!/^\w+$/.test(name)) return undefined;
-  return rangesOf(`${fold ? "(?i)" : ""}\\p{${name}}`);
+  return getCachedRanges(`${fold ? "(?i)" : ""}\\p{${name}}`);
 }
 
-/** The ranges and every other case of what is in them. */
+/** Adds all case variants to the ranges. */
 export function foldRanges(ranges: Ranges): Ranges {
   const guard = GUARDS.find((rune) => [-1, 0, 1].every((near) => !hasRune(ranges, rune + near)));
   let inside = guard === undefined ? "" : escapeRune(guard);
   for (let index = 0; index < ranges.length; index += 2) {
     inside += `${escapeRune(ranges[index]!)}-${escapeRune(ranges[index + 1]!)}`;
   }
-  return rangesOf(`(?i)[${inside}]`)!.filter((bound) => bound !== guard);
+  return getCachedRanges(`(?i)[${inside}]`)!.filter((bound) => bound !== guard);
 }
 
 /**
- * Private runes without case. One joins the class, else the engine takes `[Dd]` for the letter d and
- * the other case is not among the ranges. Where both are taken the class is more than a letter.
+ * Caseless private-use runes. One is added to the class, because re2js would otherwise reduce
+ * `[Dd]` to a folded literal without the other case. A class that touches both is more than one
+ * letter anyway.
  */
 const GUARDS = [0xe000, 0xf000];
 
 const ORBITS = new Map<number, readonly number[]>();
 
 /** The rune and its other cases, ascending: `k` gives K, k and the Kelvin sign. */
-export function casesOf(rune: number): readonly number[] {
+export function getCaseVariants(rune: number): readonly number[] {
   if (rune < 0x80) return ASCII_CASES[rune]!;
   let cases = ORBITS.get(rune);
   if (cases === undefined) {
@@ -55,7 +56,7 @@ const ASCII_CASES = Array.from({ length: 0x80 }, (_, rune) => {
   return upper === 0x53 ? [upper, lower, 0x17f] : [upper, lower]; // The long s.
 });
 
-/** More letters than have cases; a bound all the same. */
+/** A safety limit, above the number of letters that have cases. */
 const ORBITS_MAX = 4096;
 const RANGES_MAX = 1024;
 
@@ -63,7 +64,7 @@ function escapeRune(rune: number): string {
   return `\\x{${rune.toString(16)}}`;
 }
 
-function rangesOf(pattern: string): Ranges | undefined {
+function getCachedRanges(pattern: string): Ranges | undefined {
   if (RANGES.has(pattern)) return RANGES.get(pattern);
   const ranges = compileRanges(pattern);
   if (RANGES.size < RANGES_MAX) RANGES.set(pattern, ranges);

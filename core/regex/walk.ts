@@ -1,27 +1,29 @@
-/** Follows a match from where it begins, by the way that has precedence, to find its end and its groups. */
+/** Follows the highest-priority path from a match's start to find its end and its groups. */
 import { Bug } from "../model/errors.ts";
 import type { RegexMatch } from "./match.ts";
 import { OP, type Program } from "./program.ts";
-import { holds, type Reach } from "./reverse-dfa.ts";
+import { hasInstruction, type InstructionSet } from "./reverse-dfa.ts";
 
-/** What can still match from each place of a text. */
-export interface Places {
+/** The live instructions at each position of a text. */
+export interface SweptText {
   readonly text: string;
-  /** The row of each place, and the instructions of each row. */
+  /** The DFA row of each position, and the instructions of each row. */
   readonly rows: Int32Array;
-  readonly reaches: readonly Reach[];
-  /** To be called before the rows of a place are read. Gives the last place that they are valid for. */
+  readonly reaches: readonly InstructionSet[];
+  /**
+   * Must be called before reading a position's row. Returns the last position whose row is valid.
+   */
   enter(at: number): number;
 }
 
 export class Walk {
   readonly #program: Program;
-  /** Where the groups begin and end, -1 for nowhere; group 0 is the match. */
+  /** The start and end offsets of each group, or -1. Group 0 is the whole match. */
   readonly #bounds: Int32Array;
-  /** Marks of the instructions seen at the place in hand. */
+  /** Marks the instructions visited at the current position. */
   readonly #seen: Uint32Array;
   #mark = 0;
-  /** Instructions to try, the next one last; a negative one says that the number below it is a bound of old. */
+  /** Instructions to try. A negative entry restores a group bound from the value below it. */
   readonly #stack: number[] = [];
 
   /** `groups` counts the whole match. */
@@ -31,47 +33,47 @@ export class Walk {
     this.#seen = new Uint32Array(program.ops.length);
   }
 
-  /** Where the groups of the match found last begin and end, -1 for nowhere. Good until the next is looked for. */
+  /** The group bounds of the last match, valid until the next search. */
   get bounds(): Int32Array {
     return this.#bounds;
   }
 
-  /** The match that begins at a place: there must be one. */
-  from(start: number, places: Places): RegexMatch {
-    const { text, rows, reaches } = places;
-    const { ops, args, outs, idles } = this.#program;
+  /** A match must exist at `start`. */
+  matchAt(start: number, swept: SweptText): RegexMatch {
+    const { text, rows, reaches } = swept;
+    const { ops, args, outs, hasEmptyLoop } = this.#program;
     const bounds = this.#bounds;
     bounds.fill(-1);
     let at = start;
-    let last = places.enter(at);
+    let last = swept.enter(at);
     let reach = reaches[rows[at]!]!;
     let pc = this.#program.start;
-    if (idles) pc = this.#choose(pc, at, reach);
+    if (hasEmptyLoop) pc = this.#followEpsilon(pc, at, reach);
     for (;;) {
       const op = ops[pc];
       if (op === OP.match) break;
       if (op === OP.split) {
-        pc = holds(reach, outs[pc]!) ? outs[pc]! : args[pc]!;
+        pc = hasInstruction(reach, outs[pc]!) ? outs[pc]! : args[pc]!;
         continue;
       }
       if (op === OP.save) bounds[args[pc]!] = at;
       pc = outs[pc]!;
       if (op !== OP.rune) continue;
       at += text.charCodeAt(at) >= 0xd800 && text.codePointAt(at)! > 0xffff ? 2 : 1;
-      if (at > last) last = places.enter(at);
+      if (at > last) last = swept.enter(at);
       reach = reaches[rows[at]!]!;
-      if (idles) pc = this.#choose(pc, at, reach);
+      if (hasEmptyLoop) pc = this.#followEpsilon(pc, at, reach);
     }
     bounds[0] = start;
     bounds[1] = at;
-    return { start, end: at, groups: groupsOf(text, bounds) };
+    return { start, end: at, groups: sliceGroups(text, bounds) };
   }
 
   /**
-   * The next instruction that reads a rune, or the match, and the groups on the way there, where a loop
-   * may turn without reading anything: coming back to an instruction at the same place is no way.
+   * Finds the next consuming or match instruction, recording groups on the way. It is needed when a
+   * loop can match empty: revisiting an instruction at the same position is a dead end.
    */
-  #choose(start: number, at: number, reach: Reach): number {
+  #followEpsilon(start: number, at: number, reach: InstructionSet): number {
     const { ops, args, outs } = this.#program;
     const stack = this.#stack;
     const bounds = this.#bounds;
@@ -83,7 +85,7 @@ export class Walk {
         bounds[~pc] = stack.pop()!;
         continue;
       }
-      if (this.#seen[pc] === this.#mark || !holds(reach, pc)) continue;
+      if (this.#seen[pc] === this.#mark || !hasInstruction(reach, pc)) continue;
       this.#seen[pc] = this.#mark;
       switch (ops[pc]) {
         case OP.split:
@@ -104,7 +106,7 @@ export class Walk {
   }
 }
 
-function groupsOf(text: string, bounds: Int32Array): (string | undefined)[] {
+function sliceGroups(text: string, bounds: Int32Array): (string | undefined)[] {
   const groups: (string | undefined)[] = [];
   for (let index = 0; index < bounds.length; index += 2) {
     const start = bounds[index]!;

@@ -2,7 +2,7 @@
 import { toHex } from "../bytes/text.ts";
 import type { IndexReader } from "../index/reader.ts";
 import { GZIP_SUFFIX, parseFileName } from "../index/table.ts";
-import { proveLayout } from "../index/whole.ts";
+import { verifyLayout } from "../index/verify.ts";
 import { Corrupt } from "../model/errors.ts";
 import { DAY_MS } from "../model/schema.ts";
 import type { Codecs } from "../ports/codecs.ts";
@@ -38,7 +38,7 @@ export async function checkIndex(
     const stray = readSeries(reader, place, onSeries);
     if (stray > 0) found("damaged", `${stray} chunks lie outside of the table's day`);
     reader.prove();
-    proveLayout(reader.bytes);
+    verifyLayout(reader.bytes);
     const other = differenceOf(reader, place);
     if (other !== undefined) found("damaged", other);
   } catch (error) {

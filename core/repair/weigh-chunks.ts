@@ -4,7 +4,7 @@
  */
 import { utf8Size } from "../bytes/text.ts";
 import { readSymbols, readTable } from "../chunk/decode.ts";
-import { chunkPlaceOf, openObject } from "../chunk/object.ts";
+import { locateChunk, openObject } from "../chunk/object.ts";
 import { pooled } from "../concurrency/pooled.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
 import { Corrupt } from "../model/errors.ts";
@@ -66,7 +66,7 @@ async function read(place: ChunkPlace, parts: WeighParts): Promise<ChunkRef | un
   const part = (offset: number, size: number) => chunks.part(place, { offset, size }, signal);
   const head = await part(0, HEAD_BYTES);
   if (head === undefined) return undefined;
-  const known = chunkPlaceOf(head);
+  const known = locateChunk(head);
   if (known !== undefined) {
     const { offset, size } = known;
     const end = offset + size;

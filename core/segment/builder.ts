@@ -6,13 +6,13 @@ import { Corrupt } from "../model/errors.ts";
 import type { Codecs } from "../ports/codecs.ts";
 import {
   type ChunkEntry,
-  type ChunkPlace,
+  type ChunkLocation,
   ChunkTable,
   type SegmentChunkRef,
 } from "./chunk-table.ts";
 import { encodeFooter, type GroupEntry, MAX_GROUP_ROWS } from "./footer.ts";
 import { type DecodedChunk, GroupBuilder, type Pause } from "./group-builder.ts";
-import { IdIndexBuilder } from "./id-builder.ts";
+import { IdIndexBuilder } from "./id-index-builder.ts";
 import { type Section, SectionWriter } from "./section-writer.ts";
 import { blockTimestamps } from "./timestamps.ts";
 
@@ -80,31 +80,31 @@ export class SegmentBuilder {
       return;
     }
     if (decoded === undefined) {
-      this.#chunks.push({ fingerprint, ref, place: undefined });
+      this.#chunks.push({ fingerprint, ref, location: undefined });
       return;
     }
     if (!this.#group?.hasRoomFor(decoded)) await this.#finishGroup();
-    this.#chunks.push({ fingerprint, ref, place: await this.#index(decoded) });
+    this.#chunks.push({ fingerprint, ref, location: await this.#index(decoded) });
     for (const { text } of decoded.blocks) if (text.buffer !== chunk.buffer) release(text);
   }
 
-  async #index(chunk: DecodedChunk): Promise<ChunkPlace> {
+  async #index(chunk: DecodedChunk): Promise<ChunkLocation> {
     this.#group ??= new GroupBuilder(this.#ids, this.#pause);
-    const filled = chunk.blocks.filter(({ rows }) => rows > 0);
-    const last = filled.at(-1)!;
-    const place = {
+    const nonEmpty = chunk.blocks.filter(({ rows }) => rows > 0);
+    const last = nonEmpty.at(-1)!;
+    const location = {
       group: this.#groups.length,
       ordinal: this.#group.chunks,
       firstRow: this.#group.rows,
       rows: chunk.timestamps.offsets.length,
       firstBlock: this.#ids.blockRows.length,
       blocks: chunk.blocks.length,
-      minTime: filled[0]!.times[0]!,
+      minTime: nonEmpty[0]!.times[0]!,
       maxTime: last.times[last.rows - 1]!,
     };
     await this.#group.add(chunk);
-    this.#rows += place.rows;
-    return place;
+    this.#rows += location.rows;
+    return location;
   }
 
   async #finishGroup(): Promise<void> {

@@ -3,7 +3,7 @@ import type { ChunkRef } from "../model/chunk-ref.ts";
 
 export type SegmentChunkRef = Pick<ChunkRef, "fromMs" | "throughMs" | "checksum">;
 
-export interface ChunkPlace {
+export interface ChunkLocation {
   readonly group: number;
   /** Position among the chunks of its group. */
   readonly ordinal: number;
@@ -19,11 +19,11 @@ export interface ChunkEntry {
   readonly fingerprint: bigint;
   readonly ref: SegmentChunkRef;
   /** Undefined for a chunk that cannot be indexed. It is stored with zero rows. */
-  readonly place: ChunkPlace | undefined;
+  readonly location: ChunkLocation | undefined;
 }
 
 const ENTRY_BYTES = 68;
-const PLACE_COLUMNS = ["group", "ordinal", "firstRow", "rows", "firstBlock", "blocks"] as const;
+const LOCATION_COLUMNS = ["group", "ordinal", "firstRow", "rows", "firstBlock", "blocks"] as const;
 
 export class ChunkTable {
   readonly bytes: Uint8Array;
@@ -62,13 +62,13 @@ export class ChunkTable {
   static from(entries: readonly ChunkEntry[]): ChunkTable {
     const table = new ChunkTable(new ArrayBuffer(ENTRY_BYTES * entries.length));
     const sorted = [...entries].sort((a, b) => (a.ref.checksum | 0) - (b.ref.checksum | 0));
-    for (const [at, { fingerprint, ref, place }] of sorted.entries()) {
+    for (const [at, { fingerprint, ref, location }] of sorted.entries()) {
       table.fingerprint[at] = fingerprint;
       for (const name of ["fromMs", "throughMs", "checksum"] as const) table[name][at] = ref[name];
-      if (place === undefined) continue;
-      table.minTime[at] = place.minTime;
-      table.maxTime[at] = place.maxTime;
-      for (const name of PLACE_COLUMNS) table[name][at] = place[name];
+      if (location === undefined) continue;
+      table.minTime[at] = location.minTime;
+      table.maxTime[at] = location.maxTime;
+      for (const name of LOCATION_COLUMNS) table[name][at] = location[name];
     }
     return table;
   }
@@ -76,12 +76,12 @@ export class ChunkTable {
   /** The chunk's position in the table, or -1. */
   find(fingerprint: bigint, ref: SegmentChunkRef): number {
     const { checksum, count } = this;
-    const wanted = ref.checksum | 0;
+    const target = ref.checksum | 0;
     let at = 0;
     // Without a branch on the comparison, which random checksums would mispredict half of the time.
     for (let size = count; size > 0; size >>= 1)
-      at += ((size + 1) >> 1) * Number(checksum[at + (size >> 1)]! < wanted);
-    for (; at < count && checksum[at] === wanted; at++) {
+      at += ((size + 1) >> 1) * Number(checksum[at + (size >> 1)]! < target);
+    for (; at < count && checksum[at] === target; at++) {
       if (
         this.fromMs[at] === ref.fromMs &&
         this.throughMs[at] === ref.throughMs &&

@@ -1,7 +1,7 @@
 /** Collects the values of one field or metadata name in a row group and applies the byte budget. */
 import { ByteWriter } from "../bytes/writer.ts";
-import { unescapeText } from "../logql/stages/json-text.ts";
-import { cleanText, decodeText } from "../logql/stages/text.ts";
+import { cleanText, decodeText } from "../logql/stages/decode-text.ts";
+import { unescapeText } from "../logql/stages/json-unescape.ts";
 import { FIRST_VALUE, UNKNOWN } from "../ports/chunk-index.ts";
 import { encodeColumn, NEXT_VALUE } from "./column.ts";
 import { IntList } from "./int-list.ts";
@@ -22,7 +22,7 @@ const BYTES_PER_VALUE = 12;
 /** or if they occur this often on average, whatever their size. */
 const MIN_REPEATS = 4;
 /** The other chunks keep theirs if that takes no more than this for all of them. */
-const SPARE_BYTES = 8192;
+const ALLOWANCE_BYTES = 8192;
 const MAX_UNIT_BYTES = 4;
 
 /**
@@ -71,7 +71,7 @@ export class ColumnBuilder {
    */
   affordableIds(chunkEnds: readonly number[]): Int32Array {
     const ids = this.ids.view().slice();
-    if (this.values.offsets[this.values.count]! <= SPARE_BYTES) return ids;
+    if (this.values.offsets[this.values.count]! <= ALLOWANCE_BYTES) return ids;
     const counts = countIds(ids, this.values.count);
     const costs = valueCosts(this.values);
     const rows = this.rows.values;
@@ -95,7 +95,7 @@ export class ColumnBuilder {
       expensive.push([from, at]);
       expensiveBytes += bytes;
     }
-    if (expensiveBytes > SPARE_BYTES)
+    if (expensiveBytes > ALLOWANCE_BYTES)
       for (const [from, end] of expensive) ids.fill(NO_VALUE, from, end);
     return ids;
   }

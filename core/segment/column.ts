@@ -1,7 +1,7 @@
 /** The stored form of a dictionary column. */
 import { ByteCursor } from "../bytes/cursor.ts";
 import { ByteWriter } from "../bytes/writer.ts";
-import { matchesAt } from "../logql/stages/bytes-find.ts";
+import { matchesAt } from "../logql/stages/find-bytes.ts";
 import { Corrupt } from "../model/errors.ts";
 import {
   type Codes,
@@ -10,7 +10,7 @@ import {
   type RowSet,
   UNKNOWN,
 } from "../ports/chunk-index.ts";
-import { joinPlanes, PLANES, splitPlanes, sumPlanes } from "./planes.ts";
+import { joinPlanes, PLANES, splitPlanes, sumPlanes } from "./byte-planes.ts";
 import { newBitmap } from "./row-set.ts";
 
 export interface ColumnData {
@@ -81,8 +81,8 @@ export function decodeColumn(parts: readonly Uint8Array[], rows: number): Column
   let end = firstRow + stored.length;
   if (parts.length === ROW_GAPS) codes.set(stored, firstRow);
   else {
-    const places = sumPlanes(parts, ROW_GAPS, stored.length);
-    for (let at = 0; at < places.length; at++) codes[firstRow + places[at]!] = stored[at]!;
+    const rowOffsets = sumPlanes(parts, ROW_GAPS, stored.length);
+    for (let at = 0; at < rowOffsets.length; at++) codes[firstRow + rowOffsets[at]!] = stored[at]!;
     end = rows;
   }
   if (firstSingle > 0) numberSingles(codes, firstRow, end, firstSingle);

@@ -1,4 +1,7 @@
-/** Computes and encodes digests. The hash and the encoding are stored and sent between processes. */
+/**
+ * Computes and encodes digests: sums of entry hashes per time cell, which let replicas be compared
+ * without reading their lines. The hash and the encoding are stored and sent between processes.
+ */
 import { viewOf } from "../bytes/copy.ts";
 import { ByteCursor } from "../bytes/cursor.ts";
 import { ByteWriter } from "../bytes/writer.ts";
@@ -12,10 +15,10 @@ import { blockTimestamps } from "./timestamps.ts";
 const CELL_ROWS = 64;
 const SHIFT_MAX = 40;
 
-/** The blocks must have each entry once. Undefined where `blockTimestamps` is. */
+/** The blocks must be deduplicated. Returns undefined if `blockTimestamps` does. */
 export function computeDigests(
-  all: readonly Block[],
-  timestamps = blockTimestamps(all),
+  blocks: readonly Block[],
+  timestamps = blockTimestamps(blocks),
 ): Digests | undefined {
   if (timestamps === undefined) return undefined;
   const { baseMs: startMs, offsets: times } = timestamps;
@@ -27,8 +30,8 @@ export function computeDigests(
   const sums = new Int32Array(2 * (Math.floor((offsetMs + times.at(-1)!) / widthMs) + 2));
   const pairs = new PairHashes();
   let at = 0;
-  for (const { rows, times: own, text, starts, ends, metadata } of all) {
-    const lanes = new Int32Array(own.buffer, own.byteOffset, 2 * rows);
+  for (const { rows, times: blockTimes, text, starts, ends, metadata } of blocks) {
+    const lanes = new Int32Array(blockTimes.buffer, blockTimes.byteOffset, 2 * rows);
     const view = viewOf(text);
     for (let row = 0; row < rows; row++) {
       hash[0] = lanes[2 * row]!;

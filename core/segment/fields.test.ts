@@ -112,7 +112,7 @@ test("a JSON shape has the first byte's kind and every member in line order", as
   );
 });
 
-test("unique ids cost their chunk and a long value its row, while unique numbers stay", async () => {
+test("unique IDs are dropped per chunk and long values per row, while unique numbers are kept", async () => {
   const random = new Random(1);
   const chunks = [
     times(700, () => `id=${randomUuid(random)} took=${random.fraction()}ms`),
@@ -143,7 +143,7 @@ test("a name with unique values in one stream keeps the values of the next", asy
     assert.ok(hasRow(await group.searchMetadata("id", ids[row]!, access), row));
 });
 
-test("ever new keys leave later lines without a shape", async () => {
+test("lines after the key limit is reached have no shape", async () => {
   const entries = toEntries(
     times(450, (row) => `{${times(10, (key) => `"k${row}_${key}":null`)}}`),
   );

@@ -6,7 +6,7 @@ import { ByteWriter } from "../bytes/writer.ts";
 import { Corrupt } from "../model/errors.ts";
 import type { Codecs } from "../ports/codecs.ts";
 import { ChunkTable } from "./chunk-table.ts";
-import { decodeParts, encodeParts } from "./parts.ts";
+import { decodeParts, encodeParts } from "./section-codec.ts";
 
 /** "LKX" and the format version. */
 const MAGIC = 0x4c4b5801;

@@ -5,19 +5,19 @@ import { type Block, lineBytes } from "../model/block.ts";
 import type { Timestamps } from "../ports/chunk-index.ts";
 import type { Codecs } from "../ports/codecs.ts";
 import { EQUALS } from "./byte-classes.ts";
+import { splitPlanes } from "./byte-planes.ts";
 import { NO_VALUE } from "./column-builder.ts";
 import { computeDigests, encodeDigests } from "./digests.ts";
 import type { GroupEntry, MetadataEntry } from "./footer.ts";
-import type { IdIndexBuilder } from "./id-builder.ts";
+import type { IdIndexBuilder } from "./id-index-builder.ts";
 import { IntList } from "./int-list.ts";
 import { JsonShapes } from "./json-shapes.ts";
 import { LogfmtShapes } from "./logfmt-shapes.ts";
 import { MetadataBuilder } from "./metadata-builder.ts";
-import { encodeParts } from "./parts.ts";
-import { splitPlanes } from "./planes.ts";
+import { encodeParts } from "./section-codec.ts";
 import type { Section, SectionKind, SectionWriter } from "./section-writer.ts";
 import { FieldColumns } from "./shapes.ts";
-import { TermIndexBuilder } from "./term-builder.ts";
+import { TermIndexBuilder } from "./term-index-builder.ts";
 import { MAX_SPAN_MS } from "./timestamps.ts";
 
 const TARGET_ROWS = 1 << 16;
@@ -25,7 +25,7 @@ const TARGET_ROWS = 1 << 16;
 const TARGET_BYTES = 32 << 20;
 /** All field columns together may take this share of the line bytes. The largest are dropped first. */
 const FIELDS_SHARE = 1 / 8;
-const SPARE_FIELD_BYTES = 64 << 10;
+const FIELD_ALLOWANCE_BYTES = 64 << 10;
 
 /** Awaited between steps of a few milliseconds, so that other work on the thread can run. */
 export type Pause = () => Promise<void> | void;
@@ -73,7 +73,7 @@ export class GroupBuilder {
 
   hasRoomFor({ timestamps: { baseMs, offsets }, bytes }: DecodedChunk): boolean {
     const spanMs = Math.max(this.#maxMs, baseMs + offsets.at(-1)!) - Math.min(this.#minMs, baseMs);
-    // A stream with ever new keys should not leave all streams after it without shapes.
+    // A stream with unbounded keys should not leave all streams after it without shapes.
     const isSaturated = (this.#json.isFull || this.#logfmt.isFull) && this.rows >= TARGET_ROWS / 4;
     return (
       this.rows + offsets.length <= TARGET_ROWS &&
@@ -166,7 +166,7 @@ export class GroupBuilder {
         encoded.push({ column, bytes: await encodeParts(builder.encode(ids), codecs) });
     }
     const sections = new Array<Section | null>(builders.length).fill(null);
-    let budget = SPARE_FIELD_BYTES + FIELDS_SHARE * this.#lineBytes;
+    let budget = FIELD_ALLOWANCE_BYTES + FIELDS_SHARE * this.#lineBytes;
     for (const { column, bytes } of encoded.sort((a, b) => a.bytes.length - b.bytes.length)) {
       budget -= bytes.length;
       if (budget >= 0) sections[column] = out.add("field", bytes, names[column]);

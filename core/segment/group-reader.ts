@@ -15,11 +15,11 @@ import type {
   Shapes,
   Timestamps,
 } from "../ports/chunk-index.ts";
+import { joinPlanes, sumPlanes } from "./byte-planes.ts";
 import { decodeColumn, rowsWithValue, unknownColumn } from "./column.ts";
 import { decodeDigests } from "./digests.ts";
 import type { GroupEntry, MetadataEntry } from "./footer.ts";
 import type { IdIndex } from "./id-index.ts";
-import { joinPlanes, sumPlanes } from "./planes.ts";
 import { intersect, union } from "./row-set.ts";
 import type { SectionReader } from "./section-reader.ts";
 import { decodeShapes } from "./shapes.ts";

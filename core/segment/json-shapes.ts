@@ -16,8 +16,8 @@ import {
   tokenEnd,
   tokenKind,
 } from "../logql/stages/json-scan.ts";
-import { unescapeText } from "../logql/stages/json-text.ts";
-import { type Key, KeyTable, newKeyBudget } from "../logql/stages/keys.ts";
+import { unescapeText } from "../logql/stages/json-unescape.ts";
+import { type Key, KeyTable, newKeyBudget } from "../logql/stages/key-cache.ts";
 import type { JsonShape } from "../ports/chunk-index.ts";
 import { JSON_ESCAPES, UNESCAPED } from "./column-builder.ts";
 import { type FieldColumns, MAX_KEY_BYTES, MAX_KEYS, ShapesBuilder } from "./shapes.ts";
@@ -76,25 +76,25 @@ export class JsonShapes {
   }
 
   addLine(text: Uint8Array, view: DataView, start: number, end: number): void {
-    this.shapes.endRow(this.#line(text, start, end), view);
+    this.shapes.endRow(this.#scanLine(text, start, end), view);
   }
 
-  #line(text: Uint8Array, start: number, end: number): number {
+  #scanLine(text: Uint8Array, start: number, end: number): number {
     if (start === end) return EMPTY_LINE;
     const first = text[start];
-    if (first === OPEN_OBJECT) return this.#object(this.#root, text, start + 1, end);
+    if (first === OPEN_OBJECT) return this.#scanObject(this.#root, text, start + 1, end);
     if (first === OPEN_ARRAY) return ARRAY_LINE;
     if (first === QUOTE) return STRING_LINE;
     const at = skipSpace(text, start, end);
     return at < end && text[at] === OPEN_OBJECT ? NO_SHAPE : OTHER_LINE;
   }
 
-  #object(keys: KeyTable, text: Uint8Array, start: number, end: number): number {
+  #scanObject(keys: KeyTable, text: Uint8Array, start: number, end: number): number {
     keys.restart();
     let at = skipSpace(text, start, end);
     if (at >= end) return MALFORMED;
     while (text[at] !== CLOSE_OBJECT) {
-      const outcome = this.#member(keys, text, at, end);
+      const outcome = this.#scanMember(keys, text, at, end);
       if (outcome !== VALID) return outcome;
       at = skipSpace(text, this.#past, end);
       if (at >= end) return ARRAY_ERROR;
@@ -107,15 +107,15 @@ export class JsonShapes {
     return VALID;
   }
 
-  #member(keys: KeyTable, text: Uint8Array, quote: number, end: number): number {
+  #scanMember(keys: KeyTable, text: Uint8Array, quote: number, end: number): number {
     if (text[quote] !== QUOTE) return OBJECT_ERROR;
-    let key = keys.guess(text, quote + 1, end, QUOTE);
+    let key = keys.predict(text, quote + 1, end, QUOTE);
     if (key === undefined) {
       const closing = stringEnd(text, quote + 1, end);
       if (closing === NO_END) return MALFORMED;
       key = keys.find(text, quote + 1, closing < 0 ? ~closing : closing);
     }
-    if (key.broken) return ESCAPE_ERROR;
+    if (key.isInvalid) return ESCAPE_ERROR;
     if (!key.wanted) return NO_SHAPE;
     const path = this.#paths[key.id]!;
     if (path.lastRow === this.shapes.row) return NO_SHAPE;
@@ -123,16 +123,16 @@ export class JsonShapes {
     let at = skipSpace(text, quote + key.bytes.length + 2, end);
     if (at >= end || text[at] !== COLON) return MALFORMED;
     at = skipSpace(text, at + 1, end);
-    return at < end ? this.#value(path, text, at, end) : MALFORMED;
+    return at < end ? this.#scanValue(path, text, at, end) : MALFORMED;
   }
 
-  #value(path: Path, text: Uint8Array, start: number, end: number): number {
+  #scanValue(path: Path, text: Uint8Array, start: number, end: number): number {
     const first = text[start]!;
     if (first === QUOTE) {
       const closing = stringEnd(text, start + 1, end);
       if (closing === NO_END) return STRING_ERROR;
       this.#past = (closing < 0 ? ~closing : closing) + 1;
-      return this.#field(
+      return this.#addField(
         path,
         SCALAR,
         start + 1,
@@ -142,14 +142,14 @@ export class JsonShapes {
     }
     if (first === OPEN_ARRAY) {
       this.#past = blockEnd(text, start, end);
-      return this.#past < 0 ? ARRAY_ERROR : this.#field(path, ARRAY, 0, 0, 0);
+      return this.#past < 0 ? ARRAY_ERROR : this.#addField(path, ARRAY, 0, 0, 0);
     }
     if (first === OPEN_OBJECT) {
       const past = blockEnd(text, start, end);
       if (past < 0) return OBJECT_ERROR;
-      if (this.#field(path, OBJECT, 0, 0, 0) !== VALID) return NO_SHAPE;
+      if (this.#addField(path, OBJECT, 0, 0, 0) !== VALID) return NO_SHAPE;
       path.members ??= this.#newTable(path.keys);
-      const outcome = this.#object(path.members, text, start + 1, past);
+      const outcome = this.#scanObject(path.members, text, start + 1, past);
       return outcome === VALID && this.#past === past ? VALID : NO_SHAPE;
     }
     const past = (this.#past = tokenEnd(text, start, end));
@@ -158,10 +158,16 @@ export class JsonShapes {
     if (NUMBER_BYTES[first] === 1) {
       for (let at = start + 1; at < past; at++) if (NUMBER_BYTES[text[at]!] === 0) return NO_SHAPE;
     }
-    return this.#field(path, kind === TOKEN_NULL ? NULL : SCALAR, start, past, UNESCAPED);
+    return this.#addField(path, kind === TOKEN_NULL ? NULL : SCALAR, start, past, UNESCAPED);
   }
 
-  #field({ keys, fields }: Path, type: number, start: number, end: number, form: number): number {
+  #addField(
+    { keys, fields }: Path,
+    type: number,
+    start: number,
+    end: number,
+    form: number,
+  ): number {
     if (fields[type]! < 0) {
       const column = type === SCALAR ? this.#columns.create(keys.join("_")) : -1;
       fields[type] = this.shapes.defineField({ path: keys, type: TYPES[type]!, column });
@@ -174,14 +180,14 @@ export class JsonShapes {
       const key = unescapeText(bytes, 0, bytes.length);
       // U+FFFD may stand for any invalid byte, so such a key has no exact path.
       const id = key === undefined || key.includes("\ufffd") ? -1 : this.#pathId([...parent, key]);
-      return { bytes, id, wanted: id >= 0, broken: key === undefined, inner: undefined };
+      return { bytes, id, wanted: id >= 0, isInvalid: key === undefined, inner: undefined };
     }, this.#budget);
   }
 
   #pathId(keys: readonly string[]): number {
     const name = JSON.stringify(keys);
-    const known = this.#pathIds.get(name);
-    if (known !== undefined) return known;
+    const existing = this.#pathIds.get(name);
+    if (existing !== undefined) return existing;
     // The size limit also keeps the depth below the one at which the stage stops entering objects.
     if (this.#paths.length === MAX_KEYS || name.length > MAX_KEY_BYTES) return -1;
     this.#pathIds.set(name, this.#paths.length);

@@ -1,8 +1,8 @@
 /** Scans lines as the `logfmt` stage does, and records their shapes and values. */
 import { utf8 } from "../bytes/text.ts";
-import { type Key, KeyTable, newKeyBudget } from "../logql/stages/keys.ts";
+import { type Key, KeyTable, newKeyBudget } from "../logql/stages/key-cache.ts";
 import { logfmtKey } from "../logql/stages/logfmt.ts";
-import { LogfmtScan } from "../logql/stages/logfmt-scan.ts";
+import { LogfmtScanner } from "../logql/stages/logfmt-scan.ts";
 import type { LogfmtShape } from "../ports/chunk-index.ts";
 import { isAscii, LOGFMT_ESCAPES, UNESCAPED } from "./column-builder.ts";
 import { mix } from "./hash.ts";
@@ -23,7 +23,7 @@ const SANITIZED = Uint8Array.from({ length: 128 }, (_, byte) =>
 export class LogfmtShapes {
   readonly shapes: ShapesBuilder<LogfmtShape>;
   readonly #columns: FieldColumns;
-  readonly #scan = new LogfmtScan();
+  readonly #scanner = new LogfmtScanner();
   readonly #keys = new KeyTable((bytes) => this.#newKey(bytes), newKeyBudget());
   /** By field: its name, and the last row that had it. */
   readonly #names: string[] = [];
@@ -42,21 +42,21 @@ export class LogfmtShapes {
   }
 
   addLine(text: Uint8Array, view: DataView, start: number, end: number, hasEquals: boolean): void {
-    this.shapes.endRow(hasEquals ? this.#line(text, start, end) : LOOSE, view);
+    this.shapes.endRow(hasEquals ? this.#scanLine(text, start, end) : LOOSE, view);
   }
 
-  #line(text: Uint8Array, start: number, end: number): number {
-    const scan = this.#scan;
+  #scanLine(text: Uint8Array, start: number, end: number): number {
+    const scanner = this.#scanner;
     const { row } = this.shapes;
     let variant = STRICT;
-    scan.start(text, start, end);
+    scanner.start(text, start, end);
     this.#keys.restart();
     this.#bareWords.length = 0;
-    while (scan.next()) {
-      if (scan.error !== undefined) variant = LOOSE;
-      else if (scan.valueStart === scan.keyEnd) {
+    while (scanner.next()) {
+      if (scanner.error !== undefined) variant = LOOSE;
+      else if (scanner.valueStart === scanner.keyEnd) {
         variant = LOOSE;
-        if (!this.#addBareWord(text, scan.keyStart, scan.keyEnd)) return NO_SHAPE;
+        if (!this.#addBareWord(text, scanner.keyStart, scanner.keyEnd)) return NO_SHAPE;
       } else if (!this.#addPair(text, row)) return NO_SHAPE;
     }
     for (let at = 0; at < this.#bareWords.length; at++) {
@@ -67,11 +67,15 @@ export class LogfmtShapes {
   }
 
   #addPair(text: Uint8Array, row: number): boolean {
-    const { keyStart, keyEnd, valueStart, valueEnd, escaped } = this.#scan;
+    const { keyStart, keyEnd, valueStart, valueEnd, escaped } = this.#scanner;
     const { id } = this.#keys.find(text, keyStart, keyEnd);
     if (id < 0 || this.#lastRows[id] === row) return false;
     this.#lastRows[id] = row;
-    if (escaped && hasRareEscape(text, valueStart, valueEnd) && this.#scan.unescape() === undefined)
+    if (
+      escaped &&
+      hasRareEscape(text, valueStart, valueEnd) &&
+      this.#scanner.unescape() === undefined
+    )
       return false;
     return this.shapes.addField(id, valueStart, valueEnd, escaped ? LOGFMT_ESCAPES : UNESCAPED);
   }
@@ -82,21 +86,21 @@ export class LogfmtShapes {
       this.#bareWords.push(hashName(text, start, end));
       return true;
     }
-    const { name, broken } = logfmtKey(text.subarray(start, end));
+    const { name, isInvalid } = logfmtKey(text.subarray(start, end));
     this.#bareWords.push(hashName(utf8(name), 0, name.length));
-    return !broken;
+    return !isInvalid;
   }
 
   #newKey(bytes: Uint8Array): Key {
-    const { name, broken } = logfmtKey(bytes);
-    const id = broken || name === "" || name.length > MAX_KEY_BYTES ? -1 : this.#fieldId(name);
-    return { bytes, id, wanted: id >= 0, broken, inner: undefined };
+    const { name, isInvalid } = logfmtKey(bytes);
+    const id = isInvalid || name === "" || name.length > MAX_KEY_BYTES ? -1 : this.#fieldId(name);
+    return { bytes, id, wanted: id >= 0, isInvalid, inner: undefined };
   }
 
   #fieldId(name: string): number {
     const hash = hashName(utf8(name), 0, name.length);
-    const known = this.#fields.get(hash);
-    if (known !== undefined) return this.#names[known] === name ? known : -1;
+    const existing = this.#fields.get(hash);
+    if (existing !== undefined) return this.#names[existing] === name ? existing : -1;
     if (this.#names.length === MAX_KEYS) return -1;
     this.#fields.set(hash, this.#names.push(name) - 1);
     return this.shapes.defineField({ name, column: this.#columns.create(name) });

@@ -3,7 +3,7 @@ import { metadataName } from "../labels/metadata-name.ts";
 import type { Block } from "../model/block.ts";
 import { ColumnBuilder, NO_VALUE, VERBATIM } from "./column-builder.ts";
 import { hashBytes, hashString } from "./hash.ts";
-import type { IdIndexBuilder } from "./id-builder.ts";
+import type { IdIndexBuilder } from "./id-index-builder.ts";
 import { pairKey } from "./id-keys.ts";
 import { IntList } from "./int-list.ts";
 import { TextBuffer } from "./text-buffer.ts";

@@ -104,7 +104,7 @@ test("words, parts of words and phrases are exact", async () => {
   }
 });
 
-test("an id leaves one block, and an absent one nothing", async () => {
+test("searching for an ID selects one block, or none if it is absent", async () => {
   const random = new Random(2);
   const ids = times(1500, (row) =>
     row % 2 === 0 ? randomUuid(random) : randomText(random, HEX, 32),

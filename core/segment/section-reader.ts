@@ -5,7 +5,7 @@ import { Corrupt } from "../model/errors.ts";
 import type { IndexAccess } from "../ports/chunk-index.ts";
 import type { Codecs } from "../ports/codecs.ts";
 import { checkSection } from "./footer.ts";
-import { decodeParts } from "./parts.ts";
+import { decodeParts } from "./section-codec.ts";
 
 const DEFAULT_MAX_GAP = 32 << 10;
 const MAX_READ_BYTES = 8 << 20;
@@ -111,7 +111,7 @@ export class SectionReader {
   }
 
   async #sendBatch(): Promise<void> {
-    for (let turn = 0; turn < BATCH_MICROTASKS; turn++) await undefined;
+    for (let tick = 0; tick < BATCH_MICROTASKS; tick++) await undefined;
     const batch = this.#batch.sort((a, b) => a.start - b.start);
     this.#batch = [];
     const maxGap = this.#source.maxGap ?? DEFAULT_MAX_GAP;
@@ -153,9 +153,9 @@ export class SectionReader {
   }
 }
 
-export function damageError({ id }: SegmentSource, place: string, cause: unknown): Corrupt {
+export function damageError({ id }: SegmentSource, location: string, cause: unknown): Corrupt {
   const reason = cause instanceof Error ? cause.message : cause;
-  return new Corrupt(`index segment ${id}: ${place}: ${reason}`, { cause });
+  return new Corrupt(`index segment ${id}: ${location}: ${reason}`, { cause });
 }
 
 export async function readExactly(

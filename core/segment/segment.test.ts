@@ -13,7 +13,7 @@ import { msCeilOf } from "../model/time.ts";
 import type { IndexedChunk } from "../ports/chunk-index.ts";
 import { Random } from "../sim/random.ts";
 import { SegmentBuilder } from "./builder.ts";
-import { clusterChunks } from "./cluster.ts";
+import { clusterChunks } from "./cluster-chunks.ts";
 import { computeDigests, encodeDigests } from "./digests.ts";
 import { decodeFooter } from "./footer.ts";
 import { GolombReader, GolombWriter } from "./golomb.ts";
@@ -108,7 +108,9 @@ test("chunks that cannot be indexed are listed, damaged ones are not", async () 
     assert.equal(
       segment
         .chunks()
-        .some((it) => it.fingerprint === fingerprint && it.ref.checksum === ref.checksum),
+        .some(
+          (listed) => listed.fingerprint === fingerprint && listed.ref.checksum === ref.checksum,
+        ),
       at < 4,
     );
     assert.equal(segment.find(1n, ref), undefined);
@@ -149,7 +151,7 @@ test("reads are coalesced across groups, and cached", async () => {
   }
 });
 
-test("a store failure is passed on and not remembered", async () => {
+test("a store failure is propagated and not cached", async () => {
   const { group, source } = await indexChunks([sample(5)]);
   const { read } = source;
   source.read = () => Promise.reject(new Error("offline"));

@@ -1,10 +1,13 @@
-/** The shapes of a row group for one parser: how they are collected, stored and read. */
+/**
+ * Collects, encodes and decodes a row group's shapes for one parser. A shape is the list of fields
+ * that the parser finds in a line.
+ */
 import { fromUtf8, utf8 } from "../bytes/text.ts";
 import type { Shapes } from "../ports/chunk-index.ts";
+import { joinPlanes, splitPlanes } from "./byte-planes.ts";
 import { ColumnBuilder } from "./column-builder.ts";
 import { IntList } from "./int-list.ts";
 import { Interner } from "./interner.ts";
-import { joinPlanes, splitPlanes } from "./planes.ts";
 
 /** Limits per row group and parser. A line that would exceed one has no shape. */
 export const MAX_KEYS = 4096;

@@ -4,8 +4,8 @@ import { lowerBound } from "../bytes/lower-bound.ts";
 import { fromUtf8 } from "../bytes/text.ts";
 import type { IndexAccess, RowMatch, RowSet } from "../ports/chunk-index.ts";
 import { CLASSES, NON_HEX } from "./byte-classes.ts";
+import { PLANES, sumPlanes } from "./byte-planes.ts";
 import type { GroupEntry } from "./footer.ts";
-import { PLANES, sumPlanes } from "./planes.ts";
 import { addPostings } from "./postings.ts";
 import { intersect, newBitmap, union } from "./row-set.ts";
 import type { SectionReader } from "./section-reader.ts";
@@ -46,9 +46,9 @@ export class TermIndex {
     });
     const phrases = longest(terms);
     if (phrases[0]?.length === literal.length)
-      return await this.#phrase(literal, ignoreCase, access);
+      return await this.#searchPhrase(literal, ignoreCase, access);
     const matches = await Promise.all(
-      phrases.map((phrase) => this.#phrase(phrase, ignoreCase, access)),
+      phrases.map((phrase) => this.#searchPhrase(phrase, ignoreCase, access)),
     );
     return {
       possible: matches.map(({ possible }) => possible).reduce(intersect, "all"),
@@ -57,41 +57,46 @@ export class TermIndex {
   }
 
   async marked(marker: number, access: IndexAccess): Promise<RowSet> {
-    if (!this.#has(marker)) return "none";
+    if (!this.#hasMarker(marker)) return "none";
     const { addresses } = await this.#dictionary(access);
-    return await this.#rows([addresses[marker]!], access);
+    return await this.#readPostings([addresses[marker]!], access);
   }
 
-  #has(marker: number): boolean {
+  #hasMarker(marker: number): boolean {
     return (this.#group.markers & (1 << marker)) !== 0;
   }
 
-  async #phrase(phrase: Uint8Array, ignoreCase: boolean, access: IndexAccess): Promise<RowMatch> {
+  async #searchPhrase(
+    phrase: Uint8Array,
+    ignoreCase: boolean,
+    access: IndexAccess,
+  ): Promise<RowMatch> {
     const words: Uint8Array[] = [];
     findWords(phrase, 0, phrase.length, (start, end) => words.push(phrase.subarray(start, end)));
-    if (words[0]!.length === phrase.length) return await this.#word(phrase, ignoreCase, access);
+    if (words[0]!.length === phrase.length)
+      return await this.#searchWord(phrase, ignoreCase, access);
     // Only marked rows can have the phrase outside a term. Hex words are left out at its edges only.
     const causes: number[] = [MARKERS.split, MARKERS.dropped];
     if (isHex(words[0]!) || isHex(words.at(-1)!)) causes.push(MARKERS.hex);
-    const needed = causes.some((marker) => this.#has(marker)) ? longest(words) : [];
+    const needed = causes.some((marker) => this.#hasMarker(marker)) ? longest(words) : [];
     const [certain, marked, matches] = await Promise.all([
-      this.#containing(phrase, ignoreCase, access),
+      this.#rowsContaining(phrase, ignoreCase, access),
       Promise.all(causes.map((marker) => this.marked(marker, access))),
-      Promise.all(needed.map((word) => this.#word(word, ignoreCase, access))),
+      Promise.all(needed.map((word) => this.#searchWord(word, ignoreCase, access))),
     ]);
     const others = matches.map(({ possible }) => possible).reduce(intersect, marked.reduce(union));
     return { certain, possible: union(certain, others) };
   }
 
-  async #word(word: Uint8Array, ignoreCase: boolean, access: IndexAccess): Promise<RowMatch> {
-    const lookups = [this.#containing(word, ignoreCase, access)];
+  async #searchWord(word: Uint8Array, ignoreCase: boolean, access: IndexAccess): Promise<RowMatch> {
+    const lookups = [this.#rowsContaining(word, ignoreCase, access)];
     if (isHex(word)) lookups.push(this.marked(MARKERS.hex, access));
-    if (this.#has(MARKERS.dropped)) lookups.push(this.#dropped(word, access));
+    if (this.#hasMarker(MARKERS.dropped)) lookups.push(this.#searchDropped(word, access));
     const sets = await Promise.all(lookups);
     return { certain: sets[0]!, possible: sets.reduce(union) };
   }
 
-  async #dropped(word: Uint8Array, access: IndexAccess): Promise<RowSet> {
+  async #searchDropped(word: Uint8Array, access: IndexAccess): Promise<RowSet> {
     const { gramFilter } = this.#group;
     if (gramFilter !== null && word.length >= FILTER_GRAM) {
       if (!mayHaveGrams(await this.#sections.raw(gramFilter, access), viewOf(word))) return "none";
@@ -99,11 +104,18 @@ export class TermIndex {
     return await this.marked(MARKERS.dropped, access);
   }
 
-  async #containing(needle: Uint8Array, ignoreCase: boolean, access: IndexAccess): Promise<RowSet> {
-    return await this.#rows(findLists(await this.#dictionary(access), needle, ignoreCase), access);
+  async #rowsContaining(
+    needle: Uint8Array,
+    ignoreCase: boolean,
+    access: IndexAccess,
+  ): Promise<RowSet> {
+    return await this.#readPostings(
+      findLists(await this.#dictionary(access), needle, ignoreCase),
+      access,
+    );
   }
 
-  async #rows(addresses: readonly number[], access: IndexAccess): Promise<RowSet> {
+  async #readPostings(addresses: readonly number[], access: IndexAccess): Promise<RowSet> {
     if (addresses.length === 0) return "none";
     const { postings, rows } = this.#group;
     const offsetsByPage = new Map<number, Set<number>>();
@@ -138,10 +150,10 @@ function findLists(dictionary: Dictionary, needle: Uint8Array, ignoreCase: boole
   const text = ignoreCase
     ? (dictionary.lowerText ??= dictionary.text.toLowerCase())
     : dictionary.text;
-  const wanted = needle.reduce((chars, byte) => chars + String.fromCharCode(byte), "");
+  const needleText = needle.reduce((chars, byte) => chars + String.fromCharCode(byte), "");
   const lists: number[] = [];
   for (let term = 0, from = 0; term < ends.length; from = ends[term++]!) {
-    const at = text.indexOf(wanted, from);
+    const at = text.indexOf(needleText, from);
     if (at < 0) break;
     term = lowerBound(ends, at + 1, term, ends.length - 1);
     lists.push(addresses[term]!);

@@ -1,4 +1,4 @@
-/** What the builder and the reader of the term index share. */
+/** The tokenizer, markers and gram filter shared by the term index's builder and reader. */
 
 import { CLASSES, EQUALS, LETTER, SPACE, TERM } from "./byte-classes.ts";
 import { hashGram, mix } from "./hash.ts";

@@ -1,5 +1,5 @@
 import { viewOf } from "../bytes/copy.ts";
-import { encodeInto } from "../logql/stages/text.ts";
+import { encodeInto } from "../logql/stages/decode-text.ts";
 
 /** Holds one string at a time as UTF-8, in reused memory. */
 export class TextBuffer {

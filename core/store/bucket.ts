@@ -4,7 +4,7 @@
  */
 
 import { MemoryCache } from "../cache/cache.ts";
-import { ALWAYS, overlaps } from "../index/chunk-list.ts";
+import { overlaps, UNBOUNDED_WINDOW } from "../index/chunk-list.ts";
 import {
   boltIngesterName,
   ingesterFileName,
@@ -135,7 +135,7 @@ export class Bucket implements ChunkSink {
   }
 
   /** Whether a table is this bucket's and overlaps the window. Without a schema all tables are its. */
-  ownsTable(name: string, window = ALWAYS): boolean {
+  ownsTable(name: string, window = UNBOUNDED_WINDOW): boolean {
     if (this.schema !== undefined) {
       const table = tableNamed(this.schema, name);
       return table !== undefined && this.#owns(table.period) && overlaps(table, window);

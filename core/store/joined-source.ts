@@ -1,5 +1,5 @@
 /** Several sources as one: what each knows of names, values, series and volumes, put together. */
-import { uniteTexts } from "../index/texts.ts";
+import { mergeSortedStrings } from "../index/strings.ts";
 import { distinctStreams, numbersByLabels } from "../labels/stream-numbers.ts";
 import type { LogSource, StreamSpans, StreamVolume } from "../ports/log-source.ts";
 
@@ -18,8 +18,9 @@ export function joinSources(sources: readonly LogSource[]): LogSource {
   const concat = (lists: StreamSpans[][]) => lists.flat();
   return {
     streams: (select) => join(concat, (source) => source.streams(select)),
-    labelNames: (select) => join(uniteTexts, (source) => source.labelNames(select)),
-    labelValues: (select, name) => join(uniteTexts, (source) => source.labelValues(select, name)),
+    labelNames: (select) => join(mergeSortedStrings, (source) => source.labelNames(select)),
+    labelValues: (select, name) =>
+      join(mergeSortedStrings, (source) => source.labelValues(select, name)),
     series: (select) => join(distinctStreams, (source) => source.series(select)),
     volume: (select) => join(sumVolumes, (source) => source.volume(select)),
   };

@@ -6,14 +6,14 @@ import {
   type BlockCodecs,
   decodeBlock,
   openSymbols,
-  packedSymbols,
   readBlock,
+  readCompressedSymbols,
   readSymbols,
   readTable,
 } from "../chunk/decode.ts";
-import { symbolsOf, withSymbols } from "../chunk/shared-symbols.ts";
-import { takeRows } from "../chunk/sift-rows.ts";
-import { withOwnSymbols } from "../chunk/sort.ts";
+import { takeRows } from "../chunk/prefilter.ts";
+import { decodeSharedSymbols, withSymbols } from "../chunk/shared-symbols.ts";
+import { compactSymbols } from "../chunk/sort.ts";
 import type { Block } from "../model/block.ts";
 import { Corrupt } from "../model/errors.ts";
 import { addWarning, type ScanStats } from "../model/stats.ts";
@@ -47,7 +47,8 @@ function chunkHandles(
   const table = readTable(chunk);
   if (stats !== undefined) stats.chunksDownloaded++;
   // Damage is told now, and once. They are decoded for the first block that is: a query with a limit opens more chunks than it reads.
-  if (table.symbols !== undefined && table.blocks.length > 0) packedSymbols(chunk, table.symbols);
+  if (table.symbols !== undefined && table.blocks.length > 0)
+    readCompressedSymbols(chunk, table.symbols);
   let symbols: ReturnType<typeof readSymbols> | undefined;
   let lookup: ReturnType<typeof openSymbols> | undefined;
   const decode = async (meta: BlockMeta, rows: RowSelection[number]): Promise<Block> => {
@@ -55,7 +56,7 @@ function chunkHandles(
     if (rows !== "all" && rows.length <= SPARSE_SHARE * meta.rows) {
       lookup ??= openSymbols(chunk, table, codecs);
       const symbol = await lookup;
-      return withOwnSymbols(await readBlock(chunk, table, meta, [], own), symbol);
+      return compactSymbols(await readBlock(chunk, table, meta, [], own), symbol);
     }
     symbols ??= readSymbols(chunk, table, codecs);
     return await readBlock(chunk, table, meta, await symbols, own);
@@ -105,7 +106,9 @@ function heldHandle(
       stats.headLines += rows;
       stats.headBytes += bytes;
     }
-    const content = symbols ? withSymbols(block.content, symbolsOf(symbols)) : block.content;
+    const content = symbols
+      ? withSymbols(block.content, decodeSharedSymbols(symbols))
+      : block.content;
     if (!("packed" in content)) return content;
     const { packed, ...rest } = content;
     return decodeBlock(packed, { rows, uncompressedSize: bytes }, { ...rest, codecs: blockCodecs });

@@ -1,7 +1,7 @@
 /**
- * A stream with all its chunks, as a checkpoint keeps it: byte 3 and a protobuf message. The chunks'
- * bytes are not looked into here. Most of a message is chunk data, so sizes are reckoned first and
- * the data is copied once.
+ * The checkpoint record of a stream and its chunks: type byte 3 and a protobuf message. Chunk bytes
+ * are opaque here. They dominate the message, so sizes are computed first and the data is copied
+ * once.
  */
 import { ProtoReader, ProtoWriter, WIRE } from "../bytes/proto.ts";
 import { utf8 } from "../bytes/text.ts";
@@ -20,7 +20,10 @@ export interface CheckpointSeries {
   /** Time of the line pushed last, Unix nanoseconds. */
   readonly to: bigint;
   readonly lastLine: Uint8Array;
-  /** Entries taken since the stream was made; entries groups with no larger counter are in the chunks. */
+  /**
+   * Entries accepted since the stream was created. Groups whose counter is not larger are already
+   * in the chunks.
+   */
   readonly entryCt: bigint;
   /** Latest time of any line, Unix nanoseconds. */
   readonly highestTs: bigint;
@@ -41,7 +44,7 @@ export interface CheckpointChunk {
   readonly head: Uint8Array;
 }
 
-/** 0001-01-01T00:00:00Z, which is how Go says "no time"; Unix nanoseconds. */
+/** Go's zero time, 0001-01-01T00:00:00Z, in Unix nanoseconds. */
 const GO_ZERO_TIME = -62_135_596_800_000_000_000n;
 const SECOND = 1_000_000_000n;
 
@@ -83,19 +86,19 @@ export function encodeCheckpointSeries(
   out.raw(before.take());
   for (const chunk of series.chunks) writeChunk(out, chunk);
 
-  const after = new ProtoWriter().message(SERIES.to, timestamp(series.to));
+  const after = new ProtoWriter().message(SERIES.to, encodeTimestamp(series.to));
   if (series.lastLine.length > 0) after.bytes(SERIES.lastLine, series.lastLine);
   if (series.entryCt !== 0n) after.int64(SERIES.entryCt, series.entryCt);
-  after.message(SERIES.highestTs, timestamp(series.highestTs));
+  after.message(SERIES.highestTs, encodeTimestamp(series.highestTs));
   out.raw(after.take());
 }
 
 function writeChunk(out: ByteWriter, chunk: CheckpointChunk): void {
   const fields = new ProtoWriter()
-    .message(CHUNK.from, timestamp(chunk.from))
-    .message(CHUNK.to, timestamp(chunk.to))
-    .message(CHUNK.flushedAt, timestamp(chunk.flushedAt ?? GO_ZERO_TIME))
-    .message(CHUNK.lastUpdated, timestamp(chunk.lastUpdated));
+    .message(CHUNK.from, encodeTimestamp(chunk.from))
+    .message(CHUNK.to, encodeTimestamp(chunk.to))
+    .message(CHUNK.flushedAt, encodeTimestamp(chunk.flushedAt ?? GO_ZERO_TIME))
+    .message(CHUNK.lastUpdated, encodeTimestamp(chunk.lastUpdated));
   if (chunk.closed) fields.bool(CHUNK.closed, true);
   if (chunk.synced) fields.bool(CHUNK.synced, true);
   const small = fields.take();
@@ -195,7 +198,7 @@ function readLabel(field: ProtoReader): Label {
 }
 
 /** google.protobuf.Timestamp: seconds, which may be negative, and nanoseconds, which may not. */
-function timestamp(time: bigint): ProtoWriter {
+function encodeTimestamp(time: bigint): ProtoWriter {
   const nanos = ((time % SECOND) + SECOND) % SECOND;
   const seconds = (time - nanos) / SECOND;
   const message = new ProtoWriter();

@@ -7,9 +7,9 @@ import { Faults } from "../sim/faults.ts";
 import { latestCheckpoint, writeCheckpoint } from "./checkpoint.ts";
 import type { CheckpointSeries } from "./checkpoint-record.ts";
 import { PAGE_SIZE } from "./layout.ts";
-import { replay } from "./reader.ts";
+import { replay } from "./replay.ts";
 
-function series(index: number, size = 100): CheckpointSeries {
+function createSeries(index: number, size = 100): CheckpointSeries {
   const chunk = { from: 1n, to: 2n, flushedAt: undefined, lastUpdated: 3n };
   const data = new Uint8Array(size).fill(index);
   return {
@@ -31,9 +31,9 @@ async function read(disk: SimDisk) {
   return { records, report };
 }
 
-test("a checkpoint comes back, over as many segments as it takes", async () => {
+test("a checkpoint round-trips across several segments", async () => {
   const disk = new SimDisk();
-  const all = Array.from({ length: 20 }, (_, index) => series(index, 10_000));
+  const all = Array.from({ length: 20 }, (_, index) => createSeries(index, 10_000));
   assert.equal(
     await writeCheckpoint(disk, 3, all, { segmentSize: 2 * PAGE_SIZE }),
     "checkpoint.000003",
@@ -48,7 +48,7 @@ test("a checkpoint comes back, over as many segments as it takes", async () => {
 
 test("a checkpoint larger than the buffer is written in pieces", async () => {
   const disk = new SimDisk();
-  const all = Array.from({ length: 8 }, (_, index) => series(index, 400_000));
+  const all = Array.from({ length: 8 }, (_, index) => createSeries(index, 400_000));
   await writeCheckpoint(
     disk,
     0,
@@ -59,7 +59,7 @@ test("a checkpoint larger than the buffer is written in pieces", async () => {
   assert.deepEqual((await read(disk)).records, all);
 });
 
-test("a checkpoint without streams stands, and says that nothing is left", async () => {
+test("a checkpoint without streams is valid and replays nothing", async () => {
   const disk = new SimDisk();
   await writeCheckpoint(disk, 7, []);
   assert.deepEqual(await latestCheckpoint(disk), { name: "checkpoint.000007", index: 7 });
@@ -78,26 +78,26 @@ test("the finished checkpoint of the highest index is the latest", async () => {
 test("a checkpoint that fails or is aborted leaves nothing", async () => {
   for (const op of ["append", "write", "sync", "rename"]) {
     const disk = new SimDisk({ faults: new Faults([{ op, nth: 1 }]) });
-    await assert.rejects(writeCheckpoint(disk, 1, [series(1)]), Unavailable, op);
+    await assert.rejects(writeCheckpoint(disk, 1, [createSeries(1)]), Unavailable, op);
     assert.deepEqual(await disk.list(""), [], op);
   }
   const disk = new SimDisk();
   const controller = new AbortController();
-  function* some() {
-    yield series(1);
+  function* abortMidway() {
+    yield createSeries(1);
     controller.abort(new Error("shutting down"));
-    yield series(2);
+    yield createSeries(2);
   }
   await assert.rejects(
-    writeCheckpoint(disk, 1, some(), { signal: controller.signal }),
+    writeCheckpoint(disk, 1, abortMidway(), { signal: controller.signal }),
     /shutting down/,
   );
   assert.deepEqual(await disk.list(""), []);
 });
 
-test("a checkpoint is never written over another", async () => {
+test("an existing checkpoint is never overwritten", async () => {
   const disk = new SimDisk();
-  await writeCheckpoint(disk, 1, [series(1)]);
-  await assert.rejects(writeCheckpoint(disk, 1, [series(2)]), Bug);
+  await writeCheckpoint(disk, 1, [createSeries(1)]);
+  await assert.rejects(writeCheckpoint(disk, 1, [createSeries(2)]), Bug);
   assert.equal((await read(disk)).records.length, 1);
 });

@@ -1,7 +1,7 @@
 /**
- * Checkpoints: the streams as they are, in a folder of segments that takes the place of the log's
- * segments up to its index. It is built under a partial name, synced, and named in one step: a crash
- * leaves it whole or not at all.
+ * A checkpoint is a snapshot of all streams, in a folder of segments, that replaces the WAL
+ * segments up to its index. It is written under a temporary name, synced and renamed, so a crash
+ * leaves it complete or absent.
  */
 import { ByteWriter } from "../bytes/writer.ts";
 import { assert } from "../model/errors.ts";
@@ -15,11 +15,11 @@ const BATCH_SIZE = 1024 * 1024;
 
 export interface CheckpointOptions {
   readonly segmentSize?: number;
-  /** Leaves the checkpoint, and removes what there is of it, when aborted. */
+  /** Aborting stops the checkpoint and removes its partial files. */
   readonly signal?: AbortSignal;
 }
 
-/** Writes `checkpoint.<index>` and gives its name. When it rejects nothing of it is left. */
+/** Writes `checkpoint.<index>` and returns its name. A failure leaves no checkpoint. */
 export async function writeCheckpoint(
   disk: LogDisk,
   index: number,
@@ -30,13 +30,13 @@ export async function writeCheckpoint(
   const partial = `${name}.tmp`;
   assert(!(await disk.list("")).includes(name), `${name} exists: roll the log first`);
   await disk.remove(partial);
-  const output = new CheckpointOutput(disk, partial, options.segmentSize ?? SEGMENT_SIZE);
+  const output = new CheckpointWriter(disk, partial, options.segmentSize ?? SEGMENT_SIZE);
   try {
     const record = new ByteWriter(64 * 1024);
-    for await (const one of series) {
+    for await (const stream of series) {
       options.signal?.throwIfAborted();
       record.reset();
-      encodeCheckpointSeries(record, one);
+      encodeCheckpointSeries(record, stream);
       await output.add(record.view());
     }
     await output.finish();
@@ -61,8 +61,8 @@ export async function latestCheckpoint(
   return latest;
 }
 
-/** The segments of a checkpoint in the making. */
-class CheckpointOutput {
+/** Writes the segments of a checkpoint. */
+class CheckpointWriter {
   readonly #disk: LogDisk;
   readonly #folder: string;
   readonly #segmentSize: number;
@@ -86,13 +86,13 @@ class CheckpointOutput {
     if (this.#buffer.size >= BATCH_SIZE) await this.#flush(this.#file);
   }
 
-  /** A checkpoint without streams is a checkpoint all the same: it says that nothing is left. */
+  /** An empty checkpoint is still written, because it records that no streams remain. */
   async finish(): Promise<void> {
     this.#file ??= await this.#nextSegment();
     await this.#finishSegment();
   }
 
-  /** Removes what there is. A failure of that hides nothing: the partial name is never read. */
+  /** Removes the partial files. Errors are ignored, since the temporary name is never read. */
   async abandon(): Promise<void> {
     await this.#file?.close().catch(() => {});
     await this.#disk.remove(this.#folder).catch(() => {});

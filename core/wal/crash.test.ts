@@ -1,10 +1,10 @@
 /**
- * The promise of the log, from seeds: whatever was acknowledged comes back, in order and once, and
- * nothing comes back that was never logged. Writes tear, syncs fail, disks fill, power goes, at any
- * moment; then the log is replayed and written on.
+ * Seeded durability tests: every acknowledged record is replayed once and in order, and nothing
+ * else appears that was not logged. Torn writes, failed syncs, full disks and power loss occur at
+ * random, followed by a replay and more writes.
  *
- * What is logged are numbers, one a record. The state is the list of all numbers taken; checkpoints
- * hold it. A failed number may be in it or not: nobody was told that it was.
+ * Each record holds a number, and checkpoints hold the list of all numbers. A number whose write
+ * failed may or may not survive.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -18,12 +18,12 @@ import { type Fault, Faults } from "../sim/faults.ts";
 import { Random } from "../sim/random.ts";
 import { writeCheckpoint } from "./checkpoint.ts";
 import { PAGE_SIZE } from "./layout.ts";
-import { replay } from "./reader.ts";
 import { encodeSeries } from "./record.ts";
+import { replay } from "./replay.ts";
 import { WalWriter } from "./writer.ts";
 
-/** A record that carries a number and some weight. */
-function numbered(number: number, size: number): Uint8Array {
+/** A record with a number and padding. */
+function createRecord(number: number, size: number): Uint8Array {
   const out = new ByteWriter();
   const labels = [["pad", "x".repeat(size)]] as const;
   encodeSeries(out, { tenant: String(number), series: [{ ref: 1n, labels }] });
@@ -44,24 +44,24 @@ async function checkpoint(disk: SimDisk, index: number, numbers: readonly number
   await writeCheckpoint(disk, index, [record], { segmentSize: 2 * PAGE_SIZE });
 }
 
-/** The state that a replay gives. Numbers are logged in ascending order, so they must come so. */
-async function replayed(disk: SimDisk): Promise<number[]> {
+/** Replays the numbers and checks that they ascend, as they were logged. */
+async function replayNumbers(disk: SimDisk): Promise<number[]> {
   const state: number[] = [];
-  const known = new Set<number>();
+  const seen = new Set<number>();
   let last = -1;
   await replay(disk, (record) => {
     if (record.kind === "checkpoint") {
       for (const number of JSON.parse(fromUtf8(record.lastLine)) as number[]) {
         state.push(number);
-        known.add(number);
+        seen.add(number);
       }
       return;
     }
     const number = Number(record.tenant);
     assert.ok(number > last, `${number} after ${last}`);
     last = number;
-    if (!known.has(number)) state.push(number);
-    known.add(number);
+    if (!seen.has(number)) state.push(number);
+    seen.add(number);
   });
   return state;
 }
@@ -72,57 +72,61 @@ function randomFault(random: Random, stop: boolean): Fault {
   return { op, nth: random.int(1, 20), part, stop, error: random.pick(["EIO", "ENOSPC"]) };
 }
 
-/** One life after another of a server on one disk. */
+/** Runs a server through several crashes on one disk. */
 async function run(seed: number, kind: "process" | "power"): Promise<void> {
   const random = new Random(seed);
   const disk = new SimDisk({ seed, faults: new Faults() });
   const acknowledged = new Set<number>();
   let next = 0;
-  for (let life = 0; life < 4; life++) {
-    const state = await replayed(disk);
-    const back = new Set(state);
-    for (const number of acknowledged) assert.ok(back.has(number), `${number} is lost`);
+  for (let restart = 0; restart < 4; restart++) {
+    const state = await replayNumbers(disk);
+    const recovered = new Set(state);
+    for (const number of acknowledged) assert.ok(recovered.has(number), `${number} is lost`);
     for (const number of state) assert.ok(number < next, `${number} is invented`);
 
     disk.faults.add(randomFault(random, true));
     for (let count = random.int(0, 3); count > 0; count--)
       disk.faults.add(randomFault(random, false));
-    await live(disk, random, state).catch((error: unknown) => {
+    await runServer(disk, random, state).catch((error: unknown) => {
       if (!(error instanceof Unavailable)) throw error;
     });
     disk.faults.clear();
     disk.crash(kind);
   }
 
-  async function live(on: SimDisk, chance: Random, state: number[]): Promise<void> {
-    const segmentSize = chance.pick([PAGE_SIZE, 3 * PAGE_SIZE]);
-    const wal = await WalWriter.open(on, { sync: "commit", clock: new SimClock(), segmentSize });
-    for (let turn = 0; turn < 8; turn++) {
-      const calls = Array.from({ length: chance.int(1, 6) }, async () => {
+  async function runServer(serverDisk: SimDisk, rng: Random, state: number[]): Promise<void> {
+    const segmentSize = rng.pick([PAGE_SIZE, 3 * PAGE_SIZE]);
+    const wal = await WalWriter.open(serverDisk, {
+      sync: "commit",
+      clock: new SimClock(),
+      segmentSize,
+    });
+    for (let round = 0; round < 8; round++) {
+      const calls = Array.from({ length: rng.int(1, 6) }, async () => {
         const number = next++;
         state.push(number);
-        const size = chance.chance(0.1) ? chance.int(0, 50_000) : chance.int(0, 400);
-        await wal.log(numbered(number, size));
+        const size = rng.chance(0.1) ? rng.int(0, 50_000) : rng.int(0, 400);
+        await wal.log(createRecord(number, size));
         acknowledged.add(number);
       });
       const settled = Promise.allSettled(calls);
-      if (chance.chance(0.5)) await settled;
+      if (rng.chance(0.5)) await settled;
       try {
-        if (chance.chance(0.3)) {
+        if (rng.chance(0.3)) {
           const through = await wal.roll();
-          await checkpoint(on, through, state);
+          await checkpoint(serverDisk, through, state);
           await wal.truncate(through);
         }
       } finally {
         await settled;
       }
     }
-    if (chance.chance(0.3)) await wal.close();
+    if (rng.chance(0.3)) await wal.close();
   }
 }
 
 for (const kind of ["process", "power"] as const) {
-  test(`what was acknowledged survives crashes of the ${kind}, nothing else appears`, async () => {
+  test(`acknowledged records survive a ${kind} failure, and none are invented`, async () => {
     for (let seed = 1; seed <= rounds(250); seed++) {
       await run(seed, kind).catch((cause: unknown) => {
         throw new Error(`seed ${seed}`, { cause });
@@ -140,14 +144,14 @@ test("a disk that is full at any one write loses nothing that was acknowledged",
       let wal = await open();
       const acknowledged: number[] = [];
       for (let number = 0; number < 12; number++) {
-        await wal.log(numbered(number, 8000)).then(
+        await wal.log(createRecord(number, 8000)).then(
           () => acknowledged.push(number),
           (error: unknown) => assert.ok(error instanceof Unavailable),
         );
         if (number === 6) wal = await open();
       }
       assert.ok(acknowledged.length >= 11, `${op} ${nth}`);
-      const state = await replayed(disk);
+      const state = await replayNumbers(disk);
       assert.deepEqual(
         acknowledged.filter((number) => !state.includes(number)),
         [],

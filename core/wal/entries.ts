@@ -1,7 +1,6 @@
 /**
- * The rows of an entries record, from and to columns. Times are written as differences to the first
- * entry of the record; here they are 64-bit sums in 32-bit lanes, since a BigInt a row would cost
- * more than all the rest.
+ * Encodes and decodes the rows of an entries record. Timestamps are deltas from the record's first
+ * entry, computed in 32-bit halves because a BigInt per row would dominate the cost.
  */
 import { viewOf } from "../bytes/copy.ts";
 import type { ByteCursor } from "../bytes/cursor.ts";
@@ -84,7 +83,7 @@ class PairWriter {
 /** Reads the count and the rows of one stream. Lines stay where they are in the cursor's bytes. */
 export function readRows(cursor: ByteCursor, base: bigint, options: { metadata: boolean }): Block {
   const count = cursor.uvarint();
-  // A row takes at least two bytes. Looking now keeps a damaged count from costing memory.
+  // A row takes at least two bytes. Checking first keeps a corrupt count from allocating memory.
   if (count > cursor.left / 2) throw new Corrupt(`${count} entries in ${cursor.left} bytes`);
   const times = new BigInt64Array(count);
   const lanes = lanesOf(times);
@@ -110,7 +109,7 @@ export function readRows(cursor: ByteCursor, base: bigint, options: { metadata: 
 }
 
 /** Most names and values are those of the row before. */
-const TEXTS = new TextCache();
+const STRING_CACHE = new TextCache();
 
 /** Gathers the structured metadata of rows: names and values in one table of symbols. */
 class PairReader {
@@ -127,7 +126,7 @@ class PairReader {
     for (let left = 2 * cursor.uvarint(); left > 0; left--) {
       const size = cursor.uvarint();
       cursor.skip(size);
-      pairs.push(this.#indexOf(TEXTS.read(cursor.bytes, cursor.at - size, cursor.at)));
+      pairs.push(this.#intern(STRING_CACHE.read(cursor.bytes, cursor.at - size, cursor.at)));
     }
     this.#firsts[row + 1] = pairs.length >> 1;
   }
@@ -142,9 +141,9 @@ class PairReader {
     };
   }
 
-  #indexOf(symbol: string): number {
-    const known = this.#symbols.get(symbol);
-    if (known !== undefined) return known;
+  #intern(symbol: string): number {
+    const existing = this.#symbols.get(symbol);
+    if (existing !== undefined) return existing;
     this.#symbols.set(symbol, this.#symbols.size);
     return this.#symbols.size - 1;
   }

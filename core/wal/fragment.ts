@@ -1,4 +1,4 @@
-/** One fragment in a page: what its header says, and whether that can be true. */
+/** Parses and validates the header of a fragment within a page. */
 import { crc32c } from "../bytes/crc32c.ts";
 import {
   FRAGMENT,
@@ -20,10 +20,9 @@ export function claimedChecksum(bytes: Uint8Array, at: number): number {
   );
 }
 
-/** Whether a type byte is one that a writer writes. */
-export function isFragmentHead(head: number): boolean {
-  const type = head & FRAGMENT_TYPE_MASK;
-  const unknown = head & ~FRAGMENT_TYPE_MASK & ~FRAGMENT_FLAGS;
+export function isValidTypeByte(typeByte: number): boolean {
+  const type = typeByte & FRAGMENT_TYPE_MASK;
+  const unknown = typeByte & ~FRAGMENT_TYPE_MASK & ~FRAGMENT_FLAGS;
   return type >= FRAGMENT.full && type <= FRAGMENT.last && unknown === 0;
 }
 
@@ -34,20 +33,20 @@ export function isPadding(bytes: Uint8Array, at: number, end: number): boolean {
 }
 
 /**
- * Says what is wrong with the fragment at `at` of a page that ends at `end`, or undefined when
- * nothing is. The checksum covers the data alone; what it leaves open, geometry closes: a first or
- * middle fragment always fills its page, a middle or last one always starts it.
+ * Returns an error message for the fragment at `at` in a page that ends at `end`, or undefined if
+ * it is valid. The checksum covers only the data, so the layout is checked too: a first or middle
+ * fragment fills its page, and a middle or last one starts it.
  */
-export function fragmentFault(bytes: Uint8Array, at: number, end: number): string | undefined {
+export function validateFragment(bytes: Uint8Array, at: number, end: number): string | undefined {
   const free = end - at - FRAGMENT_HEADER_SIZE;
-  const head = bytes[at]!;
-  if (free < 0 || head === FRAGMENT.padding) return "unexpected non-zero byte in padded page";
-  if (!isFragmentHead(head)) return `fragment type is ${head}`;
+  const typeByte = bytes[at]!;
+  if (free < 0 || typeByte === FRAGMENT.padding) return "unexpected non-zero byte in padded page";
+  if (!isValidTypeByte(typeByte)) return `fragment type is ${typeByte}`;
 
   const size = claimedSize(bytes, at);
   if (size > free) return `fragment claims ${size} bytes, ${free} are left in its page`;
 
-  const type = head & FRAGMENT_TYPE_MASK;
+  const type = typeByte & FRAGMENT_TYPE_MASK;
   if ((type === FRAGMENT.first || type === FRAGMENT.middle) && size < free) {
     return `fragment of type ${type} leaves ${free - size} bytes of its page`;
   }

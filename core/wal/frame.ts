@@ -1,11 +1,11 @@
-/** Cuts records into fragments that never cross a page: what a segment is made of. */
+/** Splits records into fragments that never cross a page boundary. */
 import { crc32c } from "../bytes/crc32c.ts";
 import type { ByteWriter } from "../bytes/writer.ts";
 import { FRAGMENT, FRAGMENT_DATA_MAX, FRAGMENT_HEADER_SIZE, PAGE_SIZE } from "./layout.ts";
 
 /**
- * Appends a record to `out` as the fragments that stand at `offset` of a segment, and gives the
- * offset after them. The record is copied once.
+ * Appends a record's fragments to `out`, laid out for segment offset `offset`, and returns the next
+ * offset. The record is copied once.
  */
 export function frameRecord(out: ByteWriter, offset: number, record: Uint8Array): number {
   const size = record.length;
@@ -28,14 +28,14 @@ export function frameRecord(out: ByteWriter, offset: number, record: Uint8Array)
   return offset;
 }
 
-/** Fills the page that `offset` stands in with zeros, and gives the offset of the next one. */
+/** Pads the current page with zeros and returns the offset of the next. */
 export function padPage(out: ByteWriter, offset: number): number {
   const rest = (PAGE_SIZE - (offset % PAGE_SIZE)) % PAGE_SIZE;
   out.zeros(rest);
   return offset + rest;
 }
 
-/** No record of `size` bytes takes more of a segment than this, wherever in a page it starts. */
+/** An upper bound on a record's framed size, at any offset. */
 export function framedSizeMax(size: number): number {
   const fragments = Math.ceil(size / FRAGMENT_DATA_MAX) + 1;
   return size + (fragments + 1) * FRAGMENT_HEADER_SIZE;

@@ -1,6 +1,8 @@
-/** Names on disk and numbers of the write-ahead log. The bytes are drawn in FORMAT.md beside this file. */
+/** File names and constants of the write-ahead log. See FORMAT.md. */
 
-/** A segment is a row of pages, so that one damaged length costs a page and not the segment. */
+/**
+ * Segments are divided into pages, so that a corrupt length loses one page instead of the segment.
+ */
 export const PAGE_SIZE = 32_768;
 
 /** Type, length and checksum before the data of each fragment. */
@@ -22,9 +24,9 @@ export const RECORD_SIZE_MAX = 256 * 1024 * 1024;
 export const FRAGMENT = { padding: 0, full: 1, first: 2, middle: 3, last: 4 } as const;
 
 export const FRAGMENT_TYPE_MASK = 0x07;
-/** The record was compressed as a Snappy block before it was cut into fragments. We read it, nobody writes it. */
+/** The record was Snappy-compressed before fragmentation. This is read but never written. */
 export const SNAPPY_FLAG = 0x08;
-/** The same for Zstandard: recognised and refused. */
+/** Zstandard compression is recognized and rejected. */
 export const ZSTD_FLAG = 0x10;
 export const FRAGMENT_FLAGS = SNAPPY_FLAG | ZSTD_FLAG;
 
@@ -36,7 +38,7 @@ export const RECORD = {
   checkpoint: 3,
   /** Entries with a counter. */
   entries2: 4,
-  /** Entries with a counter and structured metadata: what is written. */
+  /** Entries with a counter and structured metadata; the only version written. */
   entries3: 5,
 } as const;
 
@@ -62,8 +64,8 @@ export function parseCheckpoint(name: string): { index: number; partial: boolean
   return { index: Number(match[1]), partial: match[2] !== undefined };
 }
 
-/** Segments among the names of a folder, in order. */
-export function segmentsIn(names: readonly string[]): { name: string; index: number }[] {
+/** Selects the segments from a folder listing, in index order. */
+export function parseSegmentNames(names: readonly string[]): { name: string; index: number }[] {
   const segments: { name: string; index: number }[] = [];
   for (const name of names) {
     const index = segmentIndex(name);

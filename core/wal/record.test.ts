@@ -1,4 +1,4 @@
-/** Are records the bytes of Loki, and does everything come back, to the last nanosecond? */
+/** Records must match Loki's bytes and round-trip exactly. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fromHex, fromUtf8, toHex, utf8 } from "../bytes/text.ts";
@@ -13,9 +13,9 @@ import { decodeRecord, type EntriesToLog, encodeEntries, encodeSeries } from "./
 type Row = readonly [time: bigint, line: string, ...metadata: (readonly [string, string])[]];
 
 /** A block as decoders make it: lines between other bytes, metadata by a table of symbols. */
-function blockOf(rows: readonly Row[]): Block {
+function buildBlock(rows: readonly Row[]): Block {
   const symbols: string[] = [];
-  const indexOf = (symbol: string) => {
+  const intern = (symbol: string) => {
     if (!symbols.includes(symbol)) symbols.push(symbol);
     return symbols.indexOf(symbol);
   };
@@ -29,7 +29,7 @@ function blockOf(rows: readonly Row[]): Block {
     starts.push(text.size);
     text.text(line);
     ends.push(text.size);
-    for (const [name, value] of metadata) pairs.push(indexOf(name), indexOf(value));
+    for (const [name, value] of metadata) pairs.push(intern(name), intern(value));
     firsts.push(pairs.length / 2);
   }
   const metadata = { symbols, firsts: Uint32Array.from(firsts), pairs: Uint32Array.from(pairs) };
@@ -43,7 +43,7 @@ function blockOf(rows: readonly Row[]): Block {
   };
 }
 
-function rowsOf({ rows, times, text, starts, ends, metadata }: Block): Row[] {
+function toRows({ rows, times, text, starts, ends, metadata }: Block): Row[] {
   return Array.from({ length: rows }, (_, row) => {
     const pairs: [string, string][] = [];
     for (let pair = metadata?.firsts[row] ?? 0; pair < (metadata?.firsts[row + 1] ?? 0); pair++) {
@@ -76,7 +76,7 @@ const VECTORS = {
     "030a0466616b6510a4f2dff8de8bad87091a0a0a03666f6f120362617222300a080880e2cfaa06100112060881e2cfaa061a0b088092b8c398feffffff0122060882e2cfaa0628013a0201024201032a060881e2cfaa06320568656c6c6f380342060881e2cfaa06",
 };
 
-test("encodeSeries() gives the recorded bytes, and they come back", () => {
+test("encodeSeries() matches the recorded bytes and round-trips", () => {
   const out = new ByteWriter();
   encodeSeries(out, { tenant: "fake", series: [{ ref: REF, labels: LABELS }] });
   assert.equal(toHex(out.view()), VECTORS.series);
@@ -88,22 +88,37 @@ test("encodeSeries() gives the recorded bytes, and they come back", () => {
 });
 
 test("encodeEntries() gives the recorded bytes", () => {
-  const bytes = entriesBytes("fake", [{ ref: REF, counter: 3, rows: blockOf(ROWS) }]);
+  const bytes = entriesBytes("fake", [{ ref: REF, counter: 3, rows: buildBlock(ROWS) }]);
   assert.equal(toHex(bytes), VECTORS.entries3);
 });
 
 test("decodeRecord() reads entries of all three types", () => {
-  const given = (hex: string) => {
+  const decodeGroup = (hex: string) => {
     const record = decodeRecord(fromHex(hex));
     assert.equal(record.kind, "entries");
     const [group, ...others] = record.kind === "entries" ? record.groups : [];
     assert.deepEqual(others, []);
-    return { tenant: record.tenant, ...group!, rows: rowsOf(group!.rows) };
+    return { tenant: record.tenant, ...group!, rows: toRows(group!.rows) };
   };
   const bare = ROWS.map(([time, line]) => [time, line] as Row);
-  assert.deepEqual(given(VECTORS.entries1), { tenant: "fake", ref: REF, counter: 0, rows: bare });
-  assert.deepEqual(given(VECTORS.entries2), { tenant: "fake", ref: REF, counter: 3, rows: bare });
-  assert.deepEqual(given(VECTORS.entries3), { tenant: "fake", ref: REF, counter: 3, rows: ROWS });
+  assert.deepEqual(decodeGroup(VECTORS.entries1), {
+    tenant: "fake",
+    ref: REF,
+    counter: 0,
+    rows: bare,
+  });
+  assert.deepEqual(decodeGroup(VECTORS.entries2), {
+    tenant: "fake",
+    ref: REF,
+    counter: 3,
+    rows: bare,
+  });
+  assert.deepEqual(decodeGroup(VECTORS.entries3), {
+    tenant: "fake",
+    ref: REF,
+    counter: 3,
+    rows: ROWS,
+  });
 });
 
 const SECOND = 1_000_000_000n;
@@ -131,14 +146,14 @@ const CHECKPOINT: CheckpointSeries = {
   highestTs: BASE + SECOND,
 };
 
-test("encodeCheckpointSeries() gives the recorded bytes, and they come back", () => {
+test("encodeCheckpointSeries() matches the recorded bytes and round-trips", () => {
   const out = new ByteWriter();
   encodeCheckpointSeries(out, CHECKPOINT);
   assert.equal(toHex(out.view()), VECTORS.checkpoint);
   assert.deepEqual(decodeRecord(out.view()), CHECKPOINT);
 });
 
-test("checkpoint records come back with times before 1970, zeros and large chunks", () => {
+test("checkpoint records round-trip with pre-1970 times, zeros and large chunks", () => {
   const chunk = CHECKPOINT.chunks[0]!;
   for (const size of [0, 1, 127, 128, 16_383, 16_384, 100_000]) {
     const series: CheckpointSeries = {
@@ -161,27 +176,27 @@ test("checkpoint records come back with times before 1970, zeros and large chunk
   }
 });
 
-test("entries come back exactly, however far apart their times are", () => {
+test("entries round-trip for any distance between timestamps", () => {
   const low = -(2n ** 63n);
   const high = 2n ** 63n - 1n;
   const edges = [0n, 1n, -1n, 2n ** 31n, 2n ** 32n, -(2n ** 32n), 2n ** 53n, BASE, low, high];
   for (const first of edges) {
     const rows = [first, ...edges].map((time): Row => [time, String(time)]);
-    const bytes = entriesBytes("t", [{ ref: 1n, counter: 1, rows: blockOf(rows) }]);
+    const bytes = entriesBytes("t", [{ ref: 1n, counter: 1, rows: buildBlock(rows) }]);
     const record = decodeRecord(bytes);
-    assert.deepEqual(record.kind === "entries" && rowsOf(record.groups[0]!.rows), rows);
+    assert.deepEqual(record.kind === "entries" && toRows(record.groups[0]!.rows), rows);
   }
 });
 
-test("encodeEntries() writes what was selected, and no stream without entries", () => {
+test("encodeEntries() writes the selected rows and omits empty streams", () => {
   const rows = Array.from({ length: 5 }, (_, row): Row => [BigInt(row), `line ${row}`]);
-  const none = { ref: 1n, counter: 9, rows: blockOf(rows), selection: new Uint32Array() };
-  const some = { ref: 2n, counter: 2, rows: blockOf(rows), selection: Uint32Array.of(4, 1) };
-  const all = { ref: 3n, counter: 5, rows: blockOf(rows) };
+  const none = { ref: 1n, counter: 9, rows: buildBlock(rows), selection: new Uint32Array() };
+  const some = { ref: 2n, counter: 2, rows: buildBlock(rows), selection: Uint32Array.of(4, 1) };
+  const all = { ref: 3n, counter: 5, rows: buildBlock(rows) };
   const record = decodeRecord(entriesBytes("t", [none, some, all]));
   assert.deepEqual(
     record.kind === "entries" &&
-      record.groups.map(({ ref, counter, rows }) => [ref, counter, rowsOf(rows)]),
+      record.groups.map(({ ref, counter, rows }) => [ref, counter, toRows(rows)]),
     [
       [2n, 2, [rows[4], rows[1]]],
       [3n, 5, rows],
@@ -193,7 +208,7 @@ test("encodeEntries() writes what was selected, and no stream without entries", 
   assert.equal(encodeEntries(out, "t", [some, all]), 7);
 });
 
-test("random entries come back as they were", () => {
+test("random entries round-trip", () => {
   for (let seed = 1; seed <= 50; seed++) {
     const random = new Random(seed);
     const word = () => random.pick(["", "a", "é\0", "a😀b"]).repeat(random.int(0, 60));
@@ -206,23 +221,23 @@ test("random entries come back as they were", () => {
     });
     const bytes = entriesBytes(
       "tenant",
-      groups.map((group) => ({ ...group, rows: blockOf(group.rows) })),
+      groups.map((group) => ({ ...group, rows: buildBlock(group.rows) })),
     );
     const record = decodeRecord(bytes);
     assert.deepEqual(
       record.kind === "entries" &&
-        record.groups.map((group) => ({ ...group, rows: rowsOf(group.rows) })),
+        record.groups.map((group) => ({ ...group, rows: toRows(group.rows) })),
       groups,
       `seed ${seed}`,
     );
   }
 });
 
-test("records that are cut short or damaged are Corrupt, or read as something, never worse", () => {
+test("truncated or damaged records either decode or throw Corrupt", () => {
   const random = new Random(3);
   for (const hex of Object.values(VECTORS)) {
     const bytes = fromHex(hex);
-    for (let turn = 0; turn < 3000; turn++) {
+    for (let round = 0; round < 3000; round++) {
       const damaged = bytes.slice(0, random.chance(0.5) ? random.int(0, bytes.length) : undefined);
       for (let hits = random.int(0, 4); hits > 0 && damaged.length > 0; hits--) {
         damaged[random.int(0, damaged.length)] = random.int(0, 256);
@@ -236,7 +251,7 @@ test("records that are cut short or damaged are Corrupt, or read as something, n
   }
 });
 
-test("a count that the record cannot hold is Corrupt before memory is taken for it", () => {
+test("an impossible count throws Corrupt before allocating", () => {
   const claim = `050466616b6517979cfe362a0001090eb45def17f9240000000000000003ffffffff7f`;
   assert.throws(() => decodeRecord(fromHex(claim)), /34359738367 entries in 0 bytes/);
   assert.throws(() => decodeRecord(fromHex("06")), /unknown record type: 6/);

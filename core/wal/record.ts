@@ -1,7 +1,6 @@
 /**
- * The records of the log: which streams there are, and which entries came. Entries are written in
- * the one form that Loki writes (type 5) and read in all three. Checkpoint records are in
- * checkpoint-record.ts.
+ * Encodes and decodes series and entries records. Entries are written as type 5, like Loki's, and
+ * read in all three versions. Checkpoint records are in checkpoint-record.ts.
  */
 import { ByteCursor } from "../bytes/cursor.ts";
 import type { ByteWriter } from "../bytes/writer.ts";
@@ -27,17 +26,17 @@ export interface EntriesRecord {
 }
 
 export interface EntriesGroup {
-  /** The (mapped) fingerprint under which a series record or a checkpoint introduced the stream. */
+  /** The (mapped) fingerprint from the stream's series record or checkpoint. */
   readonly ref: bigint;
-  /** Entries that the stream had taken when these had been appended; 0 in records of type 2. */
+  /** The stream's total entry count after these were appended; 0 in records of type 2. */
   readonly counter: number;
-  /** In the order they came, which need not be that of time. `text` is the record itself. */
+  /** In arrival order, which need not be time order. `text` is the record itself. */
   readonly rows: Block;
 }
 
 export type WalRecord = SeriesRecord | EntriesRecord | CheckpointSeries;
 
-/** What Prometheus calls a record of series, inside Loki's. */
+/** The type byte of the Prometheus series record nested in Loki's. */
 const PROMETHEUS_SERIES = 1;
 
 export function encodeSeries(out: ByteWriter, record: Omit<SeriesRecord, "kind">): void {
@@ -57,7 +56,7 @@ export function encodeSeries(out: ByteWriter, record: Omit<SeriesRecord, "kind">
 /** What one stream adds to an entries record. */
 export interface EntriesToLog {
   readonly ref: bigint;
-  /** Entries that the stream has taken once these are appended. */
+  /** The stream's total entry count after these are appended. */
   readonly counter: number;
   readonly rows: Block;
   /** Indexes of the rows that were accepted, in the order to log them; absent means all. */
@@ -65,8 +64,8 @@ export interface EntriesToLog {
 }
 
 /**
- * Writes an entries record of type 5 and gives the number of entries in it. With 0 nothing was
- * written: Loki logs no record without entries, and no stream without any.
+ * Writes an entries record of type 5 and returns its entry count. As in Loki, empty streams are
+ * omitted, and nothing is written if all are empty.
  */
 export function encodeEntries(
   out: ByteWriter,
@@ -93,7 +92,7 @@ export function encodeEntries(
   return entries;
 }
 
-/** Reads a record of any type. What it gives shares memory with `bytes`. Throws Corrupt. */
+/** Decodes any record. The result shares memory with `bytes`. Throws Corrupt. */
 export function decodeRecord(bytes: Uint8Array): WalRecord {
   const cursor = new ByteCursor(bytes);
   const type = cursor.u8();

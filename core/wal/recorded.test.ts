@@ -1,4 +1,4 @@
-/** Is what real Loki wrote read whole, and written again byte for byte? Loki's own are in fixtures/wal. */
+/** Reads the WALs recorded from Loki (fixtures/wal) and rewrites them byte for byte. */
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { test } from "node:test";
@@ -10,11 +10,11 @@ import type { Labels } from "../model/labels.ts";
 import type { LogDisk } from "../ports/log-disk.ts";
 import { encodeCheckpointSeries } from "./checkpoint-record.ts";
 import { frameRecord, padPage } from "./frame.ts";
-import { type RecordPlace, replay } from "./reader.ts";
 import { encodeEntries, encodeSeries, type WalRecord } from "./record.ts";
+import { type RecordLocation, replay } from "./replay.ts";
 
-async function recordsOf(disk: LogDisk) {
-  const records: { record: WalRecord; place: RecordPlace }[] = [];
+async function readRecords(disk: LogDisk) {
+  const records: { record: WalRecord; place: RecordLocation }[] = [];
   const report = await replay(disk, (record, place) => void records.push({ record, place }));
   return { records, report };
 }
@@ -28,11 +28,12 @@ function encode(record: WalRecord): Uint8Array {
 }
 
 /** Number and SHA-256 of the lines of all entries records, in the form of digests.json. */
-async function digestOf(records: readonly WalRecord[]) {
+async function computeDigest(records: readonly WalRecord[]) {
   const labels = new Map<bigint, Labels>();
   const lines: string[] = [];
   for (const record of records) {
-    if (record.kind === "series") for (const one of record.series) labels.set(one.ref, one.labels);
+    if (record.kind === "series")
+      for (const series of record.series) labels.set(series.ref, series.labels);
     if (record.kind === "checkpoint") labels.set(record.fingerprint, record.labels);
     if (record.kind !== "entries") continue;
     for (const { ref, rows } of record.groups) {
@@ -53,32 +54,32 @@ async function expected(part: "first" | "second") {
 }
 
 test("replay() reads the four logs without damage", async () => {
-  const given = async (name: (typeof RECORDED)[number]) => {
-    const { report, records } = await recordsOf(await recordedWal(name));
+  const summarize = async (name: (typeof RECORDED)[number]) => {
+    const { report, records } = await readRecords(await recordedWal(name));
     const kinds = records.map(({ record }) => record.kind).join(" ");
     const { checkpoint, segments, damage } = report;
     return { checkpoint, segments, damage, kinds };
   };
   const six = Array(6).fill("checkpoint").join(" ");
-  assert.deepEqual(await given("291"), {
+  assert.deepEqual(await summarize("291"), {
     checkpoint: "checkpoint.000002",
     segments: 3,
     damage: [],
     kinds: six,
   });
-  assert.deepEqual(await given("37"), {
+  assert.deepEqual(await summarize("37"), {
     checkpoint: "checkpoint.000004",
     segments: 2,
     damage: [],
     kinds: six,
   });
-  assert.deepEqual(await given("mixed-291"), {
+  assert.deepEqual(await summarize("mixed-291"), {
     checkpoint: "checkpoint.000002",
     segments: 3,
     damage: [],
     kinds: `${six} series entries`,
   });
-  assert.deepEqual(await given("nocheckpoint-291"), {
+  assert.deepEqual(await summarize("nocheckpoint-291"), {
     checkpoint: undefined,
     segments: 1,
     damage: [],
@@ -87,17 +88,17 @@ test("replay() reads the four logs without damage", async () => {
 });
 
 test("the entries records hold the lines that were pushed", async () => {
-  const given = async (name: (typeof RECORDED)[number]) => {
-    const { records } = await recordsOf(await recordedWal(name));
-    return digestOf(records.map(({ record }) => record));
+  const summarize = async (name: (typeof RECORDED)[number]) => {
+    const { records } = await readRecords(await recordedWal(name));
+    return computeDigest(records.map(({ record }) => record));
   };
-  assert.deepEqual(await given("nocheckpoint-291"), await expected("first"));
-  assert.deepEqual(await given("mixed-291"), await expected("second"));
+  assert.deepEqual(await summarize("nocheckpoint-291"), await expected("first"));
+  assert.deepEqual(await summarize("mixed-291"), await expected("second"));
 });
 
 test("the checkpoint records hold whole streams, whose entries add up", async () => {
   for (const name of ["291", "mixed-291", "37"] as const) {
-    const { records } = await recordsOf(await recordedWal(name));
+    const { records } = await readRecords(await recordedWal(name));
     let entries = 0n;
     for (const { record } of records) {
       if (record.kind !== "checkpoint") continue;
@@ -117,7 +118,7 @@ test("the checkpoint records hold whole streams, whose entries add up", async ()
 test("every record is written again byte for byte, and so is every segment", async () => {
   for (const name of RECORDED) {
     const disk = await recordedWal(name);
-    const { records } = await recordsOf(disk);
+    const { records } = await readRecords(disk);
     const segments = new Map<string, { out: ByteWriter; offset: number }>();
     for (const { record, place } of records) {
       const segment = segments.get(place.segment) ?? { out: new ByteWriter(), offset: 0 };

@@ -1,9 +1,9 @@
-/** Takes files out of the log's folder. What cannot be removed is told to the journal and left for the next time. */
+/** Removes WAL files. A failure is logged, and the file is left for the next attempt. */
 import type { Journal } from "../ports/journal.ts";
 import type { LogDisk } from "../ports/log-disk.ts";
-import { parseCheckpoint, segmentsIn } from "./layout.ts";
+import { parseCheckpoint, parseSegmentNames } from "./layout.ts";
 
-/** The segments up to `through`, and the checkpoints before it. */
+/** Removes the segments up to `through` and the checkpoints before it. */
 export async function removeThrough(
   disk: LogDisk,
   through: number,
@@ -11,17 +11,17 @@ export async function removeThrough(
 ): Promise<void> {
   const names = await disk.list("");
   // In order, so that a crash midway leaves segments without a gap.
-  for (const { name, index } of segmentsIn(names)) {
-    if (index <= through) await removeOrTell(disk, name, journal);
+  for (const { name, index } of parseSegmentNames(names)) {
+    if (index <= through) await removeOrWarn(disk, name, journal);
   }
   for (const name of names) {
     const checkpoint = parseCheckpoint(name);
     if (checkpoint !== undefined && checkpoint.index < through)
-      await removeOrTell(disk, name, journal);
+      await removeOrWarn(disk, name, journal);
   }
 }
 
-export async function removeOrTell(disk: LogDisk, name: string, journal: Journal): Promise<void> {
+export async function removeOrWarn(disk: LogDisk, name: string, journal: Journal): Promise<void> {
   try {
     await disk.remove(name);
   } catch (error) {

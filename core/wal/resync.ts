@@ -1,22 +1,22 @@
 /**
- * Finds where reading goes on after a damaged fragment. The next fragment is never looked for inside the
- * data of the damaged one: a log line may hold bytes that look like a fragment, and whoever wrote
- * that line would have written a record. What may be believed is the header's size, or the one size
- * for which the header's checksum holds.
+ * Finds where to resume reading after a damaged fragment. It never searches for a header inside the
+ * damaged data, because a log line could contain a forged fragment. Only the header's size, or the
+ * size that matches the header's checksum, is trusted.
  */
 import { crc32c } from "../bytes/crc32c.ts";
 import {
   claimedChecksum,
   claimedSize,
-  fragmentFault,
-  isFragmentHead,
   isPadding,
+  isValidTypeByte,
+  validateFragment,
 } from "./fragment.ts";
 import { FRAGMENT_HEADER_SIZE } from "./layout.ts";
 
 /**
- * Offset of the fragment after the damaged one at `at`, or `end`, that of its page, when nothing
- * tells. With `search` the size may be found by its checksum, which reads the rest of the page.
+ * Returns the offset of the fragment after the damaged one at `at`, or the page's `end` if it
+ * cannot be determined. With `search`, the size may be recovered from the checksum, which reads the
+ * rest of the page.
  */
 export function resync(
   bytes: Uint8Array,
@@ -28,18 +28,18 @@ export function resync(
   if (data >= end) return end;
   const next = data + claimedSize(bytes, at);
   const claimed = claimedChecksum(bytes, at);
-  // The type is damaged, and only the type.
+  // Only the type byte is damaged.
   if (next > data && next <= end && crc32c(bytes, data, next) === claimed) return next;
-  // The size may be: even when it leads to a sound fragment it may have led past others.
+  // The size may be damaged: even if it leads to a valid fragment, it may skip others.
   if (search) {
     const found = findByChecksum(bytes, data, end, claimed);
     if (found !== undefined) return found;
   }
-  // The data is, or the checksum.
-  return next <= end && leadsOn(bytes, next, end) ? next : end;
+  // The data or the checksum is damaged.
+  return next <= end && reachesValidFragment(bytes, next, end) ? next : end;
 }
 
-/** The end of the data that has this checksum and after which the page makes sense. */
+/** Finds an end offset at which the checksum matches and the rest of the page is plausible. */
 function findByChecksum(
   bytes: Uint8Array,
   data: number,
@@ -49,25 +49,25 @@ function findByChecksum(
   let sum = 0;
   let summed = data;
   for (let at = data + 1; at <= end; at++) {
-    if (!mayFollow(bytes, at, end)) continue;
+    if (!mayBeBoundary(bytes, at, end)) continue;
     sum = crc32c(bytes, summed, at, sum);
     summed = at;
-    if (sum === claimed && leadsOn(bytes, at, end)) return at;
+    if (sum === claimed && reachesValidFragment(bytes, at, end)) return at;
   }
   return undefined;
 }
 
-/** A first look whether a fragment, padding or the page's end can be here. */
-function mayFollow(bytes: Uint8Array, at: number, end: number): boolean {
+/** A cheap test for a fragment, padding or the page's end. */
+function mayBeBoundary(bytes: Uint8Array, at: number, end: number): boolean {
   if (at === end || bytes[at] === 0) return true;
-  return isFragmentHead(bytes[at]!) && at + FRAGMENT_HEADER_SIZE + claimedSize(bytes, at) <= end;
+  return isValidTypeByte(bytes[at]!) && at + FRAGMENT_HEADER_SIZE + claimedSize(bytes, at) <= end;
 }
 
-/** Whether a sound fragment or the page's end is reached from here, perhaps past more damage. */
-function leadsOn(bytes: Uint8Array, at: number, end: number): boolean {
+/** Whether a valid fragment or the page's end is reachable, possibly past more damage. */
+function reachesValidFragment(bytes: Uint8Array, at: number, end: number): boolean {
   while (end - at >= FRAGMENT_HEADER_SIZE && !isPadding(bytes, at, end)) {
-    if (fragmentFault(bytes, at, end) === undefined) return true;
-    if (!isFragmentHead(bytes[at]!)) return false;
+    if (validateFragment(bytes, at, end) === undefined) return true;
+    if (!isValidTypeByte(bytes[at]!)) return false;
     at += FRAGMENT_HEADER_SIZE + claimedSize(bytes, at);
   }
   return at <= end && isPadding(bytes, at, end);

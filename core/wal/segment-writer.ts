@@ -1,9 +1,9 @@
 /**
- * The segment that the log is written to. Its caller (writer.ts) does one thing at a time.
+ * Writes and syncs the active WAL segment. The caller (writer.ts) serializes all calls.
  *
- * When a write or a sync fails nobody knows what of it is on the disk. The segment is left as it is,
- * and the next batch begins a new one: what a reader finds of the failed batch was never
- * acknowledged, and its torn end does not stand before anything that is.
+ * After a failed write or sync, the segment's contents are unknown. It is abandoned and the next
+ * batch starts a new one, so a torn, unacknowledged batch never precedes acknowledged data in a
+ * segment.
  */
 import { ByteWriter } from "../bytes/writer.ts";
 import { Unavailable } from "../model/errors.ts";
@@ -15,7 +15,7 @@ import { PAGE_SIZE, SEGMENT_SIZE, segmentName } from "./layout.ts";
 
 export interface SegmentOptions {
   readonly segmentSize?: number;
-  /** Called when a write found no room on the disk. */
+  /** Called when a write fails because the disk is full. */
   readonly full?: () => void;
   readonly journal?: Journal;
   readonly meter?: Meter;
@@ -24,13 +24,13 @@ export interface SegmentOptions {
 /** Most bytes of records that are framed and written at once. */
 const BATCH_SIZE_MAX = 8 * 1024 * 1024;
 
-/** A buffer that a large record blew up beyond this is not kept. */
-const BUFFER_KEPT_MAX = 2 * BATCH_SIZE_MAX;
+/** A buffer that grew beyond this size is discarded. */
+const RETAINED_BUFFER_MAX = 2 * BATCH_SIZE_MAX;
 
-/** Records that belong together. */
-export interface Records {
+/** Records that are written together. */
+export interface RecordGroup {
   readonly records: readonly Uint8Array[];
-  /** Bytes that they take of a segment, at most. */
+  /** An upper bound on their framed size. */
   readonly size: number;
 }
 
@@ -45,7 +45,7 @@ interface Segment {
 }
 
 export class SegmentWriter {
-  /** Bytes that a batch may have, unless it is the records of one call. */
+  /** The batch size limit, which only the records of a single call may exceed. */
   readonly batchSizeMax: number;
   readonly #disk: LogDisk;
   readonly #options: SegmentOptions;
@@ -55,7 +55,7 @@ export class SegmentWriter {
   #buffer = new ByteWriter(64 * 1024);
   #segment: Segment | undefined;
   /** Index of the next segment to be made. */
-  #next: number;
+  #nextIndex: number;
   #failing = false;
 
   constructor(disk: LogDisk, options: SegmentOptions, next: number) {
@@ -65,7 +65,7 @@ export class SegmentWriter {
     this.#meter = options.meter ?? UNMETERED;
     this.#segmentSize = options.segmentSize ?? SEGMENT_SIZE;
     this.batchSizeMax = Math.min(BATCH_SIZE_MAX, this.#segmentSize);
-    this.#next = next;
+    this.#nextIndex = next;
   }
 
   /** Whether the last write failed. */
@@ -73,13 +73,13 @@ export class SegmentWriter {
     return this.#failing;
   }
 
-  /** Of the segment that the next write goes to, unless that is full. */
+  /** The index of the segment for the next write, unless it is full. */
   get index(): number {
-    return this.#segment?.index ?? this.#next;
+    return this.#segment?.index ?? this.#nextIndex;
   }
 
   /** The batch may be acknowledged when this resolves. Rejects with Unavailable. */
-  async write(batch: readonly Records[], { isSynced }: { isSynced: boolean }): Promise<void> {
+  async write(batch: readonly RecordGroup[], { isSynced }: { isSynced: boolean }): Promise<void> {
     try {
       const segment = await this.#append(batch);
       if (isSynced) await this.#sync(segment);
@@ -87,13 +87,13 @@ export class SegmentWriter {
     } catch (cause) {
       throw await this.#abandon(cause);
     }
-    this.#tellFailing(undefined);
+    this.#updateHealth(undefined);
   }
 
-  /** Writes a page of nothing, to see whether that works. Rejects with Unavailable. */
-  async writeNothing(): Promise<void> {
+  /** Writes a page of padding to test the disk. Rejects with Unavailable. */
+  async writeProbe(): Promise<void> {
     try {
-      const segment = this.#segment ?? (await this.#begin());
+      const segment = this.#segment ?? (await this.#openSegment());
       this.#buffer.reset();
       segment.offset = padPage(this.#buffer, segment.offset) + PAGE_SIZE;
       this.#buffer.zeros(PAGE_SIZE);
@@ -102,11 +102,11 @@ export class SegmentWriter {
     } catch (cause) {
       throw await this.#abandon(cause);
     }
-    this.#tellFailing(undefined);
+    this.#updateHealth(undefined);
   }
 
-  /** Syncs what no sync has covered. Nobody waits for it: a failure shows in `failing`. */
-  async syncRest(): Promise<void> {
+  /** Syncs unsynced bytes. No caller waits for this, so a failure only sets `failing`. */
+  async syncIfDirty(): Promise<void> {
     const segment = this.#segment;
     if (segment === undefined || !segment.dirty) return;
     try {
@@ -119,9 +119,9 @@ export class SegmentWriter {
   /** Finishes the segment, begins a new one, and gives the index of the finished one. */
   async roll(): Promise<number> {
     // A checkpoint is named after this index, so it must be one that no checkpoint has yet.
-    const { index } = this.#segment ?? (await this.#begin());
+    const { index } = this.#segment ?? (await this.#openSegment());
     await this.finish();
-    await this.#begin();
+    await this.#openSegment();
     return index;
   }
 
@@ -132,14 +132,14 @@ export class SegmentWriter {
     await segment?.file.close().catch(() => {});
   }
 
-  async #append(batch: readonly Records[]): Promise<Segment> {
+  async #append(batch: readonly RecordGroup[]): Promise<Segment> {
     const size = batch.reduce((sum, records) => sum + records.size, 0);
     const current = this.#segment;
     if (current !== undefined && current.offset > 0 && current.offset + size > this.#segmentSize) {
-      // Its failure is not this batch's: it leaves no segment, and the batch goes into a new one.
+      // A failure here abandons the old segment; this batch still goes to a new one.
       await this.finish().catch(() => {});
     }
-    const segment = this.#segment ?? (await this.#begin());
+    const segment = this.#segment ?? (await this.#openSegment());
     const buffer = this.#buffer;
     buffer.reset();
     for (const { records } of batch) {
@@ -150,7 +150,7 @@ export class SegmentWriter {
     const count = batch.reduce((sum, { records }) => sum + records.length, 0);
     this.#meter.count("loki_ingester_wal_records_logged_total", count);
     this.#meter.count("loki_ingester_wal_logged_bytes_total", buffer.size);
-    if (buffer.size > BUFFER_KEPT_MAX) this.#buffer = new ByteWriter(64 * 1024);
+    if (buffer.size > RETAINED_BUFFER_MAX) this.#buffer = new ByteWriter(64 * 1024);
     return segment;
   }
 
@@ -159,10 +159,10 @@ export class SegmentWriter {
     segment.dirty = false;
   }
 
-  async #begin(): Promise<Segment> {
-    const index = this.#next;
+  async #openSegment(): Promise<Segment> {
+    const index = this.#nextIndex;
     const file = await this.#disk.append(segmentName(index));
-    this.#next = index + 1;
+    this.#nextIndex = index + 1;
     this.#segment = { index, file, offset: 0, acknowledged: false, dirty: false };
     return this.#segment;
   }
@@ -183,7 +183,7 @@ export class SegmentWriter {
     await segment.file.close();
   }
 
-  /** Leaves a segment that could not be written or synced; the next batch begins another. */
+  /** Abandons a segment after a failed write or sync. The next batch starts another. */
   async #abandon(cause: unknown): Promise<Unavailable> {
     const segment = this.#segment;
     const name = segmentName(this.index);
@@ -192,21 +192,21 @@ export class SegmentWriter {
       cause instanceof Unavailable
         ? cause
         : new Unavailable(`wal segment ${name} cannot be written`, { cause });
-    this.#tellFailing(error);
-    if (isFull(cause)) {
+    this.#updateHealth(error);
+    if (isDiskFull(cause)) {
       this.#meter.count("loki_ingester_wal_disk_full_failures_total", 1);
       this.#options.full?.();
     }
     if (segment === undefined) return error;
-    // What was acknowledged without a sync gets its chance.
+    // Makes a last attempt to sync records that were acknowledged without a sync.
     if (segment.acknowledged && segment.dirty) await segment.file.sync().catch(() => {});
     await segment.file.close().catch(() => {});
-    if (!segment.acknowledged) await this.#takeBack(segment.index);
+    if (!segment.acknowledged) await this.#removeFailedSegment(segment.index);
     return error;
   }
 
-  /** Tells the journal when failures begin and when they end, not of every one. */
-  #tellFailing(error: Unavailable | undefined): void {
+  /** Logs only the transitions between failing and healthy. */
+  #updateHealth(error: Unavailable | undefined): void {
     const failing = error !== undefined;
     if (failing === this.#failing) return;
     this.#failing = failing;
@@ -214,18 +214,21 @@ export class SegmentWriter {
     else this.#journal.log("info", "wal can be written again");
   }
 
-  /** Removes a segment of nothing but failed writes: on a full disk each try would leave one more. */
-  async #takeBack(index: number): Promise<void> {
+  /**
+   * Removes a segment that holds only failed writes. On a full disk, each retry would otherwise
+   * leave one.
+   */
+  async #removeFailedSegment(index: number): Promise<void> {
     try {
       await this.#disk.remove(segmentName(index));
-      this.#next = index;
+      this.#nextIndex = index;
     } catch {
       // It stays and is read as torn; the next segment has the next index.
     }
   }
 }
 
-/** The system's name of it comes through in the message. */
-function isFull(cause: unknown): boolean {
+/** The system's error code appears in the message. */
+function isDiskFull(cause: unknown): boolean {
   return cause instanceof Error && /ENOSPC|EDQUOT|no space left/i.test(cause.message);
 }

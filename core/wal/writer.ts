@@ -1,21 +1,16 @@
 /**
- * Writes the log. While one write and sync is under way the records that come gather, and the next
- * write takes them all: under load a sync is shared by as many pushes as came during the one before.
- *
- *   log() ─┐                    ┌─ write ─ sync ─┐
- *   log() ─┼─ waiting ─ batch ──┤                ├─ all of the batch resolve, or reject
- *   log() ─┘                    └────────────────┘
- *
- * What a failure leaves on the disk says segment-writer.ts.
+ * Writes the WAL with group commit. Records that arrive during a write and sync form the next
+ * batch, so under load many pushes share one sync. All calls in a batch resolve or reject together.
+ * segment-writer.ts describes what a failure leaves on disk.
  */
 import { assert, LimitExceeded, Unavailable } from "../model/errors.ts";
 import type { Clock } from "../ports/clock.ts";
 import { type Journal, SILENT } from "../ports/journal.ts";
 import type { LogDisk } from "../ports/log-disk.ts";
 import { framedSizeMax } from "./frame.ts";
-import { parseCheckpoint, RECORD_SIZE_MAX, segmentsIn } from "./layout.ts";
-import { removeOrTell, removeThrough } from "./remove.ts";
-import { type Records, type SegmentOptions, SegmentWriter } from "./segment-writer.ts";
+import { parseCheckpoint, parseSegmentNames, RECORD_SIZE_MAX } from "./layout.ts";
+import { removeOrWarn, removeThrough } from "./remove.ts";
+import { type RecordGroup, type SegmentOptions, SegmentWriter } from "./segment-writer.ts";
 
 export interface WalOptions extends SegmentOptions {
   /**
@@ -30,7 +25,7 @@ export interface WalOptions extends SegmentOptions {
 const SYNC_INTERVAL_MS = 1000;
 
 /** One call of log(). */
-interface Waiting extends Records {
+interface PendingWrite extends RecordGroup {
   readonly resolve: () => void;
   readonly reject: (error: unknown) => void;
 }
@@ -40,27 +35,27 @@ export class WalWriter {
   readonly #options: WalOptions;
   readonly #journal: Journal;
   readonly #segments: SegmentWriter;
-  #waiting: Waiting[] = [];
-  /** The last of the jobs that touch the segment, which run one after the other. */
+  #pending: PendingWrite[] = [];
+  /** The tail of the job queue, which serializes access to the segment. */
   #jobs: Promise<void> = Promise.resolve();
   #closed = false;
   readonly #closing = new AbortController();
-  #batchPlanned = false;
-  #syncPlanned = false;
-  #trial: Promise<void> | undefined;
+  #batchScheduled = false;
+  #syncScheduled = false;
+  #pendingProbe: Promise<void> | undefined;
 
   /**
-   * Goes on after the last segment there is; the first log() makes the new one. Nothing needs to be
-   * written to open, so that a server starts on a full disk. Partial checkpoints are removed.
+   * Continues after the last segment; the first log() creates the next. Opening writes nothing, so
+   * a server can start on a full disk. Partial checkpoints are removed.
    */
   static async open(disk: LogDisk, options: WalOptions): Promise<WalWriter> {
     const names = await disk.list("");
-    let next = (segmentsIn(names).at(-1)?.index ?? -1) + 1;
+    let next = (parseSegmentNames(names).at(-1)?.index ?? -1) + 1;
     const journal = options.journal ?? SILENT;
     for (const name of names) {
       const checkpoint = parseCheckpoint(name);
       if (checkpoint === undefined) continue;
-      if (checkpoint.partial) await removeOrTell(disk, name, journal);
+      if (checkpoint.partial) await removeOrWarn(disk, name, journal);
       else next = Math.max(next, checkpoint.index + 1);
     }
     return new WalWriter(disk, options, next);
@@ -74,9 +69,9 @@ export class WalWriter {
   }
 
   /**
-   * Logs records that belong together, in the order of the calls. Resolves when they last as
-   * configured; until then their bytes must stay as they are. Rejects with Unavailable when they
-   * were not written: they may be found by a replay all the same.
+   * Logs a group of records, in call order. Resolves when they are as durable as configured; their
+   * bytes must not change until then. Rejects with Unavailable on failure, although a replay may
+   * still find them.
    */
   async log(records: Uint8Array | readonly Uint8Array[]): Promise<void> {
     if (this.#closed) throw new Unavailable("wal is stopped");
@@ -84,12 +79,12 @@ export class WalWriter {
     if (list.length === 0) return;
     let size = 0;
     for (const record of list) {
-      if (record.length > RECORD_SIZE_MAX) throw tooLarge(record.length);
+      if (record.length > RECORD_SIZE_MAX) throw createSizeError(record.length);
       size += framedSizeMax(record.length);
     }
     await new Promise<void>((resolve, reject) => {
-      this.#waiting.push({ records: list, size, resolve, reject });
-      this.#planBatch();
+      this.#pending.push({ records: list, size, resolve, reject });
+      this.#scheduleBatch();
     });
   }
 
@@ -99,31 +94,31 @@ export class WalWriter {
   }
 
   /**
-   * Writes a page of nothing, once for all who ask meanwhile: it says whether records may be written
-   * again. Rejects as log() does.
+   * Tests whether the WAL is writable again by writing a page of padding. Concurrent callers share
+   * one probe. Rejects like log().
    */
   tryAgain(): Promise<void> {
-    this.#trial ??= this.#queue(() => this.#try()).finally(() => {
-      this.#trial = undefined;
+    this.#pendingProbe ??= this.#enqueue(() => this.#probe()).finally(() => {
+      this.#pendingProbe = undefined;
     });
-    return this.#trial;
+    return this.#pendingProbe;
   }
 
-  async #try(): Promise<void> {
+  async #probe(): Promise<void> {
     if (this.#closed) throw new Unavailable("wal is stopped");
-    // A write that was on its way has said it already.
-    if (this.failing) await this.#segments.writeNothing();
+    // An earlier queued write may already have succeeded.
+    if (this.failing) await this.#segments.writeProbe();
   }
 
   /** Finishes the segment, begins a new one, and gives the index of the finished one, which is synced. */
   roll(): Promise<number> {
     if (this.#closed) return Promise.reject(new Unavailable("wal is stopped"));
-    return this.#queue(() => this.#segments.roll());
+    return this.#enqueue(() => this.#segments.roll());
   }
 
   /**
-   * Removes the segments up to `through` and the checkpoints before it, once `checkpoint.<through>`
-   * stands. What cannot be removed is told to the journal and left for the next time.
+   * Removes the segments up to `through` and the checkpoints before it. `checkpoint.<through>` must
+   * be complete. Files that cannot be removed are logged and left for the next call.
    */
   async truncate(through: number): Promise<void> {
     assert(
@@ -134,13 +129,13 @@ export class WalWriter {
   }
 
   /**
-   * Removes the whole log, when `mayGo` says that nobody needs it: asked while nothing is written, and what
-   * is logged from then on stays. Gives its answer.
+   * Removes the whole WAL if `canRemove` allows it, and returns whether it did. The callback runs
+   * while no write is in progress; records logged afterwards are kept.
    */
-  clear(mayGo: () => boolean): Promise<boolean> {
-    return this.#queue(async () => {
-      // Once closed the folder may be another process's.
-      if (this.#closed || !mayGo()) return false;
+  clear(canRemove: () => boolean): Promise<boolean> {
+    return this.#enqueue(async () => {
+      // After close, another process may own the folder.
+      if (this.#closed || !canRemove()) return false;
       await this.#segments.drop();
       await removeThrough(this.#disk, Number.POSITIVE_INFINITY, this.#journal);
       return true;
@@ -151,14 +146,14 @@ export class WalWriter {
   async close(): Promise<void> {
     this.#closed = true;
     this.#closing.abort();
-    await this.#queue(async () => {
-      while (this.#waiting.length > 0) await this.#writeBatch();
+    await this.#enqueue(async () => {
+      while (this.#pending.length > 0) await this.#writeBatch();
       await this.#segments.finish();
     });
   }
 
-  /** Runs a job after those before it, whatever became of them. */
-  #queue<T>(job: () => Promise<T>): Promise<T> {
+  /** Runs a job after all earlier ones, even if they failed. */
+  #enqueue<T>(job: () => Promise<T>): Promise<T> {
     const result = this.#jobs.then(job);
     this.#jobs = result.then(
       () => {},
@@ -167,11 +162,11 @@ export class WalWriter {
     return result;
   }
 
-  #planBatch(): void {
-    if (this.#batchPlanned || this.#waiting.length === 0) return;
-    this.#batchPlanned = true;
-    this.#queue(() => {
-      this.#batchPlanned = false;
+  #scheduleBatch(): void {
+    if (this.#batchScheduled || this.#pending.length === 0) return;
+    this.#batchScheduled = true;
+    this.#enqueue(() => {
+      this.#batchScheduled = false;
       return this.#writeBatch();
     });
   }
@@ -179,8 +174,8 @@ export class WalWriter {
   async #writeBatch(): Promise<void> {
     const batch = this.#takeBatch();
     if (batch.length === 0) return;
-    // What did not fit goes behind a roll that waits already.
-    this.#planBatch();
+    // Records that did not fit are queued behind any waiting roll.
+    this.#scheduleBatch();
     const { sync } = this.#options;
     try {
       await this.#segments.write(batch, { isSynced: sync === "commit" });
@@ -188,38 +183,38 @@ export class WalWriter {
       for (const { reject } of batch) reject(error);
       return;
     }
-    if (sync === "interval") this.#planSync();
+    if (sync === "interval") this.#scheduleSync();
     for (const { resolve } of batch) resolve();
   }
 
-  #takeBatch(): Waiting[] {
+  #takeBatch(): PendingWrite[] {
     const sizeMax = this.#segments.batchSizeMax;
     let size = 0;
     let count = 0;
-    for (const { size: more } of this.#waiting) {
+    for (const { size: more } of this.#pending) {
       if (count > 0 && size + more > sizeMax) break;
       size += more;
       count++;
     }
-    return this.#waiting.splice(0, count);
+    return this.#pending.splice(0, count);
   }
 
-  #planSync(): void {
-    if (this.#syncPlanned) return;
-    this.#syncPlanned = true;
+  #scheduleSync(): void {
+    if (this.#syncScheduled) return;
+    this.#syncScheduled = true;
     const { clock, syncIntervalMs } = this.#options;
     void clock
       .sleep(syncIntervalMs ?? SYNC_INTERVAL_MS, this.#closing.signal)
-      .then(() => this.#queue(() => this.#syncPlan()));
+      .then(() => this.#enqueue(() => this.#runScheduledSync()));
   }
 
-  async #syncPlan(): Promise<void> {
-    this.#syncPlanned = false;
-    await this.#segments.syncRest();
+  async #runScheduledSync(): Promise<void> {
+    this.#syncScheduled = false;
+    await this.#segments.syncIfDirty();
   }
 }
 
-function tooLarge(size: number): LimitExceeded {
+function createSizeError(size: number): LimitExceeded {
   return new LimitExceeded(
     "wal_record_size",
     `wal record is ${size} bytes, ${RECORD_SIZE_MAX} are allowed`,

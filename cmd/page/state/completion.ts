@@ -6,8 +6,8 @@ import { quote } from "../../../core/golang/quote.ts";
 import { lex } from "../../../core/logql/syntax/lexer.ts";
 import {
   END,
+  EXTENSION_FUNCTIONS,
   FUNCTIONS,
-  FUNCTIONS_BEYOND,
   IDENTIFIER,
   RANGE,
   STRING,
@@ -36,7 +36,7 @@ export interface CompletionContext {
 }
 
 const CALLS = new Map(
-  [...FUNCTIONS, ...FUNCTIONS_BEYOND].map(([word, kind]) => [kind, `${word}(`]),
+  [...FUNCTIONS, ...EXTENSION_FUNCTIONS].map(([word, kind]) => [kind, `${word}(`]),
 );
 const RANGES = ["[1m]", "[5m]", "[15m]", "[1h]", "[1d]"];
 const MATCH_OPERATORS = ["=", "!=", "=~", "!~"];

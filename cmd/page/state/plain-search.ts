@@ -1,6 +1,6 @@
 /** Translates the search box's input into LogQL: `{app="shop"} timeout OR expired -debug status>=500`. */
 import { quote } from "../../../core/golang/quote.ts";
-import { FUNCTIONS, FUNCTIONS_BEYOND } from "../../../core/logql/syntax/tokens.ts";
+import { EXTENSION_FUNCTIONS, FUNCTIONS } from "../../../core/logql/syntax/tokens.ts";
 import { ALL_STREAMS } from "../../../core/model/matcher.ts";
 import { DROP_ERRORS, escapeRegex, withFilter, withParser, withStage } from "./query-edit.ts";
 import { checkQuery, isLogQuery } from "./query-syntax.ts";
@@ -33,7 +33,7 @@ export function isPlainSearch(text: string): boolean {
   return (
     !text.replace(/"[^"]*"/g, "").includes("{") &&
     !FUNCTIONS.has(call) &&
-    !FUNCTIONS_BEYOND.has(call)
+    !EXTENSION_FUNCTIONS.has(call)
   );
 }
 

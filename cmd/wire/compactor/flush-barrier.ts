@@ -13,7 +13,7 @@ import {
   flushBarrier,
   remoteFlush,
 } from "../../../core/roles/compactor/flush-barrier.ts";
-import { replay } from "../../../core/wal/reader.ts";
+import { replay } from "../../../core/wal/replay.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { sharesRings } from "../cluster/rings.ts";
 import type { CheckedSettings } from "../config.ts";

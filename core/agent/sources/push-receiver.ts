@@ -4,7 +4,7 @@
  */
 
 import { rawText } from "../../bytes/raw-text.ts";
-import { pairsOf, textsOf } from "../../chunk/same-entry.ts";
+import { getRowPairs, pairsToStrings } from "../../chunk/entry-equality.ts";
 import { Pacer } from "../../concurrency/pacer.ts";
 import { paced } from "../../concurrency/steps.ts";
 import { decompressBody, openBody, type PushBody } from "../../distributor/body.ts";
@@ -111,7 +111,7 @@ function processStream(
   for (let row = 0; row < rows.rows; row++) {
     const line = rawText(rows.text.subarray(rows.starts[row], rows.ends[row]));
     const entry = new Entry(labels, times[row] ?? now + BigInt(row), line);
-    const texts = textsOf(pairsOf(rows.metadata, row));
+    const texts = pairsToStrings(getRowPairs(rows.metadata, row));
     if (texts.length > 0)
       entry.metadata = texts.flatMap((name, at): Label[] =>
         at % 2 ? [] : [[name, texts[at + 1]!]],

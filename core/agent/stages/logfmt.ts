@@ -2,7 +2,7 @@
 
 import { rawBytes, rawText } from "../../bytes/raw-text.ts";
 import { GoError } from "../../golang/go-error.ts";
-import { LogfmtScan } from "../../logql/stages/logfmt-scan.ts";
+import { LogfmtScanner } from "../../logql/stages/logfmt-scan.ts";
 import type { SimpleStage, StageDeps } from "../stage.ts";
 import { decodeStage, type YamlValue } from "../stage-config.ts";
 import { checkSource, getSourceText } from "./source.ts";
@@ -19,7 +19,7 @@ export function logfmtStage(config: YamlValue, { journal }: StageDeps): SimpleSt
     const sourceKey = key || name;
     names.set(sourceKey, [...(names.get(sourceKey) ?? []), name]);
   }
-  const scan = new LogfmtScan();
+  const scan = new LogfmtScanner();
   return (entry) => {
     const text = getSourceText(entry, source);
     if (text === undefined) return true;

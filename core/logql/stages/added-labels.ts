@@ -1,23 +1,23 @@
 /**
- * The labels that structured metadata and stages have added to the row at hand. Values that parsers found stay bytes until
- * somebody asks for them; most rows are dropped before that.
+ * The labels that structured metadata and stages added to the current row. Parsed values are
+ * decoded lazily, since most rows are dropped first.
  */
 
 import { grown } from "../../bytes/copy.ts";
-import { matchesAt } from "./bytes-find.ts";
-import { unescapeText } from "./json-text.ts";
-import { cleanText, hashText, ValueCache } from "./text.ts";
+import { cleanText, hashText, ValueCache } from "./decode-text.ts";
+import { matchesAt } from "./find-bytes.ts";
+import { unescapeText } from "./json-unescape.ts";
 
 /** Where a label came from. */
 export const STREAM = 0;
 export const METADATA = 1;
 export const PARSED = 2;
 
-/** How a value that is still bytes becomes text. 0 is a value that is text already. */
+/** How a raw value is decoded. READY means it is already a string. */
 const READY = 0;
-/** As it stands; a space for what is no UTF-8. */
+/** No escapes; invalid UTF-8 becomes a space. */
 export const CLEAN = 1;
-/** As it stands. */
+/** Decoded verbatim. */
 export const EXACT = 2;
 /** With JSON's escapes; empty when they are broken. */
 export const JSON_ESCAPED = 3;
@@ -25,7 +25,7 @@ export type ValueForm = typeof CLEAN | typeof EXACT | typeof JSON_ESCAPED;
 
 const START_SIZE = 32;
 
-/** By slot, in columns that serve row after row. */
+/** Stores labels by slot, in columns reused for every row. */
 export class AddedLabels {
   count = 0;
   #ids = new Int32Array(START_SIZE);
@@ -35,13 +35,13 @@ export class AddedLabels {
   #starts = new Int32Array(START_SIZE);
   #ends = new Int32Array(START_SIZE);
   #categories = new Uint8Array(START_SIZE);
-  /** By number of name, its slot + 1. */
+  /** Maps a name ID to its slot + 1. */
   #slots = new Int32Array(256);
-  readonly #known = new ValueCache();
-  /** The bytes that the values still in bytes are in. */
+  readonly #valueCache = new ValueCache();
+  /** The buffer that undecoded values point into. */
   #text: Uint8Array = new Uint8Array(0);
 
-  /** To be called before the line changes: what is still bytes of the old line becomes text. */
+  /** Decodes pending values. Must be called before the line changes. */
   moveTo(text: Uint8Array): void {
     for (let slot = 0; slot < this.count; slot++) this.value(slot);
     this.#text = text;
@@ -79,20 +79,20 @@ export class AddedLabels {
   }
 
   /** Where the label that is seen under a name came from. */
-  originOf(id: number): number {
-    const slot = this.slotOf(id);
+  getOrigin(id: number): number {
+    const slot = this.findSlot(id);
     return slot >= 0 ? this.#categories[slot]! : STREAM;
   }
 
   /** A hash of the value that `get` gave last for the label; 0 for what the stream gives. */
-  hashOf(id: number): number {
-    const slot = this.slotOf(id);
+  getHash(id: number): number {
+    const slot = this.findSlot(id);
     return slot >= 0 ? this.#hashes[slot]! : 0;
   }
 
-  /** What `read` makes of the value, if it is still bytes; else NaN. */
+  /** Applies `read` to an undecoded, unescaped value; otherwise returns NaN. */
   readBytes(id: number, read: (bytes: Uint8Array, start: number, end: number) => number): number {
-    const slot = this.slotOf(id);
+    const slot = this.findSlot(id);
     if (slot < 0 || this.#forms[slot] === READY || this.#forms[slot] === JSON_ESCAPED) return NaN;
     return read(this.#text, this.#starts[slot]!, this.#ends[slot]!);
   }
@@ -104,7 +104,7 @@ export class AddedLabels {
 
   /** Whether a parser or label_format has set the label: the first to come stays. */
   isParsed(id: number): boolean {
-    const slot = this.slotOf(id);
+    const slot = this.findSlot(id);
     return slot >= 0 && this.#categories[slot] === PARSED;
   }
 
@@ -132,20 +132,20 @@ export class AddedLabels {
     this.#categories[slot] = PARSED;
   }
 
-  /** Of a value that is plain. */
+  /** Compares an undecoded, unescaped value with `bytes`. */
   protected hasBytes(slot: number, bytes: Uint8Array): boolean {
     const start = this.#starts[slot]!;
     return this.#ends[slot]! - start === bytes.length && matchesAt(this.#text, bytes, start);
   }
 
   /** -1 for a name that was not added. */
-  protected slotOf(id: number): number {
+  protected findSlot(id: number): number {
     return id < this.#slots.length ? this.#slots[id]! - 1 : -1;
   }
 
   #slotFor(id: number): number {
-    const known = this.slotOf(id);
-    if (known >= 0) return known;
+    const existing = this.findSlot(id);
+    if (existing >= 0) return existing;
     const slot = this.count++;
     if (slot >= this.#ids.length) this.#grow();
     if (id >= this.#slots.length) this.#growSlots(id);
@@ -180,9 +180,9 @@ export class AddedLabels {
     } else {
       this.#values[slot] =
         form === EXACT
-          ? this.#known.exact(this.#text, start, end)
-          : this.#known.clean(this.#text, start, end);
-      this.#hashes[slot] = this.#known.hash;
+          ? this.#valueCache.exact(this.#text, start, end)
+          : this.#valueCache.clean(this.#text, start, end);
+      this.#hashes[slot] = this.#valueCache.hash;
     }
     this.#forms[slot] = READY;
   }

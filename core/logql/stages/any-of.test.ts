@@ -4,17 +4,17 @@ import { portableSearch } from "../../bytes/search.ts";
 import { utf8 } from "../../bytes/text.ts";
 import { Random } from "../../sim/random.ts";
 import { anyOf } from "./any-of.ts";
-import { ContainsTest, FoldedTest, type LineTest } from "./line-test.ts";
+import { ContainsTest, FoldedTest, type LineTest } from "./line-predicates.ts";
 
 const contains = (text: string) => new ContainsTest(portableSearch, utf8(text));
 
-/** Within bytes that are not of the line. */
+/** Tests a line surrounded by unrelated bytes. */
 function passes(test: LineTest, line: string, around = "ab"): boolean {
   const text = utf8(around + line + around);
   return test.test(text, around.length, text.length - around.length);
 }
 
-test("many texts together are found where one of them alone is", () => {
+test("a multi-string search matches exactly when one of its strings does", () => {
   const seen = new Set<boolean>();
   for (let seed = 1; seed <= 400; seed++) {
     const random = new Random(seed);
@@ -37,7 +37,7 @@ test("many texts together are found where one of them alone is", () => {
   assert.equal(seen.size, 2);
 });
 
-test("they are not tried one by one, but on a line that is a long miss at each place", () => {
+test("strings are tried individually only after many long partial matches", () => {
   let tries = 0;
   class Counted extends ContainsTest {
     override test(text: Uint8Array, start: number, end: number): boolean {

@@ -1,4 +1,4 @@
-/** The cases of fixtures/logql/stages: every worked example of the spec, and what follows from its rules. */
+/** Runs the cases in fixtures/logql/stages. */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
@@ -7,8 +7,8 @@ import { printLabels } from "../../labels/labels.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { Expr, LogExpr, RangeAggregation } from "../syntax/ast.ts";
 import { parseQuery } from "../syntax/parse.ts";
-import { compileExtractor, pushGrouping } from "./extract.ts";
 import { compilePipeline } from "./pipeline.ts";
+import { compileExtractor, pushGrouping } from "./sample-extractor.ts";
 import { blockOf } from "./testing/blocks.ts";
 import { type Case, type CaseLine, type Outcome, parseCases } from "./testing/cases.ts";
 
@@ -36,11 +36,11 @@ function check(one: Case): void {
         () => run(line),
         (error: Error) => error.message.startsWith(message),
       );
-    } else assert.equal(run(line), expected(one.stream, line, outcome), line.place);
+    } else assert.equal(run(line), formatExpected(one.stream, line, outcome), line.place);
   }
 }
 
-/** What comes of a line, as a text. */
+/** Processes a line and formats the result. */
 type Run = (line: CaseLine) => string;
 
 function compile({ kind, stream, text }: Case): Run {
@@ -49,9 +49,9 @@ function compile({ kind, stream, text }: Case): Run {
   if (kind === "eval") {
     const pipeline = compilePipeline(logQuery(text), SEARCH).forStream(id);
     return (line) => {
-      const survivors = pipeline.run(blockOf([{ ...line, time: TIME }]), rows);
-      if (survivors.count === 0) return "dropped";
-      return shown(survivors.labelsOf(0).labels, JSON.stringify(survivors.line(0)));
+      const matched = pipeline.run(blockOf([{ ...line, time: TIME }]), rows);
+      if (matched.count === 0) return "dropped";
+      return formatResult(matched.labelsOf(0).labels, JSON.stringify(matched.line(0)));
     };
   }
   const extractor = compileExtractor(aggregation(parseQuery(text)), SEARCH).forStream(id);
@@ -59,7 +59,7 @@ function compile({ kind, stream, text }: Case): Run {
     const samples = extractor.run(blockOf([{ ...line, time: TIME }]), rows);
     if (samples.count === 0) return "dropped";
     const set = "labels" in samples.labels ? samples.labels : samples.labels[0]!;
-    return shown(set.labels, `${samples.values[0]}`);
+    return formatResult(set.labels, `${samples.values[0]}`);
   };
 }
 
@@ -76,21 +76,21 @@ function aggregation(expr: Expr): RangeAggregation {
   return pushed;
 }
 
-function expected(stream: Labels, { line }: CaseLine, outcome: Outcome): string {
+function formatExpected(stream: Labels, { line }: CaseLine, outcome: Outcome): string {
   switch (outcome.kind) {
     case "value":
-      return shown(outcome.labels, `${outcome.value}`);
+      return formatResult(outcome.labels, `${outcome.value}`);
     case "keeps":
     case "labels": {
       const base = outcome.kind === "labels" ? [] : stream;
       const all = [...base, ...outcome.labels].sort(([a], [b]) => (a < b ? -1 : 1));
-      return shown(all, JSON.stringify(outcome.line ?? line));
+      return formatResult(all, JSON.stringify(outcome.line ?? line));
     }
     default:
       return outcome.kind;
   }
 }
 
-function shown(labels: Labels, rest: string): string {
+function formatResult(labels: Labels, rest: string): string {
   return `${printLabels(labels)} ${rest}`;
 }

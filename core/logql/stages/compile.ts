@@ -1,77 +1,77 @@
-/** From the stages of a query to what runs: line filters for blocks first, then work row by row. */
+/** Compiles a query's stages into block-level line filters followed by per-row stages. */
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import { DecolorizeStage } from "./decolorize.ts";
 import { DropStage, KeepStage } from "./drop-keep.ts";
-import type { Hints } from "./hints.ts";
 import { JsonStage } from "./json.ts";
 import { JsonExpressionStage } from "./json-expressions.ts";
 import type { BuilderHints, EarlyTests, LabelTest } from "./label-builder.ts";
 import { compileLabelFilter, LabelFilterStage } from "./label-filter.ts";
 import { LabelFormatStage } from "./label-format.ts";
-import { compileLineFilter, type LineFilter, LineFilterRun } from "./line-filter.ts";
+import { compileLineFilter, type LineFilter, RowLineFilter } from "./line-filter.ts";
 import { LineFormatStage } from "./line-format.ts";
 import { LogfmtStage } from "./logfmt.ts";
 import { LogfmtExpressionStage } from "./logfmt-expressions.ts";
-import type { Names } from "./names.ts";
+import type { NameTable } from "./name-table.ts";
+import type { ParserHints } from "./parser-hints.ts";
 import { PatternStage } from "./pattern.ts";
 import { RegexpStage } from "./regexp.ts";
-import { type LokiStage, reorder, type Segment, type WorkStage } from "./reorder.ts";
+import { type LokiStage, reorder, type StageGroup, type WorkStage } from "./reorder.ts";
 import type { Row, RowStage } from "./row.ts";
-import { makeOf } from "./stage-error.ts";
+import { withStageContext } from "./stage-error.ts";
 import type { StageTemplateOptions } from "./template.ts";
 import { TRAITS } from "./traits.ts";
 import { UnpackStage } from "./unpack.ts";
 
 export interface Program {
-  /** For the lines as they are stored, a block at a time. */
+  /** Applied to the stored lines, a block at a time. */
   readonly filters: readonly LineFilter[];
-  /** For each row that is left. */
+  /** Applied to each remaining row. */
   readonly work: readonly RowStage[];
 }
 
 /** Replaces a stage that runs row by row; undefined keeps it. Called in the order of execution. */
 export type Substitute = (
   stage: LokiStage,
-  context: { readonly hints: Hints; readonly names: Names },
+  context: { readonly hints: ParserHints; readonly names: NameTable },
 ) => RowStage | undefined;
 
 interface Context {
   readonly substitute: Substitute | undefined;
   readonly search: ByteSearch;
-  readonly hints: Hints;
-  readonly names: Names;
+  readonly hints: ParserHints;
+  readonly names: NameTable;
   readonly templates: StageTemplateOptions;
 }
 
 /** Throws BadRequest in Loki's words when a stage cannot be built. */
 export function compileStages(stages: readonly LokiStage[], context: Context): Program {
   const [first, ...rest] = reorder(stages);
-  const filters = filtersOf(first!, context);
-  const work = workOf(first!, context);
+  const filters = compileFilters(first!, context);
+  const work = compileRowStages(first!, context);
   for (const segment of rest) {
-    for (const [at, filter] of filtersOf(segment, context).entries())
-      work.push(context.substitute?.(segment.filters[at]!, context) ?? new LineFilterRun(filter));
-    work.push(...workOf(segment, context));
+    for (const [at, filter] of compileFilters(segment, context).entries())
+      work.push(context.substitute?.(segment.filters[at]!, context) ?? new RowLineFilter(filter));
+    work.push(...compileRowStages(segment, context));
   }
   return { filters, work };
 }
 
-function filtersOf({ filters }: Segment, { search }: Context): LineFilter[] {
-  return makeOf(filters, () => filters.map((stage) => compileLineFilter(stage, search)));
+function compileFilters({ filters }: StageGroup, { search }: Context): LineFilter[] {
+  return withStageContext(filters, () => filters.map((stage) => compileLineFilter(stage, search)));
 }
 
-function workOf({ work }: Segment, context: Context): RowStage[] {
+function compileRowStages({ work }: StageGroup, context: Context): RowStage[] {
   return work.flatMap((stage) => {
-    const built = makeOf([stage], () => build(stage, context));
+    const built = withStageContext([stage], () => buildStage(stage, context));
     const { isParser } = TRAITS[stage.kind];
-    // Parsers whose labels nobody asks for are built, to see whether they can be, and left out.
+    // Parsers with unused labels are built for validation, then omitted.
     if (isParser && context.hints.skip) return [];
-    const own = context.substitute?.(stage, context) ?? built;
-    return isParser ? [new EarlyFilters(earlyTests(stage, context)), own] : [own];
+    const compiled = context.substitute?.(stage, context) ?? built;
+    return isParser ? [new EarlyFilters(earlyTests(stage, context)), compiled] : [compiled];
   });
 }
 
-/** Stands before a parser and tells the builder which filters its labels must pass at once. */
+/** Precedes a parser and sets the filters that each label must pass as soon as it is parsed. */
 class EarlyFilters implements RowStage {
   readonly labelsOnly = true;
   readonly #tests: EarlyTests;
@@ -81,7 +81,7 @@ class EarlyFilters implements RowStage {
   }
 
   run({ labels }: Row): boolean {
-    labels.early = this.#tests;
+    labels.earlyTests = this.#tests;
     return true;
   }
 }
@@ -90,13 +90,14 @@ function earlyTests(parser: WorkStage, { hints, names }: Context): EarlyTests {
   const tests: (LabelTest | undefined)[] = [];
   for (const [name, filter] of hints.early(parser)) {
     const test = compileLabelFilter(filter, names);
-    tests[names.id(name)] = hints.earlyErrors || filter.kind === "string" ? test : quiet(test);
+    tests[names.id(name)] =
+      hints.earlyErrors || filter.kind === "string" ? test : suppressErrors(test);
   }
   return Array.from(tests);
 }
 
-/** The same test without its error: the filter will find that again in its own place. */
-function quiet(test: LabelTest): LabelTest {
+/** Suppresses a test's error, which the filter reports again at its own position. */
+function suppressErrors(test: LabelTest): LabelTest {
   return {
     test(labels) {
       const { error, details } = labels;
@@ -108,8 +109,8 @@ function quiet(test: LabelTest): LabelTest {
   };
 }
 
-/** The hints as the builder wants them: by number of name. */
-export function builderHints(hints: Hints, names: Names): BuilderHints {
+/** Converts hints to name IDs for the label builder. */
+export function builderHints(hints: ParserHints, names: NameTable): BuilderHints {
   const ids = [...(hints.wanted ?? [])].map((name) => names.id(name));
   const wanted = new Uint8Array(Math.max(0, ...ids) + 1);
   for (const id of ids) wanted[id] = 1;
@@ -120,7 +121,7 @@ export function builderHints(hints: Hints, names: Names): BuilderHints {
   };
 }
 
-function build(stage: WorkStage, { hints, names, templates }: Context): RowStage {
+function buildStage(stage: WorkStage, { hints, names, templates }: Context): RowStage {
   switch (stage.kind) {
     case "json":
       return stage.extractions.length > 0

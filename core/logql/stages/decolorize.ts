@@ -1,10 +1,7 @@
-/**
- * `| decolorize`: takes terminal escapes out of the line. A hand-written scan of the
- * pattern given there, in time linear in the line.
- */
+/** `| decolorize`: removes terminal escape sequences from the line, in linear time. */
 import { isDigit, isLetter } from "../../bytes/ascii.ts";
+import { decodeText } from "./decode-text.ts";
 import type { Row, RowStage } from "./row.ts";
-import { decodeText } from "./text.ts";
 
 const ESC = 0x1b;
 const BEL = 0x07;
@@ -15,7 +12,7 @@ const CSI_TAIL = 0x9b;
 
 const PREFIX = charSet("[]()#;?");
 const FINAL = charSet("0123456789ABCDEFGHIJKLMNOPRZcfghijklmntqry=><~");
-const PART = 4;
+const PARAMETER_DIGITS_MAX = 4;
 
 export class DecolorizeStage implements RowStage {
   readonly labelsOnly = false;
@@ -94,7 +91,7 @@ function commandEnd(text: Uint8Array, start: number, end: number): number {
 
 function digitsEnd(text: Uint8Array, start: number, end: number): number {
   let at = start;
-  while (at < end && at < start + PART && isDigit(text[at]!)) at++;
+  while (at < end && at < start + PARAMETER_DIGITS_MAX && isDigit(text[at]!)) at++;
   return at;
 }
 

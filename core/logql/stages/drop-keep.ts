@@ -3,10 +3,10 @@ import { type CompiledMatcher, compileMatcher } from "../../labels/matcher.ts";
 import type { NamesStage } from "../syntax/ast-stages.ts";
 import { DETAILS, ERROR, PRESERVE } from "./error-labels.ts";
 import type { LabelBuilder } from "./label-builder.ts";
-import type { Names } from "./names.ts";
+import type { NameTable } from "./name-table.ts";
 import type { Row, RowStage } from "./row.ts";
 
-interface Choice {
+interface LabelSelector {
   readonly name: string;
   readonly id: number;
   /** What the value must be; undefined when any will do. */
@@ -15,14 +15,14 @@ interface Choice {
 
 export class DropStage implements RowStage {
   readonly labelsOnly = true;
-  readonly #choices: readonly Choice[];
+  readonly #selectors: readonly LabelSelector[];
 
-  constructor(stage: NamesStage, names: Names) {
-    this.#choices = choicesOf(stage, names);
+  constructor(stage: NamesStage, names: NameTable) {
+    this.#selectors = compileSelectors(stage, names);
   }
 
   run({ labels }: Row): boolean {
-    for (const { name, id, matcher } of this.#choices) {
+    for (const { name, id, matcher } of this.#selectors) {
       if (name === ERROR) {
         if (passes(matcher, labels.error)) labels.error = "";
       } else if (name === DETAILS) {
@@ -37,33 +37,34 @@ export class DropStage implements RowStage {
 
 export class KeepStage implements RowStage {
   readonly labelsOnly = true;
-  readonly #choices: ReadonlyMap<number, readonly Choice[]>;
+  readonly #selectors: ReadonlyMap<number, readonly LabelSelector[]>;
   readonly #preserve: number;
 
-  constructor(stage: NamesStage, names: Names) {
-    this.#choices = byId(choicesOf(stage, names));
+  constructor(stage: NamesStage, names: NameTable) {
+    this.#selectors = groupById(compileSelectors(stage, names));
     this.#preserve = names.id(PRESERVE);
   }
 
   run({ labels }: Row): boolean {
-    for (const [name] of labels.base.labels) this.#judge(labels, labels.names.id(name));
-    // From the end: a deleted label's place is taken by the last one, which was judged already.
-    for (let slot = labels.count - 1; slot >= 0; slot--) this.#judge(labels, labels.id(slot));
+    for (const [name] of labels.base.labels) this.#dropUnlessKept(labels, labels.names.id(name));
+    // Iterates backwards, because deletion moves the last label, already checked, into the gap.
+    for (let slot = labels.count - 1; slot >= 0; slot--)
+      this.#dropUnlessKept(labels, labels.id(slot));
     return true;
   }
 
-  #judge(labels: LabelBuilder, id: number): void {
+  #dropUnlessKept(labels: LabelBuilder, id: number): void {
     if (id === this.#preserve) return;
     const value = labels.get(id);
     if (value === undefined) return;
-    const choices = this.#choices.get(id);
-    if (choices === undefined || !choices.some(({ matcher }) => passes(matcher, value))) {
+    const selectors = this.#selectors.get(id);
+    if (selectors === undefined || !selectors.some(({ matcher }) => passes(matcher, value))) {
       labels.delete(id);
     }
   }
 }
 
-function choicesOf(stage: NamesStage, names: Names): Choice[] {
+function compileSelectors(stage: NamesStage, names: NameTable): LabelSelector[] {
   return stage.names.map(({ name, matcher }) => ({
     name,
     id: names.id(name),
@@ -71,12 +72,12 @@ function choicesOf(stage: NamesStage, names: Names): Choice[] {
   }));
 }
 
-function byId(choices: readonly Choice[]): Map<number, Choice[]> {
-  const grouped = new Map<number, Choice[]>();
-  for (const choice of choices) {
-    const known = grouped.get(choice.id);
-    if (known === undefined) grouped.set(choice.id, [choice]);
-    else known.push(choice);
+function groupById(selectors: readonly LabelSelector[]): Map<number, LabelSelector[]> {
+  const grouped = new Map<number, LabelSelector[]>();
+  for (const selector of selectors) {
+    const group = grouped.get(selector.id);
+    if (group === undefined) grouped.set(selector.id, [selector]);
+    else group.push(selector);
   }
   return grouped;
 }

@@ -1,6 +1,8 @@
-/** The labels in which a stage tells what failed with a line. Queries can filter, keep and drop them like others. */
+/**
+ * The labels that report a stage's error. Queries can filter, keep and drop them like any other.
+ */
 
 export const ERROR = "__error__";
 export const DETAILS = "__error_details__";
-/** Says of a line that its error is asked for. */
+/** Marks a line whose error the query explicitly requests. */
 export const PRESERVE = "__preserve_error__";

@@ -1,11 +1,11 @@
-/** Log queries of the recorded answers, straight through compilePipeline(). */
+/** Runs the recorded log queries directly through compilePipeline(). */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { GOLDEN } from "../../../fixtures/golden/recordings.ts";
-import { MENDED } from "../../../fixtures/logql/mended.ts";
+import { KNOWN_LOKI_BUGS } from "../../../fixtures/logql/known-loki-bugs.ts";
 import { portableSearch } from "../../bytes/search.ts";
 import { fingerprint } from "../../labels/fingerprint.ts";
 import { compareLabels, labelsOf, toObject } from "../../labels/labels.ts";
@@ -23,15 +23,15 @@ const OPTIONS = {
 };
 
 test("log queries give the recorded streams", OPTIONS, () => {
-  checkAll(readAnswers("answers.json"), readCorpus({ metadata: false }));
+  checkAll(readRecordings("answers.json"), readCorpus({ metadata: false }));
 });
 
 test("log queries over structured metadata give the recorded streams of Loki 3", OPTIONS, () => {
-  checkAll(readAnswers("answers-3x.json"), readCorpus({ metadata: true }));
+  checkAll(readRecordings("answers-3x.json"), readCorpus({ metadata: true }));
 });
 
-/** What was asked of real Loki, and what it answered (fixtures/golden/README.md). */
-interface Answer {
+/** A request to Loki and its response (fixtures/golden/README.md). */
+interface Recording {
   readonly id: string;
   readonly group: string;
   readonly path: string;
@@ -46,24 +46,25 @@ interface Streams {
   readonly values: (readonly [string, string])[];
 }
 
-function checkAll(answers: readonly Answer[], corpus: readonly StreamBlock[]): void {
+function checkAll(recordings: readonly Recording[], corpus: readonly StreamBlock[]): void {
   const failures: string[] = [];
   let count = 0;
-  for (const answer of answers) {
-    const expr = logQuery(answer);
+  for (const recording of recordings) {
+    const expr = logQuery(recording);
     if (expr === undefined) continue;
     count++;
-    const given = run(expr, answer, corpus);
-    const wanted = [answer, ...(answer.alt ? [{ ...answer, ...answer.alt }] : [])];
-    const isRecorded = wanted.some((one) => isSame(given, one));
-    if (isRecorded === MENDED.has(answer.id)) failures.push(difference(given, answer));
+    const actual = run(expr, recording, corpus);
+    const expected = [recording, ...(recording.alt ? [{ ...recording, ...recording.alt }] : [])];
+    const isRecorded = expected.some((one) => isSame(actual, one));
+    if (isRecorded === KNOWN_LOKI_BUGS.has(recording.id))
+      failures.push(difference(actual, recording));
   }
   assert.ok(count > 0);
   assert.deepEqual(failures, []);
 }
 
-/** The tree of a question that is a log query and parses. */
-function logQuery({ path, params, body }: Answer): LogExpr | undefined {
+/** Parses the recorded query, if it is a valid log query. */
+function logQuery({ path, params, body }: Recording): LogExpr | undefined {
   if (path !== "/loki/api/v1/query_range" || params.start === undefined) return undefined;
   if (typeof body === "string" && !body.includes(": stage '")) return undefined;
   const expr = parseQuery(params.query!);
@@ -72,7 +73,7 @@ function logQuery({ path, params, body }: Answer): LogExpr | undefined {
 
 function run(
   expr: LogExpr,
-  { params }: Answer,
+  { params }: Recording,
   corpus: readonly StreamBlock[],
 ): Streams[] | string {
   const backward = params.direction !== "forward";
@@ -82,11 +83,11 @@ function run(
   try {
     const pipeline = compilePipeline(expr, { search: portableSearch });
     const lines = matching(corpus, expr.matchers).flatMap(({ stream, block }) => {
-      const survivors = pipeline.forStream(stream).run(block, { first: 0, end: block.rows });
-      return Array.from({ length: survivors.count }, (_, index) => ({
-        time: survivors.time(index),
-        set: survivors.labelsOf(index),
-        line: survivors.line(index),
+      const matched = pipeline.forStream(stream).run(block, { first: 0, end: block.rows });
+      return Array.from({ length: matched.count }, (_, index) => ({
+        time: matched.time(index),
+        set: matched.labelsOf(index),
+        line: matched.line(index),
       }));
     });
     const inTime = lines.filter(({ time }) => time >= start! && time < end!);
@@ -104,16 +105,16 @@ function run(
   }
 }
 
-function isSame(given: Streams[] | string, answer: Pick<Answer, "body">): boolean {
-  return JSON.stringify(normal(given)) === JSON.stringify(normal(wantedOf(answer)));
+function isSame(actual: Streams[] | string, recording: Pick<Recording, "body">): boolean {
+  return JSON.stringify(normalize(actual)) === JSON.stringify(normalize(getExpected(recording)));
 }
 
-function wantedOf({ body }: Pick<Answer, "body">): Streams[] | string {
+function getExpected({ body }: Pick<Recording, "body">): Streams[] | string {
   if (typeof body === "string") return body;
   return (body as { data: { result: Streams[] } }).data.result;
 }
 
-function normal(streams: Streams[] | string): unknown {
+function normalize(streams: Streams[] | string): unknown {
   if (typeof streams === "string") return streams;
   const keyed = streams.map(({ stream, values }) => [
     JSON.stringify(Object.entries(stream).sort()),
@@ -122,17 +123,18 @@ function normal(streams: Streams[] | string): unknown {
   return keyed.sort(([a], [b]) => (a! < b! ? -1 : 1));
 }
 
-function difference(given: Streams[] | string, answer: Answer): string {
-  const [g, w] = [JSON.stringify(normal(given)), JSON.stringify(normal(wantedOf(answer)))];
+function difference(actual: Streams[] | string, recording: Recording): string {
+  const [g, w] = [
+    JSON.stringify(normalize(actual)),
+    JSON.stringify(normalize(getExpected(recording))),
+  ];
   let at = 0;
   while (g[at] === w[at] && at < w.length) at++;
-  return `${answer.id} ${answer.params.query}\n given …${g.slice(Math.max(0, at - 60), at + 120)}\n want  …${w.slice(Math.max(0, at - 60), at + 120)}`;
+  return `${recording.id} ${recording.params.query}\n given …${g.slice(Math.max(0, at - 60), at + 120)}\n want  …${w.slice(Math.max(0, at - 60), at + 120)}`;
 }
 
-/** False where the recordings are not at hand. */
-
-function readAnswers(name: "answers.json" | "answers-3x.json"): Answer[] {
-  return JSON.parse(readFileSync(join(GOLDEN, name), "utf8")) as Answer[];
+function readRecordings(name: "answers.json" | "answers-3x.json"): Recording[] {
+  return JSON.parse(readFileSync(join(GOLDEN, name), "utf8")) as Recording[];
 }
 
 /** The corpus as one block a stream. With metadata it is the corpus as Loki 3 was given it. */

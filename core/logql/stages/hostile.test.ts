@@ -1,4 +1,4 @@
-/** Lines made to hurt: they cost time in proportion to their length, and no stack. */
+/** Pathological lines must be processed in linear time and without deep recursion. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch } from "../../bytes/search.ts";
@@ -14,13 +14,13 @@ function run(stages: string, line: string): { labels: number; line: string; erro
   const pipeline = compilePipeline(expr, { search: portableSearch }).forStream(
     streamOf({ app: "x" }),
   );
-  const survivors = pipeline.run(blockOf([{ time: 0n, line }]), { first: 0, end: 1 });
-  const { labels } = survivors.labelsOf(0);
+  const matched = pipeline.run(blockOf([{ time: 0n, line }]), { first: 0, end: 1 });
+  const { labels } = matched.labelsOf(0);
   const error = labels.find(([name]) => name === "__error__")?.[1] ?? "";
-  return { labels: labels.length, line: survivors.line(0), error };
+  return { labels: labels.length, line: matched.line(0), error };
 }
 
-test("objects in objects in objects", () => {
+test("json handles very deep nesting", () => {
   const open = run("| json", '{"a":'.repeat(SIZE));
   assert.equal(open.error, "JSONParserErr");
   const closed = run("| json", `${'{"a":'.repeat(SIZE)}1${"}".repeat(SIZE)}`);
@@ -31,14 +31,14 @@ test("objects in objects in objects", () => {
   assert.equal(run('| json x="a.a.a"', '{"a":'.repeat(SIZE)).error, "JSONParserErr");
 });
 
-test("many keys, long keys, long values", () => {
+test("parsers handle many keys, long keys and long values", () => {
   const keys = Array.from({ length: 20_000 }, (_, key) => `"k${key}":1`);
   assert.equal(run("| json", `{${keys.join(",")}}`).labels, 20_001);
   assert.equal(run("| logfmt", `${"k".repeat(SIZE)}=1`).labels, 2);
   assert.equal(run("| logfmt", `a="${'\\"'.repeat(SIZE)}"`).labels, 2);
 });
 
-test("half an escape over and over", () => {
+test("decolorize handles repeated incomplete escapes", () => {
   for (const part of ["\u001b", "\u001b[", "\u001b;;;;", "\u001b[1;1;1", "\u009b"]) {
     const line = part.repeat(SIZE / part.length);
     assert.ok(run("| decolorize", line).line.length <= line.length);
@@ -46,7 +46,7 @@ test("half an escape over and over", () => {
   assert.equal(run("| decolorize", `\u001b${";".repeat(SIZE)}`).line.length, SIZE + 1);
 });
 
-test("quotes and equals signs over and over", () => {
+test("logfmt handles long runs of quotes and equals signs", () => {
   assert.equal(run("| logfmt", 'a="'.repeat(SIZE)).labels, 2);
   for (const line of ['"'.repeat(SIZE), "=".repeat(SIZE), "a=b".repeat(SIZE)]) {
     assert.equal(run("| logfmt", line).error, "");

@@ -1,8 +1,9 @@
 /**
- * `| json a="b.c[0]"`: one lenient pass that enters only what a path leads through.
- * What stands elsewhere may be as broken as it likes.
+ * `| json a="b.c[0]"`: one lenient pass that descends only along the requested paths. Malformed
+ * JSON elsewhere is ignored.
  */
 import type { Extraction } from "../syntax/ast-stages.ts";
+import { cleanText, decodeClean } from "./decode-text.ts";
 import {
   blockEnd,
   CLOSE_ARRAY,
@@ -22,14 +23,13 @@ import {
   tokenEnd,
   tokenKind,
 } from "./json-scan.ts";
-import { unescapeText } from "./json-text.ts";
+import { unescapeText } from "./json-unescape.ts";
 import type { LabelBuilder } from "./label-builder.ts";
-import type { Names } from "./names.ts";
-import { type PathStep, parseJsonPath } from "./paths.ts";
+import type { NameTable } from "./name-table.ts";
+import { type PathStep, parseJsonPath } from "./path-parser.ts";
 import type { Row, RowStage } from "./row.ts";
-import { cleanText, decodeClean } from "./text.ts";
 
-/** A place that a path leads to or through. */
+/** A node in the trie of requested paths. */
 interface PathNode {
   readonly fields: Map<string, PathNode>;
   readonly elements: Map<number, PathNode>;
@@ -39,21 +39,21 @@ interface PathNode {
 
 export class JsonExpressionStage implements RowStage {
   readonly labelsOnly = false;
-  /** By extraction, the number of its label's name. */
+  /** The label name ID of each extraction. */
   readonly #ids: readonly number[];
-  readonly #root: PathNode = newPlace();
-  /** By extraction, the value that was found in the line at hand. */
+  readonly #root: PathNode = createNode();
+  /** The value of each extraction in the current line. */
   readonly #values: (string | undefined)[];
-  #left = 0;
+  #remaining = 0;
   #labels!: LabelBuilder;
   #text: Uint8Array = new Uint8Array(0);
   #end = 0;
 
-  constructor(extractions: readonly Extraction[], names: Names) {
+  constructor(extractions: readonly Extraction[], names: NameTable) {
     this.#ids = extractions.map(({ name }) => names.id(name));
     this.#values = extractions.map(() => undefined);
     for (const [target, { path }] of extractions.entries()) {
-      placeOf(this.#root, parseJsonPath(path)).targets.push(target);
+      insertPath(this.#root, parseJsonPath(path)).targets.push(target);
     }
   }
 
@@ -67,12 +67,12 @@ export class JsonExpressionStage implements RowStage {
       return true;
     }
     this.#values.fill(undefined);
-    this.#left = this.#values.length;
+    this.#remaining = this.#values.length;
     this.#labels = labels;
     this.#text = text;
     this.#end = end;
-    if (first === OPEN_OBJECT) this.#object(this.#root, start + 1);
-    else if (first === OPEN_ARRAY) this.#array(this.#root, start + 1);
+    if (first === OPEN_OBJECT) this.#walkObject(this.#root, start + 1);
+    else if (first === OPEN_ARRAY) this.#walkArray(this.#root, start + 1);
     this.#setLabels(labels);
     return true;
   }
@@ -80,49 +80,49 @@ export class JsonExpressionStage implements RowStage {
   #setLabels(labels: LabelBuilder): void {
     for (const [target, id] of this.#ids.entries()) {
       const value = this.#values[target];
-      if (value !== undefined) labels.set(labels.target(id), value);
+      if (value !== undefined) labels.set(labels.resolveName(id), value);
       else if (labels.get(id) === undefined) labels.set(id, "");
     }
   }
 
-  /** Walks an object from behind its brace. Offset past it. */
-  #object(place: PathNode, start: number): number {
+  /** Starts after the opening brace and returns the offset past the object. */
+  #walkObject(node: PathNode, start: number): number {
     const text = this.#text;
     const end = this.#end;
     let at = start;
-    while (at < end && this.#left > 0) {
+    while (at < end && this.#remaining > 0) {
       const byte = text[at]!;
       if (byte === CLOSE_OBJECT) return at + 1;
       if (byte !== QUOTE) {
-        at = byte === OPEN_OBJECT || byte === OPEN_ARRAY ? this.#pass(at) : at + 1;
+        at = byte === OPEN_OBJECT || byte === OPEN_ARRAY ? this.#skipValue(at) : at + 1;
         continue;
       }
       const closing = stringEnd(text, at + 1, end);
       if (closing === NO_END) return end;
       const keyEnd = closing < 0 ? ~closing : closing;
-      const key = place.fields.size === 0 ? undefined : unescapeText(text, at + 1, keyEnd);
+      const key = node.fields.size === 0 ? undefined : unescapeText(text, at + 1, keyEnd);
       at = skipSpace(text, keyEnd + 1, end);
       if (at >= end || text[at] !== COLON) continue;
       at = skipSpace(text, at + 1, end);
-      const inner = key === undefined ? undefined : place.fields.get(key);
-      at = inner === undefined ? this.#pass(at) : this.#value(inner, at);
+      const inner = key === undefined ? undefined : node.fields.get(key);
+      at = inner === undefined ? this.#skipValue(at) : this.#visitValue(inner, at);
     }
     return at;
   }
 
-  /** Walks an array from behind its bracket. Offset past it. */
-  #array(place: PathNode, start: number): number {
+  /** Starts after the opening bracket and returns the offset past the array. */
+  #walkArray(node: PathNode, start: number): number {
     const text = this.#text;
     const end = this.#end;
     let at = skipSpace(text, start, end);
-    for (let index = 0; at < end && this.#left > 0; index++) {
+    for (let index = 0; at < end && this.#remaining > 0; index++) {
       if (text[at] === CLOSE_ARRAY) return at + 1;
-      const inner = place.elements.get(index);
-      // Here what cannot be read is no error; nothing behind it in the array is found.
+      const inner = node.elements.get(index);
+      // A malformed element is not an error, but the rest of the array is skipped.
       if (inner !== undefined && inner.targets.length > 0 && !this.#isValue(at)) {
-        return this.#pass(start - 1);
+        return this.#skipValue(start - 1);
       }
-      const next = inner === undefined ? this.#pass(at) : this.#value(inner, at);
+      const next = inner === undefined ? this.#skipValue(at) : this.#visitValue(inner, at);
       at = skipSpace(text, next === at ? tokenEnd(text, at, end) : next, end);
       if (text[at] === CLOSE_ARRAY) return at + 1;
       if (text[at] !== COMMA) return end;
@@ -131,18 +131,18 @@ export class JsonExpressionStage implements RowStage {
     return at;
   }
 
-  /** Reads the value at `at`. Offset past it, or `at` where there is none that can be passed. */
-  #value(place: PathNode, at: number): number {
-    const isWanted = place.targets.some((target) => this.#values[target] === undefined);
+  /** Returns the offset past the value, or `at` if it is not a string, object or array. */
+  #visitValue(node: PathNode, at: number): number {
+    const isWanted = node.targets.some((target) => this.#values[target] === undefined);
     if (at >= this.#end) {
       if (isWanted) this.#fail(JSON_DETAILS.malformed);
       return at;
     }
-    if (isWanted) this.#take(place.targets, at);
+    if (isWanted) this.#capture(node.targets, at);
     const first = this.#text[at];
-    if (first === OPEN_OBJECT && place.fields.size > 0) return this.#object(place, at + 1);
-    if (first === OPEN_ARRAY && place.elements.size > 0) return this.#array(place, at + 1);
-    return this.#pass(at);
+    if (first === OPEN_OBJECT && node.fields.size > 0) return this.#walkObject(node, at + 1);
+    if (first === OPEN_ARRAY && node.elements.size > 0) return this.#walkArray(node, at + 1);
+    return this.#skipValue(at);
   }
 
   #isValue(at: number): boolean {
@@ -154,8 +154,11 @@ export class JsonExpressionStage implements RowStage {
     return tokenKind(this.#text, at, tokenEnd(this.#text, at, this.#end)) !== TOKEN_UNKNOWN;
   }
 
-  /** Offset past a string or a block; `at` for any other value, which whoever walks on will pass. */
-  #pass(at: number): number {
+  /**
+   * Returns the offset past a string, object or array. For other values it returns `at`, and the
+   * caller skips them.
+   */
+  #skipValue(at: number): number {
     if (at >= this.#end) return at;
     const first = this.#text[at];
     if (first === QUOTE) {
@@ -168,17 +171,17 @@ export class JsonExpressionStage implements RowStage {
     return past < 0 ? this.#end : past;
   }
 
-  #take(targets: readonly number[], at: number): void {
+  #capture(targets: readonly number[], at: number): void {
     const value = this.#read(at);
     for (const target of targets) {
       if (this.#values[target] !== undefined) continue;
-      // A value that cannot be read counts as found: later ones of its path are not looked at.
+      // A malformed value counts as found, so later values at the same path are ignored.
       this.#values[target] = value;
-      this.#left--;
+      this.#remaining--;
     }
   }
 
-  /** The value as a label has it. When it cannot be read it is empty, and the row has the error. */
+  /** Decodes a label value. A malformed value is empty and sets the row's error. */
   #read(at: number): string {
     const text = this.#text;
     const end = this.#end;
@@ -207,18 +210,18 @@ export class JsonExpressionStage implements RowStage {
   }
 }
 
-function newPlace(): PathNode {
+function createNode(): PathNode {
   return { fields: new Map(), elements: new Map(), targets: [] };
 }
 
-function placeOf(root: PathNode, path: readonly PathStep[]): PathNode {
-  let place = root;
+function insertPath(root: PathNode, path: readonly PathStep[]): PathNode {
+  let node = root;
   for (const step of path) {
-    const known = typeof step === "number" ? place.elements.get(step) : place.fields.get(step);
-    const next = known ?? newPlace();
-    if (typeof step === "number") place.elements.set(step, next);
-    else place.fields.set(step, next);
-    place = next;
+    const existing = typeof step === "number" ? node.elements.get(step) : node.fields.get(step);
+    const next = existing ?? createNode();
+    if (typeof step === "number") node.elements.set(step, next);
+    else node.fields.set(step, next);
+    node = next;
   }
-  return place;
+  return node;
 }

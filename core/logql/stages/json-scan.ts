@@ -1,6 +1,6 @@
 /**
- * The lenient JSON scanner behind `json` and `unpack`: where values end, and in
- * what words it fails. It validates nothing that it passes over.
+ * The lenient JSON scanner for `json` and `unpack`. It finds where values end and defines the error
+ * texts, but does not validate what it skips.
  */
 
 export const QUOTE = 0x22;
@@ -14,7 +14,7 @@ const BACKSLASH = 0x5c;
 
 export const JSON_ERROR = "JSONParserErr";
 
-/** What goes into `__error_details__`. */
+/** The values of `__error_details__`. */
 export const JSON_DETAILS = {
   object: "Value looks like object, but can't find closing '}' symbol",
   array: "Value is array, but can't find closing ']' symbol",
@@ -24,7 +24,7 @@ export const JSON_DETAILS = {
   escape: "Encountered an invalid escape sequence in a string",
 } as const;
 
-/** Offset of the first byte that is no white space. */
+/** Returns the offset of the first non-whitespace byte. */
 export function skipSpace(text: Uint8Array, at: number, end: number): number {
   while (at < end) {
     const byte = text[at]!;
@@ -48,7 +48,7 @@ export function stringEnd(text: Uint8Array, at: number, end: number): number {
   return NO_END;
 }
 
-/** No string ends here, not even one with escapes. */
+/** Marks an unterminated string. */
 export const NO_END = 0x7fff_ffff;
 
 function escapedEnd(text: Uint8Array, at: number, end: number): number {
@@ -78,7 +78,7 @@ export function blockEnd(text: Uint8Array, at: number, end: number): number {
   return -1;
 }
 
-/** Offset past a value that is no string and no block. */
+/** Returns the offset past a number, boolean or null. */
 export function tokenEnd(text: Uint8Array, at: number, end: number): number {
   while (at < end) {
     const byte = text[at]!;
@@ -93,7 +93,7 @@ export const TOKEN_UNKNOWN = 0;
 export const TOKEN_VALUE = 1;
 export const TOKEN_NULL = 2;
 
-/** Numbers are taken by their first byte and not looked at further. */
+/** Numbers are recognized by their first byte and not validated. */
 export function tokenKind(text: Uint8Array, at: number, end: number): number {
   const first = text[at]!;
   if ((first >= 0x30 && first <= 0x39) || first === 0x2d) return TOKEN_VALUE;

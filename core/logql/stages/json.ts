@@ -1,11 +1,9 @@
 /**
- * `| json`: one pass over the bytes of the first object in the line. Fields that
- * nobody asks for are passed over; the others become labels that stay bytes until they are looked at.
+ * `| json`: one pass over the bytes of the line's first object. Unneeded fields are skipped; the
+ * rest become lazily decoded labels.
  */
 
 import { CLEAN, JSON_ESCAPED, type ValueForm } from "./added-labels.ts";
-import type { Hints } from "./hints.ts";
-import { wantsInside, wantsName } from "./hints.ts";
 import {
   blockEnd,
   CLOSE_ARRAY,
@@ -25,22 +23,26 @@ import {
   tokenEnd,
   tokenKind,
 } from "./json-scan.ts";
-import { unescapeText } from "./json-text.ts";
-import { type Key, type KeyBudget, KeyTable, newKeyBudget } from "./keys.ts";
+import { unescapeText } from "./json-unescape.ts";
+import { type Key, type KeyBudget, KeyTable, newKeyBudget } from "./key-cache.ts";
 import type { LabelBuilder } from "./label-builder.ts";
-import type { Names } from "./names.ts";
+import type { NameTable } from "./name-table.ts";
+import type { ParserHints } from "./parser-hints.ts";
+import { wantsInside, wantsName } from "./parser-hints.ts";
 import type { Row, RowStage } from "./row.ts";
 import { joinNames } from "./sanitize.ts";
 
 export interface JsonOptions {
-  /** Ours: elements of arrays become labels with `_0`, `_1`, … */
+  /** An extension to Loki: array elements become labels with the suffixes `_0`, `_1`, … */
   readonly arrays: boolean;
 }
 
-/** Objects deeper than this are passed over: names grow with the depth, and so would memory with its square. */
+/** Deeper objects are skipped. Names grow with depth, so memory would grow quadratically. */
 export const DEPTH_MAX = 128;
 
-/** Instead of an offset: how the line ended, or the complement of an index into what went wrong. */
+/**
+ * Negative results replace an offset: DONE, DROPPED, or the complement of an index into FAILURES.
+ */
 const DONE = -100;
 const DROPPED = -101;
 const FAILURES = [
@@ -55,8 +57,8 @@ const [NO_OBJECT, NO_ARRAY, MALFORMED, NO_STRING, UNKNOWN, BAD_ESCAPE] = [-1, -2
 
 export class JsonStage implements RowStage {
   readonly labelsOnly = false;
-  readonly #hints: Hints;
-  readonly #names: Names;
+  readonly #hints: ParserHints;
+  readonly #names: NameTable;
   readonly #arrays: boolean;
   #root: KeyTable;
   #budget: KeyBudget;
@@ -64,20 +66,20 @@ export class JsonStage implements RowStage {
   #labels!: LabelBuilder;
   /** The key that was read last. */
   #key!: Key;
-  /** The keys of the object or array being read, and the tables of those open around it. */
+  /** The key table of the current container, and those of the enclosing ones. */
   #table: KeyTable;
   readonly #outer: KeyTable[] = [];
   #depth = 0;
-  /** The byte that ends what is being read. */
+  /** The byte that closes the current container. */
   #closing = CLOSE_OBJECT;
-  /** True when what is being read has had no member yet. */
+  /** True before the current container's first member. */
   #isFirst = true;
   /** By depth, the index of the next element; -1 in an object. */
   readonly #elements = new Int32Array(DEPTH_MAX + 1);
-  /** By depth, past what is being read. That a value ends is known before anything in it is read. */
+  /** The end offset of the container at each depth, found before its members are read. */
   readonly #ends = new Int32Array(DEPTH_MAX + 1);
 
-  constructor(hints: Hints, names: Names, options: JsonOptions) {
+  constructor(hints: ParserHints, names: NameTable, options: JsonOptions) {
     this.#hints = hints;
     this.#names = names;
     this.#arrays = options.arrays;
@@ -118,14 +120,14 @@ export class JsonStage implements RowStage {
         if (this.#depth === 0) return DONE;
         at = this.#leave();
       } else {
-        at = this.#member(text, at, end);
+        at = this.#readMember(text, at, end);
         if (at < 0) return at;
       }
     }
   }
 
-  /** Reads a member and goes behind it, or into its value. */
-  #member(text: Uint8Array, start: number, end: number): number {
+  /** Reads a member and advances past it, or into its value. */
+  #readMember(text: Uint8Array, start: number, end: number): number {
     let at = start;
     this.#isFirst = false;
     if (this.#closing === CLOSE_OBJECT) {
@@ -133,22 +135,22 @@ export class JsonStage implements RowStage {
       if (at < 0) return at;
     } else this.#key = this.#table.element(this.#elements[this.#depth]!++);
     const first = text[at]!;
-    if (first === QUOTE) return this.#string(text, at + 1, end);
-    if (first === OPEN_OBJECT || first === OPEN_ARRAY) return this.#block(text, at, end);
-    return this.#token(text, at, end);
+    if (first === QUOTE) return this.#readString(text, at + 1, end);
+    if (first === OPEN_OBJECT || first === OPEN_ARRAY) return this.#readContainer(text, at, end);
+    return this.#readScalar(text, at, end);
   }
 
-  /** Goes to the value of the key that begins here. */
+  /** Reads a key and returns the offset of its value. */
   #readKey(text: Uint8Array, quote: number, end: number): number {
     if (text[quote] !== QUOTE) return NO_OBJECT;
     const start = quote + 1;
-    let key = this.#table.guess(text, start, end, QUOTE);
+    let key = this.#table.predict(text, start, end, QUOTE);
     if (key === undefined) {
       const closing = stringEnd(text, start, end);
       if (closing === NO_END) return MALFORMED;
       key = this.#table.find(text, start, closing < 0 ? ~closing : closing);
     }
-    if (key.broken) return BAD_ESCAPE;
+    if (key.isInvalid) return BAD_ESCAPE;
     this.#key = key;
     let at = skipSpace(text, start + key.bytes.length + 1, end);
     if (at >= end || text[at] !== COLON) return MALFORMED;
@@ -156,7 +158,7 @@ export class JsonStage implements RowStage {
     return at < end ? at : MALFORMED;
   }
 
-  #string(text: Uint8Array, start: number, end: number): number {
+  #readString(text: Uint8Array, start: number, end: number): number {
     const closing = stringEnd(text, start, end);
     if (closing === NO_END) return NO_STRING;
     const valueEnd = closing < 0 ? ~closing : closing;
@@ -164,7 +166,7 @@ export class JsonStage implements RowStage {
     return this.#extract(closing < 0 ? JSON_ESCAPED : CLEAN, start, valueEnd, valueEnd + 1);
   }
 
-  #token(text: Uint8Array, start: number, end: number): number {
+  #readScalar(text: Uint8Array, start: number, end: number): number {
     const valueEnd = tokenEnd(text, start, end);
     const kind = tokenKind(text, start, valueEnd);
     if (kind === TOKEN_UNKNOWN) return UNKNOWN;
@@ -174,11 +176,11 @@ export class JsonStage implements RowStage {
 
   #extract(form: ValueForm, start: number, end: number, past: number): number {
     if (!this.#labels.extract(this.#key.id, form, start, end)) return DROPPED;
-    return this.#labels.complete ? DONE : past;
+    return this.#labels.isComplete ? DONE : past;
   }
 
-  /** An object or an array: is passed over, or entered. */
-  #block(text: Uint8Array, start: number, end: number): number {
+  /** Skips or enters an object or array. */
+  #readContainer(text: Uint8Array, start: number, end: number): number {
     const isArray = text[start] === OPEN_ARRAY;
     const past = blockEnd(text, start, end);
     if (past < 0) return isArray ? NO_ARRAY : NO_OBJECT;
@@ -211,7 +213,7 @@ export class JsonStage implements RowStage {
   }
 
   #newKey(prefix: string, bytes: Uint8Array, depth: number): Key {
-    const text = keyText(bytes);
+    const text = unescapeKey(bytes);
     const name = joinNames(prefix, text ?? "");
     const isField = name !== "" && wantsName(this.#hints, name);
     const isOpen = depth < DEPTH_MAX - 1 && wantsInside(this.#hints, name);
@@ -219,13 +221,13 @@ export class JsonStage implements RowStage {
       bytes,
       id: isField ? this.#names.id(name) : -1,
       wanted: isField,
-      broken: text === undefined,
+      isInvalid: text === undefined,
       inner: isOpen ? this.#newTable(name, depth + 1) : undefined,
     };
   }
 }
 
-/** The key without its escapes, undefined when one of them is none. */
-function keyText(bytes: Uint8Array): string | undefined {
+/** Returns undefined for an invalid escape. */
+function unescapeKey(bytes: Uint8Array): string | undefined {
   return unescapeText(bytes, 0, bytes.length);
 }

@@ -1,21 +1,21 @@
 /**
- * The labels of the row at hand: those of the stream below, what structured metadata
- * and stages added above, and what stages deleted.
+ * The labels of the current row: the stream's labels, overlaid with additions from structured
+ * metadata and stages, minus deletions.
  */
 
 import { AddedLabels, METADATA, type ValueForm } from "./added-labels.ts";
+import type { BaseLabels } from "./base-labels.ts";
 import { PRESERVE } from "./error-labels.ts";
-import type { Names } from "./names.ts";
-import type { StreamBase } from "./stream-base.ts";
+import type { NameTable } from "./name-table.ts";
 
 /** A condition on the labels of a row. It may set the row's error. */
 export interface LabelTest {
   test(labels: LabelBuilder): boolean;
 }
 
-/** What parsers are told: see hints.ts. */
+/** Parser hints, indexed by name ID. */
 export interface BuilderHints {
-  /** By number of name, 1 for a label that is wanted when not all are. */
+  /** 1 for each needed name ID, unless all labels are needed. */
   readonly wanted: Uint8Array;
   /** Parsers stop when they have found so many; 0 when they read the whole line. */
   readonly wantedCount: number;
@@ -23,24 +23,24 @@ export interface BuilderHints {
   readonly preserveErrors: boolean;
 }
 
-/** By number of name, the filter that a parsed value must pass at once. */
+/** For each name ID, the filter that a value must pass as soon as it is parsed. */
 export type EarlyTests = readonly (LabelTest | undefined)[];
 
 export class LabelBuilder extends AddedLabels {
-  readonly names: Names;
+  readonly names: NameTable;
   readonly #hints: BuilderHints;
   readonly #preserve: number;
-  #base: StreamBase;
+  #base: BaseLabels;
 
   readonly #deleted: number[] = [];
   #found = 0;
 
   error = "";
   details = "";
-  /** Those of the parser at work. */
-  early: EarlyTests = [];
+  /** The early filters of the running parser. */
+  earlyTests: EarlyTests = [];
 
-  constructor(names: Names, base: StreamBase, hints: BuilderHints) {
+  constructor(names: NameTable, base: BaseLabels, hints: BuilderHints) {
     super();
     this.names = names;
     this.#base = base;
@@ -48,7 +48,7 @@ export class LabelBuilder extends AddedLabels {
     this.#preserve = names.id(PRESERVE);
   }
 
-  get base(): StreamBase {
+  get base(): BaseLabels {
     return this.#base;
   }
 
@@ -56,23 +56,23 @@ export class LabelBuilder extends AddedLabels {
     return this.#deleted;
   }
 
-  /** True when all labels that were asked for are there: parsers may stop. */
-  get complete(): boolean {
+  /** True once all needed labels are extracted, so that parsers may stop. */
+  get isComplete(): boolean {
     return this.#found === this.#hints.wantedCount && this.#found > 0;
   }
 
   /** True when the labels are those of the stream. Error details alone do not count. */
-  get untouched(): boolean {
+  get isUnchanged(): boolean {
     return this.count === 0 && this.#deleted.length === 0 && this.error === "";
   }
 
-  /** True for a row whose error the query asks for: it counts. */
+  /** True if the query requests errors, so that a failed row still counts. */
   get isPreserved(): boolean {
     return this.get(this.#preserve) === "true";
   }
 
   /** Starts a row whose line is in `text`. */
-  reset(base: StreamBase, text: Uint8Array): void {
+  reset(base: BaseLabels, text: Uint8Array): void {
     this.clear(text);
     this.#found = 0;
     if (this.#deleted.length > 0) this.#deleted.length = 0;
@@ -82,7 +82,7 @@ export class LabelBuilder extends AddedLabels {
   }
 
   get(id: number): string | undefined {
-    const slot = this.slotOf(id);
+    const slot = this.findSlot(id);
     if (slot >= 0) return this.value(slot);
     if (this.#deleted.length > 0 && this.#deleted.includes(id)) return undefined;
     return this.#base.get(id);
@@ -93,7 +93,7 @@ export class LabelBuilder extends AddedLabels {
    * or undefined when only decoding can tell (texts that cleaning may produce).
    */
   equals(id: number, text: string, bytes: Uint8Array | undefined): boolean {
-    const slot = this.slotOf(id);
+    const slot = this.findSlot(id);
     if (slot >= 0 && bytes !== undefined && this.isPlain(slot)) return this.hasBytes(slot, bytes);
     return (this.get(id) ?? "") === text;
   }
@@ -104,43 +104,43 @@ export class LabelBuilder extends AddedLabels {
   }
 
   delete(id: number): void {
-    const slot = this.slotOf(id);
+    const slot = this.findSlot(id);
     if (slot >= 0) this.remove(slot);
     if (!this.#deleted.includes(id)) this.#deleted.push(id);
   }
 
   /** The name under which a parser's label goes: with `_extracted` when stream or metadata have it. */
-  target(id: number): number {
+  resolveName(id: number): number {
     if (this.#base.has(id)) return this.names.extracted(id);
-    const slot = this.slotOf(id);
+    const slot = this.findSlot(id);
     return slot >= 0 && this.category(slot) === METADATA ? this.names.extracted(id) : id;
   }
 
-  /** Takes a label that a parser found in the bytes of the line. False drops the row. */
+  /** Adds a parsed label from a byte range of the line. Returns false to drop the row. */
   extract(name: number, form: ValueForm, start: number, end: number): boolean {
-    const id = this.target(name);
+    const id = this.resolveName(name);
     if (this.isParsed(id)) return true;
     this.setBytes(id, form, start, end);
     return this.#passes(id);
   }
 
-  /** The same with a value that is text already. */
+  /** Like `extract`, for a decoded value. */
   extractText(name: number, value: string): boolean {
-    const id = this.target(name);
+    const id = this.resolveName(name);
     if (this.isParsed(id)) return true;
     this.set(id, value);
     return this.#passes(id);
   }
 
-  /** The same for a value that takes the place of an earlier one. */
+  /** Like `extractText`, but overwrites an earlier parsed value. */
   replaceText(name: number, value: string): boolean {
-    const id = this.target(name);
+    const id = this.resolveName(name);
     if (!this.isParsed(id)) return this.extractText(name, value);
     this.set(id, value);
     return this.#passesEarly(id);
   }
 
-  /** A parser failed. */
+  /** Records a parser error. */
   fail(error: string, details: string): void {
     this.error = error;
     this.details = details;
@@ -153,8 +153,8 @@ export class LabelBuilder extends AddedLabels {
   }
 
   #passesEarly(id: number): boolean {
-    if (id >= this.early.length) return true;
-    const early = this.early[id];
+    if (id >= this.earlyTests.length) return true;
+    const early = this.earlyTests[id];
     return early === undefined || early.test(this);
   }
 }

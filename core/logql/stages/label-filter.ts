@@ -5,10 +5,10 @@ import { compileIp } from "../../regex/ip.ts";
 import type { CompareOp, LabelFilter } from "../syntax/ast-stages.ts";
 import { ERROR } from "./error-labels.ts";
 import type { LabelBuilder, LabelTest } from "./label-builder.ts";
-import type { Names } from "./names.ts";
-import { QUANTITIES, type Quantity, quantityOf } from "./quantity.ts";
+import type { NameTable } from "./name-table.ts";
+import { QUANTITIES, type Quantity, readQuantity } from "./quantity.ts";
 import type { Row, RowStage } from "./row.ts";
-import { patternTest, type ValueTest } from "./value-test.ts";
+import { patternTest, type ValueTest } from "./value-predicates.ts";
 
 const FILTER_ERROR = "LabelFilterErr";
 const NS_PER_SECOND = 1_000_000_000n;
@@ -26,7 +26,7 @@ export class LabelFilterStage implements RowStage {
   }
 }
 
-export function compileLabelFilter(filter: LabelFilter, names: Names): LabelTest {
+export function compileLabelFilter(filter: LabelFilter, names: NameTable): LabelTest {
   switch (filter.kind) {
     case "and":
       return both(compileLabelFilter(filter.left, names), compileLabelFilter(filter.right, names));
@@ -44,7 +44,7 @@ export function compileLabelFilter(filter: LabelFilter, names: Names): LabelTest
   }
 }
 
-/** The right side is looked at even when the left has failed: it may set an error. */
+/** Does not short-circuit, because the right side may set an error. */
 function both(left: LabelTest, right: LabelTest): LabelTest {
   return {
     test(labels) {
@@ -60,8 +60,10 @@ function either(left: LabelTest, right: LabelTest): LabelTest {
 
 type StringFilter = Extract<LabelFilter, { kind: "string" }>;
 
-/** A missing label has the value "". Of the two error labels only `__error__` can be asked for. */
-function stringTest({ name, op, value }: StringFilter["matcher"], names: Names): LabelTest {
+/**
+ * A missing label has the value "". Of the two error labels, only `__error__` can be filtered on.
+ */
+function stringTest({ name, op, value }: StringFilter["matcher"], names: NameTable): LabelTest {
   const isNegated = op === "!=" || op === "!~";
   const isPattern = op === "=~" || op === "!~";
   if (name === ERROR) {
@@ -85,7 +87,8 @@ class EqualTest implements LabelTest {
   constructor(id: number, value: string, isNegated: boolean) {
     this.#id = id;
     this.#value = value;
-    // Cleaning makes spaces and U+FFFD of other bytes: with them only the text decides.
+    // Decoding can turn other bytes into spaces or U+FFFD, so such values must be compared as
+    // strings.
     this.#bytes = /[ \ufffd]/.test(value) ? undefined : utf8(value);
     this.#isNegated = isNegated;
   }
@@ -100,20 +103,20 @@ class QuantityTest implements LabelTest {
   readonly #id: number;
   readonly #op: CompareOp;
   readonly #quantity: Quantity;
-  readonly #wanted: number;
+  readonly #threshold: number;
 
   constructor(id: number, op: CompareOp, quantity: Quantity, filter: QuantityFilter) {
     this.#id = id;
     this.#op = op;
     this.#quantity = quantity;
-    this.#wanted = threshold(filter);
+    this.#threshold = threshold(filter);
   }
 
   test(labels: LabelBuilder): boolean {
-    const value = quantityOf(labels, this.#id, this.#quantity);
+    const value = readQuantity(labels, this.#id, this.#quantity);
     if (value === undefined) return false;
-    if (typeof value === "number") return compare(value, this.#op, this.#wanted);
-    // The first error of a row stays.
+    if (typeof value === "number") return compare(value, this.#op, this.#threshold);
+    // A row keeps its first error.
     if (labels.error === "") {
       labels.error = FILTER_ERROR;
       labels.details = this.#quantity.error(value);
@@ -127,37 +130,37 @@ type QuantityFilter = Extract<LabelFilter, { kind: "number" | "duration" | "byte
 export function threshold(filter: QuantityFilter): number {
   if (filter.kind === "number") return filter.value;
   if (filter.kind === "bytes") return Number(filter.value);
-  // The very sum that goDurationSeconds makes, so that equal durations are equal numbers.
+  // This is the same arithmetic as goDurationSeconds, so that equal durations compare equal.
   return Number(filter.value / NS_PER_SECOND) + Number(filter.value % NS_PER_SECOND) / 1e9;
 }
 
-function compare(value: number, op: CompareOp, wanted: number): boolean {
+function compare(value: number, op: CompareOp, operand: number): boolean {
   switch (op) {
     case ">":
-      return value > wanted;
+      return value > operand;
     case ">=":
-      return value >= wanted;
+      return value >= operand;
     case "<":
-      return value < wanted;
+      return value < operand;
     case "<=":
-      return value <= wanted;
+      return value <= operand;
     case "==":
-      return value === wanted;
+      return value === operand;
     case "!=":
-      return value !== wanted;
+      return value !== operand;
   }
 }
 
 type IpFilter = Extract<LabelFilter, { kind: "ip" }>;
 
-/** The value is searched for addresses. Both `=` and `!=` want the label to be there. */
-function ipTest({ name, op, pattern }: IpFilter, names: Names): LabelTest {
+/** Searches the value for addresses. Both `=` and `!=` require the label to exist. */
+function ipTest({ name, op, pattern }: IpFilter, names: NameTable): LabelTest {
   const id = names.id(name);
   const ip = compileIp(pattern);
   const isNegated = op === "!=";
   return {
     test(labels) {
-      // The one kind of filter that lets rows with an error pass unseen.
+      // Only this filter passes rows with an error untested.
       if (labels.error !== "") return true;
       const value = labels.get(id);
       return value !== undefined && ip.test(value) !== isNegated;

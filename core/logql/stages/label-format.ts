@@ -4,15 +4,15 @@ import { BadRequest } from "../../model/errors.ts";
 import type { LabelFormat } from "../syntax/ast-stages.ts";
 import { ERROR } from "./error-labels.ts";
 import type { LabelBuilder } from "./label-builder.ts";
-import type { Names } from "./names.ts";
+import type { NameTable } from "./name-table.ts";
 import type { Row, RowStage } from "./row.ts";
 import {
+  compileLabelTemplate,
   frozenData,
   type LabelTemplate,
   liveData,
   type StageTemplateOptions,
   TEMPLATE_ERROR,
-  templateOf,
 } from "./template.ts";
 
 type Step =
@@ -25,8 +25,8 @@ export class LabelFormatStage implements RowStage {
   readonly #templateCount: number;
   #live: TemplateData | undefined;
 
-  constructor(formats: readonly LabelFormat[], names: Names, options: StageTemplateOptions) {
-    refuseNames(formats);
+  constructor(formats: readonly LabelFormat[], names: NameTable, options: StageTemplateOptions) {
+    validateNames(formats);
     this.#steps = formats.map((format): Step => {
       const id = names.id(format.name);
       if (format.kind === "rename") return { kind: "rename", id, source: names.id(format.source) };
@@ -34,7 +34,7 @@ export class LabelFormatStage implements RowStage {
       return {
         kind: "template",
         id,
-        template: templateOf("label", format.template, { ...options, prefix }),
+        template: compileLabelTemplate("label", format.template, { ...options, prefix }),
       };
     });
     this.#templateCount = formats.filter(({ kind }) => kind === "template").length;
@@ -53,7 +53,7 @@ export class LabelFormatStage implements RowStage {
         labels.delete(step.source);
         continue;
       }
-      data ??= this.#dataOf(labels);
+      data ??= this.#getTemplateData(labels);
       const result = step.template.execute(data, row);
       if (result.error === undefined) labels.set(step.id, result.text);
       else {
@@ -64,15 +64,15 @@ export class LabelFormatStage implements RowStage {
     return true;
   }
 
-  /** All templates of the stage see the labels as the first of them found them. */
-  #dataOf(labels: LabelBuilder): TemplateData {
+  /** All templates of the stage see the labels as they were when the first one ran. */
+  #getTemplateData(labels: LabelBuilder): TemplateData {
     if (this.#templateCount > 1) return frozenData(labels);
     this.#live ??= liveData(labels);
     return this.#live;
   }
 }
 
-function refuseNames(formats: readonly LabelFormat[]): void {
+function validateNames(formats: readonly LabelFormat[]): void {
   const seen = new Set<string>();
   for (const { name } of formats) {
     if (name === ERROR) throw new BadRequest(`${ERROR} cannot be formatted`);

@@ -1,6 +1,6 @@
 /**
- * The final labels of a row. Rows with the same labels share one object, so whoever groups rows
- * compares objects and never text.
+ * The final labels of a row. Equal label sets are interned, so grouping compares object identity
+ * instead of text.
  */
 import { printLabels } from "../../labels/labels.ts";
 import { LimitExceeded } from "../../model/errors.ts";
@@ -12,7 +12,10 @@ export class LabelSet {
   readonly labels: Labels;
   /** The sets of one pipeline are numbered from 0. */
   readonly id: number;
-  /** By label, where it came from: in the first row that had these labels, unless rows are told apart by it. */
+  /**
+   * The origin of each label. Unless `categorize` is set, it comes from the first row with these
+   * labels.
+   */
   readonly #categories: Uint8Array;
   #key: string | undefined;
   #metadata: Labels | undefined;
@@ -24,7 +27,7 @@ export class LabelSet {
     this.#categories = categories;
   }
 
-  /** Loki's text of the labels: equal for equal sets, also of another pipeline. Made when first asked for. */
+  /** The labels in Loki's text form, computed lazily. Keys are comparable across pipelines. */
   get key(): string {
     this.#key ??= printLabels(this.labels);
     return this.#key;
@@ -32,25 +35,25 @@ export class LabelSet {
 
   /** Labels of the stream that no stage took away or changed. */
   get stream(): Labels {
-    return this.#of(STREAM);
+    return this.#filterByCategory(STREAM);
   }
 
   get metadata(): Labels {
-    this.#metadata ??= this.#of(METADATA);
+    this.#metadata ??= this.#filterByCategory(METADATA);
     return this.#metadata;
   }
 
-  /** What parsers and label_format made, errors included. */
+  /** Labels from parsers and label_format, including errors. */
   get parsed(): Labels {
-    this.#parsed ??= this.#of(PARSED);
+    this.#parsed ??= this.#filterByCategory(PARSED);
     return this.#parsed;
   }
 
-  #of(category: number): Labels {
+  #filterByCategory(category: number): Labels {
     return this.labels.filter((_, index) => this.#categories[index] === category);
   }
 
-  /** Whether these are the labels and, if asked, the categories. */
+  /** Compares the labels and, if given, the categories. */
   equals(labels: Labels, categories: Uint8Array | undefined): boolean {
     const own = this.labels;
     if (own === labels) return true;
@@ -65,12 +68,12 @@ export class LabelSet {
   }
 }
 
-/** What a label set and a label of it take, beside the text of values. */
+/** Estimated heap bytes per set and per label, excluding values. */
 const SET_BYTES = 150;
 const LABEL_BYTES = 40;
 
-/** All label sets of one pipeline, each once. */
-export class LabelSets {
+/** Interns the label sets of one pipeline. */
+export class LabelSetInterner {
   readonly #buckets = new Map<number, LabelSet[]>();
   readonly #bytesMax: number;
   readonly #categorize: boolean;
@@ -82,20 +85,20 @@ export class LabelSets {
     this.#categorize = options.categorize;
   }
 
-  /** The set of these labels, sorted by name. Equal labels come with equal hashes. */
+  /** The labels must be sorted by name, and equal labels must have equal hashes. */
   intern(hash: number, labels: Labels, categories: Uint8Array): LabelSet {
     const bucket = this.#buckets.get(hash);
-    const apart = this.#categorize ? categories : undefined;
-    const known = bucket?.find((set) => set.equals(labels, apart));
-    if (known !== undefined) return known;
-    this.#hold(labels);
+    const comparedCategories = this.#categorize ? categories : undefined;
+    const existing = bucket?.find((set) => set.equals(labels, comparedCategories));
+    if (existing !== undefined) return existing;
+    this.#accountMemory(labels);
     const set = new LabelSet(labels, categories, this.#count++);
     if (bucket === undefined) this.#buckets.set(hash, [set]);
     else bucket.push(set);
     return set;
   }
 
-  #hold(labels: Labels): void {
+  #accountMemory(labels: Labels): void {
     this.#bytes += SET_BYTES;
     for (const label of labels) this.#bytes += LABEL_BYTES + 2 * label[1].length;
     if (this.#bytes > this.#bytesMax) {

@@ -1,9 +1,12 @@
-/** Which labels a row ends with and in which order, worked out once for all rows of a kind. */
+/**
+ * A shape is the sorted list of a row's final label names, computed once for all rows that share
+ * it.
+ */
 import { compareText } from "../../bytes/text.ts";
 import { STREAM } from "./added-labels.ts";
-import type { Names } from "./names.ts";
-import type { StreamBase } from "./stream-base.ts";
-import { hashText } from "./text.ts";
+import type { BaseLabels } from "./base-labels.ts";
+import { hashText } from "./decode-text.ts";
+import type { NameTable } from "./name-table.ts";
 
 /** Which labels a row keeps. Rows with an error keep all. */
 export type Projection =
@@ -11,16 +14,21 @@ export type Projection =
   | { readonly kind: "by"; readonly ids: readonly number[] }
   | { readonly kind: "without"; readonly ids: ReadonlySet<number> };
 
-/** The labels that rows of one kind end with, sorted by name, without the values. */
 export interface Shape {
-  /** Names of what sets such rows apart, deleted ones as complements, and where each came from. */
+  /**
+   * The name IDs in which the rows differ from their stream (complemented if deleted), and their
+   * origins.
+   */
   readonly ids: Int32Array;
   readonly origins: Uint8Array;
   readonly hasError: boolean;
   readonly names: readonly string[];
   readonly nameHashes: Int32Array;
   readonly categories: Uint8Array;
-  /** Where each value comes from: an index into what sets the row apart, or the complement of one into the stream's labels. */
+  /**
+   * The source of each value: an index into `ids`, or the complement of an index into the stream's
+   * labels.
+   */
   readonly sources: Int32Array;
 }
 
@@ -28,7 +36,7 @@ const NONE: ReadonlySet<number> = new Set();
 
 export function makeShape(
   { ids, origins, hasError }: Pick<Shape, "ids" | "origins" | "hasError">,
-  { base, names, projection }: { base: StreamBase; names: Names; projection: Projection },
+  { base, names, projection }: { base: BaseLabels; names: NameTable; projection: Projection },
 ): Shape {
   const found = new Map<string, { source: number; category: number }>();
   if (projection.kind !== "by" || hasError) {
@@ -37,7 +45,7 @@ export function makeShape(
       if (!without.has(names.id(name))) found.set(name, { source: ~index, category: STREAM });
     }
   }
-  // Deleted labels first: one that was set again is there.
+  // Deletions come first, so that a label that was set again survives.
   for (let index = 0; index < ids.length; index++) {
     if (ids[index]! < 0) found.delete(names.text(~ids[index]!));
   }

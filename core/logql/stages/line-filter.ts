@@ -9,7 +9,13 @@ import type { Regex } from "../../regex/regex.ts";
 import { type Simplified, simplifyRegex } from "../../regex/simplify.ts";
 import type { LineFilterStage } from "../syntax/ast-stages.ts";
 import { anyOf } from "./any-of.ts";
-import { AlwaysTest, BytesTest, ContainsTest, FoldedTest, type LineTest } from "./line-test.ts";
+import {
+  AlwaysTest,
+  BytesTest,
+  ContainsTest,
+  FoldedTest,
+  type LineTest,
+} from "./line-predicates.ts";
 import { PatternFilter } from "./pattern-filter.ts";
 import type { Row, RowStage } from "./row.ts";
 
@@ -19,12 +25,12 @@ export interface LineFilter {
   readonly wanted: boolean;
 }
 
-/** Throws BadRequest for a pattern or an address that is none. */
+/** Throws BadRequest for an invalid pattern or address. */
 export function compileLineFilter(stage: LineFilterStage, search: ByteSearch): LineFilter {
   const wanted = !stage.op.startsWith("!");
   const isIp = stage.ip || stage.or.some(({ ip }) => ip);
   if (isIp && stage.op !== "|=" && stage.op !== "!=") throw new BadRequest("ip: invalid operation");
-  const tests = alternativesOf(stage).flatMap(({ match, ip }) =>
+  const tests = getAlternatives(stage).flatMap(({ match, ip }) =>
     ip ? ipTest(match) : textTests(stage.op, match, search),
   );
   const always = tests.find((test) => test instanceof AlwaysTest);
@@ -32,15 +38,15 @@ export function compileLineFilter(stage: LineFilterStage, search: ByteSearch): L
 }
 
 /** The operands of `or`. As in Loki, `|=` and `|~` ignore an empty string beside other operands. */
-export function alternativesOf(stage: LineFilterStage): LineFilterStage["or"] {
+export function getAlternatives(stage: LineFilterStage): LineFilterStage["or"] {
   const all = [stage, ...stage.or];
   if (stage.op !== "|=" && stage.op !== "|~") return all;
   const nonEmpty = all.filter(({ match, ip }) => ip || match !== "");
   return nonEmpty.length > 0 ? nonEmpty : [stage];
 }
 
-/** The same filter for one row: where the line is no longer that of the block. */
-export class LineFilterRun implements RowStage {
+/** Applies a line filter per row, after a stage has replaced the stored line. */
+export class RowLineFilter implements RowStage {
   readonly labelsOnly = false;
   readonly #filter: LineFilter;
 
@@ -84,36 +90,36 @@ function patternTest(pattern: string, search: ByteSearch): LineTest {
   return new BytesTest((text, start, end) => filter.test(text, start, end), prefilter);
 }
 
-/** A shorter text is in so many lines that a search of the block for it spares a pattern nothing. */
-const TELLING_MIN = 3;
+/** Shorter literals occur in too many lines to be useful prefilters. */
+const SELECTIVE_LENGTH_MIN = 3;
 
-/** Searches of a block that are worth it: each takes about as long as the pattern does over one line in fifty. */
+/** Each block search costs about as much as running the pattern on one line in fifty. */
 const SEARCHES_MAX = 2;
 
-/** Texts that a line must have for the pattern to be tried on it. */
-function requiredOf(regex: Regex, search: ByteSearch): LineTest[] {
-  return [...regex.literalSets().slice(0, 1).filter(areTelling), ...furtherTextsOf(regex)]
+/** Tests for the literals that a line must contain before the pattern is run on it. */
+function createLiteralPrefilters(regex: Regex, search: ByteSearch): LineTest[] {
+  return [...regex.literalSets().slice(0, 1).filter(areSelective), ...getSecondaryLiterals(regex)]
     .slice(0, SEARCHES_MAX)
     .map((texts) => anyOf(texts.map((text) => contains(text, search))));
 }
 
-/** Single texts that every match has, besides those that tell most. */
-function furtherTextsOf(regex: Regex): (readonly string[])[] {
+/** Single literals that every match contains, besides the most selective set. */
+function getSecondaryLiterals(regex: Regex): (readonly string[])[] {
   return regex
     .literalSets()
     .slice(1)
-    .filter((texts) => texts.length === 1 && areTelling(texts));
+    .filter((texts) => texts.length === 1 && areSelective(texts));
 }
 
-function areTelling(texts: readonly string[]): boolean {
-  return texts.every(({ length }) => length >= TELLING_MIN);
+function areSelective(texts: readonly string[]): boolean {
+  return texts.every(({ length }) => length >= SELECTIVE_LENGTH_MIN);
 }
 
 function simplifiedTest(filter: Simplified<"line">, search: ByteSearch): LineTest {
   if (filter.kind === "contains")
     return filter.fold ? new FoldedTest(filter.literal) : contains(filter.literal, search);
   const { regex } = filter;
-  const required = requiredOf(regex, search);
+  const required = createLiteralPrefilters(regex, search);
   return new BytesTest((text, start, end) => regex.testBytes(text, start, end), required);
 }
 

@@ -2,11 +2,11 @@
 import type { TemplateData } from "../../golang/template/values.ts";
 import type { Row, RowStage } from "./row.ts";
 import {
+  compileLabelTemplate,
   type LabelTemplate,
   liveData,
   type StageTemplateOptions,
   TEMPLATE_ERROR,
-  templateOf,
 } from "./template.ts";
 
 export class LineFormatStage implements RowStage {
@@ -15,14 +15,14 @@ export class LineFormatStage implements RowStage {
   #data: TemplateData | undefined;
 
   constructor(template: string, options: StageTemplateOptions) {
-    this.#template = templateOf("line", template, {
+    this.#template = compileLabelTemplate("line", template, {
       ...options,
       prefix: "invalid line template: ",
     });
   }
 
   run(row: Row): boolean {
-    // The labels are one object for all rows.
+    // All rows share one label builder, so its view is reusable.
     this.#data ??= liveData(row.labels);
     const result = this.#template.execute(this.#data, row);
     if (result.error === undefined) row.setLine(result.text);

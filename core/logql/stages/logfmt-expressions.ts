@@ -1,25 +1,25 @@
-/** `| logfmt [flags] a="key", b`: chosen keys under chosen names. */
+/** `| logfmt [flags] a="key", b`: extracts selected keys under the given label names. */
 import type { Extraction } from "../syntax/ast-stages.ts";
-import { type Key, KeyTable, newKeyBudget } from "./keys.ts";
+import { cleanText, decodeClean } from "./decode-text.ts";
+import { type Key, KeyTable, newKeyBudget } from "./key-cache.ts";
 import type { LabelBuilder } from "./label-builder.ts";
 import { LOGFMT_ERROR, logfmtKey } from "./logfmt.ts";
-import { LogfmtScan } from "./logfmt-scan.ts";
-import type { Names } from "./names.ts";
-import { parseLogfmtKey } from "./paths.ts";
+import { LogfmtScanner } from "./logfmt-scan.ts";
+import type { NameTable } from "./name-table.ts";
+import { parseLogfmtKey } from "./path-parser.ts";
 import type { Row, RowStage } from "./row.ts";
 import { sanitizeName } from "./sanitize.ts";
-import { cleanText, decodeClean } from "./text.ts";
 
 export class LogfmtExpressionStage implements RowStage {
   readonly labelsOnly = false;
   readonly #strict: boolean;
   readonly #ids: readonly number[];
-  /** By key of a line, sanitised, the number of the name that gets its value. */
+  /** Maps a sanitized key to the ID of its target label. */
   readonly #targets: ReadonlyMap<string, number>;
-  readonly #scan = new LogfmtScan();
+  readonly #scanner = new LogfmtScanner();
   readonly #keys: KeyTable;
 
-  constructor(extractions: readonly Extraction[], names: Names, options: { strict: boolean }) {
+  constructor(extractions: readonly Extraction[], names: NameTable, options: { strict: boolean }) {
     this.#strict = options.strict;
     this.#ids = extractions.map(({ name }) => names.id(name));
     // A key that is itself one of the names goes to that name, unless an expression claims it.
@@ -28,25 +28,25 @@ export class LogfmtExpressionStage implements RowStage {
       targets.set(sanitizeName(parseLogfmtKey(path)), names.id(name));
     }
     this.#targets = targets;
-    this.#keys = new KeyTable((bytes) => this.#key(bytes), newKeyBudget());
+    this.#keys = new KeyTable((bytes) => this.#createKey(bytes), newKeyBudget());
   }
 
   run(row: Row): boolean {
     row.load();
     const { labels } = row;
     this.#setEmpty(labels);
-    const scan = this.#scan;
-    scan.start(row.text, row.start, row.end);
+    const scanner = this.#scanner;
+    scanner.start(row.text, row.start, row.end);
     this.#keys.restart();
-    while (scan.next()) {
-      if (scan.error === undefined) {
-        const key = this.#keys.find(row.text, scan.keyStart, scan.keyEnd);
-        if (key.broken) scan.failKey();
+    while (scanner.next()) {
+      if (scanner.error === undefined) {
+        const key = this.#keys.find(row.text, scanner.keyStart, scanner.keyEnd);
+        if (key.isInvalid) scanner.failKey();
         else if (key.wanted) this.#extract(row, key.id);
-        else if (scan.escaped && this.#strict) scan.unescape();
+        else if (scanner.escaped && this.#strict) scanner.unescape();
       }
-      if (scan.error !== undefined && this.#strict) {
-        labels.fail(LOGFMT_ERROR, scan.error);
+      if (scanner.error !== undefined && this.#strict) {
+        labels.fail(LOGFMT_ERROR, scanner.error);
         return true;
       }
     }
@@ -55,18 +55,18 @@ export class LogfmtExpressionStage implements RowStage {
 
   /** A name that the stream or the metadata has is left alone until its key is found. */
   #setEmpty(labels: LabelBuilder): void {
-    for (const id of this.#ids) if (labels.target(id) === id) labels.set(id, "");
+    for (const id of this.#ids) if (labels.resolveName(id) === id) labels.set(id, "");
   }
 
   #extract({ text, labels }: Row, id: number): void {
-    const { escaped, valueStart, valueEnd } = this.#scan;
-    const value = escaped ? this.#scan.unescape() : decodeClean(text, valueStart, valueEnd);
-    if (value !== undefined) labels.set(labels.target(id), cleanText(value));
+    const { escaped, valueStart, valueEnd } = this.#scanner;
+    const value = escaped ? this.#scanner.unescape() : decodeClean(text, valueStart, valueEnd);
+    if (value !== undefined) labels.set(labels.resolveName(id), cleanText(value));
   }
 
-  #key(bytes: Uint8Array): Key {
-    const { name, broken } = logfmtKey(bytes);
-    const id = broken ? undefined : this.#targets.get(name);
-    return { bytes, id: id ?? -1, wanted: id !== undefined, broken, inner: undefined };
+  #createKey(bytes: Uint8Array): Key {
+    const { name, isInvalid } = logfmtKey(bytes);
+    const id = isInvalid ? undefined : this.#targets.get(name);
+    return { bytes, id: id ?? -1, wanted: id !== undefined, isInvalid, inner: undefined };
   }
 }

@@ -1,14 +1,14 @@
 /**
- * The byte scanner behind `logfmt`. Space is any byte up to 0x20. It stands on one
- * pair at a time and tells what is wrong with it.
+ * The byte scanner for `logfmt`. It visits one pair at a time and reports syntax errors. Any byte
+ * up to 0x20 is whitespace.
  */
-import { unescapeText } from "./json-text.ts";
+import { unescapeText } from "./json-unescape.ts";
 
 const EQUALS = 0x3d;
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 
-export class LogfmtScan {
+export class LogfmtScanner {
   #text: Uint8Array = new Uint8Array(0);
   #origin = 0;
   #at = 0;
@@ -18,9 +18,9 @@ export class LogfmtScan {
   /** The bytes of the value; empty when there is none. */
   valueStart = 0;
   valueEnd = 0;
-  /** True when the value has escapes: value() is then not just its bytes. */
+  /** True if the value has escapes and must be read with unescape(). */
   escaped = false;
-  /** Why the pair at hand is none: `logfmt syntax error at pos 4 : unexpected '='`. */
+  /** The current pair's error, such as `logfmt syntax error at pos 4 : unexpected '='`. */
   error: string | undefined;
 
   start(text: Uint8Array, start: number, end: number): void {
@@ -30,7 +30,10 @@ export class LogfmtScan {
     this.#end = end;
   }
 
-  /** Goes to the next pair. False at the end of the line; with `error` set the pair is lost. */
+  /**
+   * Advances to the next pair, or returns false at the end of the line. The pair is invalid if
+   * `error` is set.
+   */
   next(): boolean {
     const text = this.#text;
     const end = this.#end;
@@ -53,36 +56,36 @@ export class LogfmtScan {
     if (at >= end || byte <= 0x20) return true;
     if (byte === QUOTE) return this.#unexpected('"');
     if (at === this.keyStart) return this.#unexpected("=");
-    this.#value(at + 1);
+    this.#scanValue(at + 1);
     return true;
   }
 
-  /** Gives up the pair at hand; scanning goes on after the next space. */
+  /** Rejects the current pair. Scanning resumes after the next space. */
   fail(reason: string): void {
-    this.error = this.#errorOf(reason);
+    this.error = this.#formatError(reason);
     while (this.#at < this.#end && this.#text[this.#at]! > 0x20) this.#at++;
   }
 
-  /** Position of the key's end, for a key that turns out to be none. */
+  /** Rejects the current key, reporting the position of its end. */
   failKey(): void {
     this.#at = this.keyEnd;
     this.fail("invalid key");
   }
 
-  /** The text of a value with escapes, undefined with `error` set when they are none. */
+  /** Unescapes the value. An invalid escape sets `error` and returns undefined. */
   unescape(): string | undefined {
     const { valueStart, valueEnd } = this;
     const text = unescapeText(this.#text, valueStart, valueEnd, { logfmt: true });
     // Only the value is lost: the next pair begins behind the closing quote, with or without a space.
-    if (text === undefined) this.error = this.#errorOf("invalid quoted value");
+    if (text === undefined) this.error = this.#formatError("invalid quoted value");
     return text;
   }
 
-  #value(start: number): void {
+  #scanValue(start: number): void {
     const text = this.#text;
     const end = this.#end;
     if (start < end && text[start] === QUOTE) {
-      this.#quoted(start + 1);
+      this.#scanQuoted(start + 1);
       return;
     }
     let at = start;
@@ -102,7 +105,7 @@ export class LogfmtScan {
   }
 
   /** What follows the closing quote is the next key, even without a space. */
-  #quoted(start: number): void {
+  #scanQuoted(start: number): void {
     const text = this.#text;
     const end = this.#end;
     let hasEscape = false;
@@ -125,7 +128,7 @@ export class LogfmtScan {
     this.escaped = hasEscape;
   }
 
-  #errorOf(reason: string): string {
+  #formatError(reason: string): string {
     return `logfmt syntax error at pos ${this.#at - this.#origin + 1} : ${reason}`;
   }
 

@@ -1,19 +1,19 @@
 /** `| logfmt [--strict] [--keep-empty]`. */
 
 import { CLEAN } from "./added-labels.ts";
-import type { Hints } from "./hints.ts";
-import { wantsName } from "./hints.ts";
-import { type Key, KeyTable, newKeyBudget } from "./keys.ts";
-import { LogfmtScan } from "./logfmt-scan.ts";
-import type { Names } from "./names.ts";
+import { cleanText, decodeText } from "./decode-text.ts";
+import { type Key, KeyTable, newKeyBudget } from "./key-cache.ts";
+import { LogfmtScanner } from "./logfmt-scan.ts";
+import type { NameTable } from "./name-table.ts";
+import type { ParserHints } from "./parser-hints.ts";
+import { wantsName } from "./parser-hints.ts";
 import type { Row, RowStage } from "./row.ts";
 import { sanitizeName } from "./sanitize.ts";
-import { cleanText, decodeText } from "./text.ts";
 
 export const LOGFMT_ERROR = "LogfmtParserErr";
 
 export interface LogfmtOptions {
-  /** The first error ends the line and is told; otherwise scanning goes on in silence. */
+  /** Stops at the first error and reports it. Otherwise invalid pairs are skipped. */
   readonly strict: boolean;
   /** Keys without a value become labels without a value. */
   readonly keepEmpty: boolean;
@@ -21,77 +21,78 @@ export interface LogfmtOptions {
 
 export class LogfmtStage implements RowStage {
   readonly labelsOnly = false;
-  readonly #hints: Hints;
-  readonly #names: Names;
+  readonly #hints: ParserHints;
+  readonly #names: NameTable;
   readonly #options: LogfmtOptions;
-  readonly #scan = new LogfmtScan();
+  readonly #scanner = new LogfmtScanner();
   #keys: KeyTable;
 
-  constructor(hints: Hints, names: Names, options: LogfmtOptions) {
+  constructor(hints: ParserHints, names: NameTable, options: LogfmtOptions) {
     this.#hints = hints;
     this.#names = names;
     this.#options = options;
-    this.#keys = this.#table();
+    this.#keys = this.#createKeyTable();
   }
 
   forget(): void {
-    this.#keys = this.#table();
+    this.#keys = this.#createKeyTable();
   }
 
   run(row: Row): boolean {
     row.load();
     const { labels } = row;
-    const scan = this.#scan;
-    scan.start(row.text, row.start, row.end);
+    const scanner = this.#scanner;
+    scanner.start(row.text, row.start, row.end);
     this.#keys.restart();
-    while (scan.next()) {
-      if (scan.error === undefined && !this.#pair(row)) return false;
-      if (scan.error !== undefined && this.#options.strict) {
-        labels.fail(LOGFMT_ERROR, scan.error);
+    while (scanner.next()) {
+      if (scanner.error === undefined && !this.#processPair(row)) return false;
+      if (scanner.error !== undefined && this.#options.strict) {
+        labels.fail(LOGFMT_ERROR, scanner.error);
         return true;
       }
-      if (labels.complete) return true;
+      if (labels.isComplete) return true;
     }
     return true;
   }
 
-  /** Takes the pair at hand. False when the row is dropped. */
-  #pair(row: Row): boolean {
-    const scan = this.#scan;
-    // Nothing comes of a word without a value. The time that a line begins with is one, and never the same twice.
+  /** Returns false to drop the row. */
+  #processPair(row: Row): boolean {
+    const scanner = this.#scanner;
+    // A bare word yields no label. Skipping it keeps leading timestamps, which never repeat, out of
+    // the key cache.
     const { strict, keepEmpty } = this.#options;
-    if (scan.valueStart === scan.valueEnd && !strict && !keepEmpty) return true;
-    const key = this.#keys.find(row.text, scan.keyStart, scan.keyEnd);
-    if (key.broken) scan.failKey();
+    if (scanner.valueStart === scanner.valueEnd && !strict && !keepEmpty) return true;
+    const key = this.#keys.find(row.text, scanner.keyStart, scanner.keyEnd);
+    if (key.isInvalid) scanner.failKey();
     else if (key.wanted) return this.#extract(row, key.id);
-    // A bad escape is an error in a value, too, that nobody asks for.
-    else if (scan.escaped && this.#options.strict) scan.unescape();
+    // In strict mode an invalid escape is an error even in an unneeded value.
+    else if (scanner.escaped && this.#options.strict) scanner.unescape();
     return true;
   }
 
   #extract({ labels }: Row, id: number): boolean {
-    const { escaped, valueStart, valueEnd } = this.#scan;
+    const { escaped, valueStart, valueEnd } = this.#scanner;
     if (escaped) {
-      const text = this.#scan.unescape();
+      const text = this.#scanner.unescape();
       return text === undefined || labels.extractText(id, cleanText(text));
     }
     if (valueStart === valueEnd && !this.#options.keepEmpty) return true;
     return labels.extract(id, CLEAN, valueStart, valueEnd);
   }
 
-  #table(): KeyTable {
-    return new KeyTable((bytes) => this.#key(bytes), newKeyBudget());
+  #createKeyTable(): KeyTable {
+    return new KeyTable((bytes) => this.#createKey(bytes), newKeyBudget());
   }
 
-  #key(bytes: Uint8Array): Key {
-    const { name, broken } = logfmtKey(bytes);
-    const wanted = name !== "" && !broken && wantsName(this.#hints, name);
-    return { bytes, id: wanted ? this.#names.id(name) : -1, wanted, broken, inner: undefined };
+  #createKey(bytes: Uint8Array): Key {
+    const { name, isInvalid } = logfmtKey(bytes);
+    const wanted = name !== "" && !isInvalid && wantsName(this.#hints, name);
+    return { bytes, id: wanted ? this.#names.id(name) : -1, wanted, isInvalid, inner: undefined };
   }
 }
 
-/** The label name of a key. A key with bytes that are no UTF-8, or with U+FFFD, is broken. */
-export function logfmtKey(bytes: Uint8Array): { name: string; broken: boolean } {
+/** Returns a key's label name. A key with invalid UTF-8 or U+FFFD is invalid. */
+export function logfmtKey(bytes: Uint8Array): { name: string; isInvalid: boolean } {
   const text = decodeText(bytes, 0, bytes.length);
-  return { name: sanitizeName(text), broken: text.includes("\ufffd") };
+  return { name: sanitizeName(text), isInvalid: text.includes("\ufffd") };
 }

@@ -1,11 +1,11 @@
 /** Structured metadata of a row as labels. */
 import { metadataName, storedNameTest } from "../../labels/metadata-name.ts";
 import type { MetadataColumn } from "../../model/block.ts";
+import { hashText } from "./decode-text.ts";
 import { DETAILS, ERROR } from "./error-labels.ts";
 import type { LabelBuilder } from "./label-builder.ts";
-import { hashText } from "./text.ts";
 
-/** Numbers instead of a name: what the symbol is not known to be, and what it is not. */
+/** Sentinels used instead of a name ID. */
 const UNKNOWN = -1;
 const NO_LABEL = -2;
 const IS_ERROR = -3;
@@ -14,7 +14,7 @@ const IS_DETAILS = -4;
 export class MetadataReader {
   #symbols: readonly string[] = [];
   #generation = 0;
-  /** By symbol, the number of the name that it is. */
+  /** The name ID of each symbol. */
   #ids = new Int32Array(0);
   /** By symbol, the hash of its text; 0 when not known. */
   #hashes = new Int32Array(0);
@@ -35,7 +35,7 @@ export class MetadataReader {
     const last = firsts[index + 1]!;
     let isAnyRenamed = false;
     for (let pair = firsts[index]!; pair < last; pair++) {
-      if (this.#idOf(pairs[2 * pair]!, labels) === NO_LABEL) continue;
+      if (this.#resolveId(pairs[2 * pair]!, labels) === NO_LABEL) continue;
       this.#add(pairs[2 * pair]!, pairs[2 * pair + 1]!, labels);
       isAnyRenamed ||= this.#isRenamed(pairs[2 * pair]!, labels);
     }
@@ -48,20 +48,20 @@ export class MetadataReader {
   }
 
   #isRenamed(name: number, labels: LabelBuilder): boolean {
-    const id = this.#idOf(name, labels);
+    const id = this.#resolveId(name, labels);
     return id >= 0 && labels.base.has(id);
   }
 
   #add(name: number, value: number, labels: LabelBuilder): void {
-    const id = this.#idOf(name, labels);
+    const id = this.#resolveId(name, labels);
     const text = this.#symbols[value] ?? "";
-    if (id >= 0) labels.setMetadata(id, text, this.#hashOf(value, text));
+    if (id >= 0) labels.setMetadata(id, text, this.#getHash(value, text));
     else if (id === IS_ERROR) labels.error = text;
     else if (id === IS_DETAILS) labels.details = text;
   }
 
-  #idOf(symbol: number, labels: LabelBuilder): number {
-    // An index past the table reads as "", and that is no name.
+  #resolveId(symbol: number, labels: LabelBuilder): number {
+    // An out-of-range index reads as "", which is not a name.
     if (symbol >= this.#symbols.length) return NO_LABEL;
     let id = this.#ids[symbol]!;
     if (id === UNKNOWN) {
@@ -77,10 +77,10 @@ export class MetadataReader {
     return id;
   }
 
-  #hashOf(symbol: number, text: string): number {
+  #getHash(symbol: number, text: string): number {
     if (symbol >= this.#hashes.length) return hashText(text);
-    const known = this.#hashes[symbol]!;
-    if (known !== 0) return known;
+    const cached = this.#hashes[symbol]!;
+    if (cached !== 0) return cached;
     return (this.#hashes[symbol] = hashText(text));
   }
 
@@ -92,8 +92,8 @@ export class MetadataReader {
   }
 }
 
-/** Whether the metadata of blocks can matter to a query that asks for few labels. */
-export class MetadataNeed {
+/** Decides whether a block's metadata can affect a query that needs only some labels. */
+export class MetadataRelevance {
   /** Undefined when any name may matter. */
   readonly #isWanted: ((symbol: string) => boolean) | undefined;
   #symbols: readonly string[] | undefined;
@@ -103,7 +103,7 @@ export class MetadataNeed {
     this.#isWanted = wanted && storedNameTest(new Set([...wanted, ERROR]));
   }
 
-  of(column: MetadataColumn | undefined): boolean {
+  isRelevant(column: MetadataColumn | undefined): boolean {
     if (column === undefined) return false;
     if (this.#isWanted === undefined) return true;
     if (column.symbols !== this.#symbols) {

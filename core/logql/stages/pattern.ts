@@ -1,16 +1,16 @@
 /** `| pattern "<ip> - <user> …"`. */
 
 import { EXACT } from "./added-labels.ts";
-import { findBytes } from "./bytes-find.ts";
-import type { Hints } from "./hints.ts";
-import { wantsName } from "./hints.ts";
-import type { Names } from "./names.ts";
+import { findBytes } from "./find-bytes.ts";
+import type { NameTable } from "./name-table.ts";
+import type { ParserHints } from "./parser-hints.ts";
+import { wantsName } from "./parser-hints.ts";
 import { type PatternPart, patternParts } from "./pattern-parts.ts";
 import type { Row, RowStage } from "./row.ts";
 
 /** A capture and the literal that ends it. */
 interface Step {
-  /** The number of its label's name, -1 when no label is wanted of it. */
+  /** The ID of the label name, or -1 if the label is not needed. */
   readonly id: number;
   /** Undefined when it takes the rest of the line. */
   readonly until: Uint8Array | undefined;
@@ -18,18 +18,18 @@ interface Step {
 
 export class PatternStage implements RowStage {
   readonly labelsOnly = false;
-  /** What the line must start with. */
-  readonly #head: Uint8Array;
+  /** The literal that the line must start with. */
+  readonly #prefix: Uint8Array;
   readonly #steps: readonly Step[];
-  /** Steps after the last one that somebody wants are not made. */
+  /** Steps after the last needed capture are skipped. */
   readonly #stepsWanted: number;
 
-  /** The syntax has seen to it that two captures never meet. */
-  constructor(pattern: string, hints: Hints, names: Names) {
+  /** The query parser has already rejected adjacent captures. */
+  constructor(pattern: string, hints: ParserHints, names: NameTable) {
     const parts = patternParts(pattern);
     const first = parts[0];
-    this.#head = first?.kind === "literal" ? first.bytes : new Uint8Array(0);
-    this.#steps = stepsOf(parts, (name) => (wantsName(hints, name) ? names.id(name) : -1));
+    this.#prefix = first?.kind === "literal" ? first.bytes : new Uint8Array(0);
+    this.#steps = compileSteps(parts, (name) => (wantsName(hints, name) ? names.id(name) : -1));
     this.#stepsWanted = this.#steps.findLastIndex((step) => step.id >= 0) + 1;
   }
 
@@ -37,16 +37,16 @@ export class PatternStage implements RowStage {
     row.load();
     const { text, end, labels } = row;
     let at = row.start;
-    if (at === end || !startsWith(text, at, end, this.#head)) return true;
-    at += this.#head.length;
+    if (at === end || !startsWith(text, at, end, this.#prefix)) return true;
+    at += this.#prefix.length;
     for (let index = 0; index < this.#stepsWanted; index++) {
       const { id, until } = this.#steps[index]!;
       const found = until === undefined ? -1 : findBytes(text, until, at, end);
-      // A literal that is not there leaves the whole rest to its capture.
+      // If the literal is missing, the capture takes the rest of the line.
       const valueEnd = found < 0 ? end : found;
       if (id >= 0) {
         if (!labels.extract(id, EXACT, at, valueEnd)) return false;
-        if (labels.complete) return true;
+        if (labels.isComplete) return true;
       }
       if (found < 0) return true;
       at = found + until!.length;
@@ -55,21 +55,21 @@ export class PatternStage implements RowStage {
   }
 }
 
-function stepsOf(parts: readonly PatternPart[], idOf: (name: string) => number): Step[] {
+function compileSteps(parts: readonly PatternPart[], getId: (name: string) => number): Step[] {
   const steps: Step[] = [];
   for (const [index, part] of parts.entries()) {
     if (part.kind !== "capture") continue;
     const after = parts[index + 1];
     const until = after?.kind === "literal" ? after.bytes : undefined;
-    steps.push({ id: part.name === undefined ? -1 : idOf(part.name), until });
+    steps.push({ id: part.name === undefined ? -1 : getId(part.name), until });
   }
   return steps;
 }
 
-function startsWith(text: Uint8Array, start: number, end: number, head: Uint8Array): boolean {
-  if (end - start < head.length) return false;
-  for (let index = 0; index < head.length; index++) {
-    if (text[start + index] !== head[index]) return false;
+function startsWith(text: Uint8Array, start: number, end: number, prefix: Uint8Array): boolean {
+  if (end - start < prefix.length) return false;
+  for (let index = 0; index < prefix.length; index++) {
+    if (text[start + index] !== prefix[index]) return false;
   }
   return true;
 }

@@ -1,4 +1,4 @@
-/** What a metric query answers when a line that failed in the pipeline would be counted. */
+/** Thrown when a metric query would count a line that failed in the pipeline. */
 import { BadRequest } from "../../model/errors.ts";
 
 export class PipelineError extends BadRequest {

@@ -1,53 +1,58 @@
 /**
- * Runs the stages of a log query over blocks. Line filters look at a whole block at once; what they
- * leave goes row by row through the rest. Nothing here waits for anything.
+ * Runs a log query's stages over blocks, synchronously. Line filters process a whole block; the
+ * remaining rows go through the other stages one by one.
  */
 import { shortened } from "../../bytes/copy.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { LogExpr } from "../syntax/ast.ts";
-import type { BeyondStage, Stage } from "../syntax/ast-stages.ts";
-import { logHints } from "./hints.ts";
+import type { ExtensionStage, Stage } from "../syntax/ast-stages.ts";
 import type { LabelSet } from "./label-set.ts";
-import { Machine, type MachineOptions, type RowRange, StreamState } from "./machine.ts";
-import { Names } from "./names.ts";
-import { isBeyond, type LokiStage } from "./reorder.ts";
+import { MatchedRows, NO_ROWS } from "./matched-rows.ts";
+import { NameTable } from "./name-table.ts";
+import { logHints } from "./parser-hints.ts";
+import { isExtensionStage, type LokiStage } from "./reorder.ts";
 import type { Selection } from "./selection.ts";
-import { NO_ROWS, Survivors } from "./survivors.ts";
+import {
+  type RowRange,
+  StageRunner,
+  type StageRunnerOptions,
+  StreamState,
+} from "./stage-runner.ts";
 
-export type { Survivors } from "./survivors.ts";
+export type { MatchedRows } from "./matched-rows.ts";
 
-export type PipelineOptions = MachineOptions;
+export type PipelineOptions = StageRunnerOptions;
 
 export interface RunOptions {
-  /** Stops after so many survivors. */
+  /** Stops after this many matching rows. */
   readonly limit?: number;
-  /** Begins at the end of the block. The survivors are in ascending order all the same. */
+  /** Scans from the end of the block. The result is still in ascending order. */
   readonly backward?: boolean;
 }
 
 /** Throws BadRequest in Loki's words when a stage cannot be built. */
 export function compilePipeline(log: LogExpr, options: PipelineOptions): Pipeline {
   const { stages, tail } = splitTail(log.stages);
-  const machine = new Machine(new Names(), stages, logHints(stages), options);
-  return new Pipeline(machine, tail);
+  const runner = new StageRunner(new NameTable(), stages, logHints(stages), options);
+  return new Pipeline(runner, tail);
 }
 
 export class Pipeline {
-  /** Stages that look at the result as a whole; whoever collects it applies them. */
-  readonly tail: readonly BeyondStage[];
-  readonly #machine: Machine;
+  /** Stages that operate on the whole result. The caller applies them. */
+  readonly tail: readonly ExtensionStage[];
+  readonly #runner: StageRunner;
   readonly #streams = new WeakMap<StreamId, StreamPipeline>();
 
-  constructor(machine: Machine, tail: readonly BeyondStage[]) {
-    this.#machine = machine;
+  constructor(runner: StageRunner, tail: readonly ExtensionStage[]) {
+    this.#runner = runner;
     this.tail = tail;
   }
 
   forStream(stream: StreamId): StreamPipeline {
     let pipeline = this.#streams.get(stream);
     if (pipeline === undefined) {
-      pipeline = new StreamPipeline(this.#machine, stream);
+      pipeline = new StreamPipeline(this.#runner, stream);
       this.#streams.set(stream, pipeline);
     }
     return pipeline;
@@ -55,43 +60,43 @@ export class Pipeline {
 }
 
 class StreamPipeline {
-  readonly #machine: Machine;
+  readonly #runner: StageRunner;
   readonly #state: StreamState;
 
-  constructor(machine: Machine, stream: StreamId) {
-    this.#machine = machine;
-    this.#state = new StreamState(machine, stream, { kind: "all" });
+  constructor(runner: StageRunner, stream: StreamId) {
+    this.#runner = runner;
+    this.#state = new StreamState(runner, stream, { kind: "all" });
   }
 
-  /** Roughly how many things the stages do with a row. */
+  /** The approximate number of operations per row. */
   get steps(): number {
-    return this.#machine.steps;
+    return this.#runner.steps;
   }
 
-  run(block: Block, rows: RowRange, options: RunOptions = {}): Survivors {
-    this.#machine.trim();
+  run(block: Block, rows: RowRange, options: RunOptions = {}): MatchedRows {
+    this.#runner.trim();
     this.#state.refresh();
-    const selection = this.#machine.select(block, rows, this.#state.base);
-    if (selection.count === 0) return new Survivors(block, NO_ROWS, []);
-    const isAlike = this.#machine.labelsOnly && block.metadata === undefined;
-    return isAlike
+    const selection = this.#runner.select(block, rows, this.#state.base);
+    if (selection.count === 0) return new MatchedRows(block, NO_ROWS, []);
+    const isUniform = this.#runner.labelsOnly && block.metadata === undefined;
+    return isUniform
       ? this.#runOnce(block, selection, options)
       : this.#runEach(block, selection, options);
   }
 
-  /** Rows of a stream without labels of their own fare alike: one of them is enough. */
-  #runOnce(block: Block, selection: Selection, options: RunOptions): Survivors {
+  /** Rows without their own labels all get the same result, so only one is processed. */
+  #runOnce(block: Block, selection: Selection, options: RunOptions): MatchedRows {
     const labels = this.#process(block, selection.row(0));
-    if (labels === undefined) return new Survivors(block, NO_ROWS, []);
+    if (labels === undefined) return new MatchedRows(block, NO_ROWS, []);
     const { limit = selection.count, backward = false } = options;
     const first = backward ? Math.max(0, selection.count - limit) : 0;
     const end = backward ? selection.count : Math.min(limit, selection.count);
-    return new Survivors(block, selection.view().slice(first, end), labels);
+    return new MatchedRows(block, selection.view().slice(first, end), labels);
   }
 
-  #runEach(block: Block, selection: Selection, options: RunOptions): Survivors {
+  #runEach(block: Block, selection: Selection, options: RunOptions): MatchedRows {
     const { limit = selection.count, backward = false } = options;
-    const { row } = this.#machine;
+    const { row } = this.#runner;
     const rows = new Uint32Array(Math.min(limit, selection.count));
     const labels: LabelSet[] = [];
     const changed: (string | undefined)[] = [];
@@ -111,27 +116,32 @@ class StreamPipeline {
       labels.reverse();
       changed.reverse();
     }
-    return new Survivors(block, kept, labels, isChanged ? changed : undefined);
+    return new MatchedRows(block, kept, labels, isChanged ? changed : undefined);
   }
 
   /** The final labels of a row, undefined when it is dropped. */
   #process(block: Block, index: number): LabelSet | undefined {
-    const { row } = this.#machine;
-    if (!this.#machine.process(block, index, this.#state.base)) return undefined;
-    return this.#state.sets.of(row.labels);
+    const { row } = this.#runner;
+    if (!this.#runner.process(block, index, this.#state.base)) return undefined;
+    return this.#state.sets.resolve(row.labels);
   }
 }
 
-/** Stages that Loki does not have come last, for they need the lines that all others leave. */
-export function splitTail(stages: readonly Stage[]): { stages: LokiStage[]; tail: BeyondStage[] } {
-  const first = stages.findIndex(isBeyond);
+/**
+ * Splits off the extension stages, which must come last because they operate on the whole result.
+ */
+export function splitTail(stages: readonly Stage[]): {
+  stages: LokiStage[];
+  tail: ExtensionStage[];
+} {
+  const first = stages.findIndex(isExtensionStage);
   const cut = first < 0 ? stages.length : first;
   const tail = stages.slice(cut);
-  const misplaced = tail.find((stage) => !isBeyond(stage));
+  const misplaced = tail.find((stage) => !isExtensionStage(stage));
   if (misplaced !== undefined) {
     throw new BadRequest(
       `a ${misplaced.kind} stage cannot come after ${tail[0]!.kind}, which looks at the result as a whole`,
     );
   }
-  return { stages: stages.slice(0, cut) as LokiStage[], tail: tail.filter(isBeyond) };
+  return { stages: stages.slice(0, cut) as LokiStage[], tail: tail.filter(isExtensionStage) };
 }

@@ -1,8 +1,7 @@
 /**
- * Rows that cannot pass a label filter, found without parsing them. In `| json | level="error"` the
- * value comes out of the line, so a line without the bytes `error` and without a backslash (behind
- * which they may hide as an escape) is dropped before the parser sees it. Answers do not change: such
- * a row fails the filter whatever else is in it.
+ * Drops rows that cannot pass a label filter before they are parsed. For `| json | level="error"`,
+ * a line must contain `error` or a backslash, which could hide the value in an escape. Results are
+ * unchanged.
  */
 
 import { utf8 } from "../../bytes/text.ts";
@@ -12,17 +11,17 @@ import type { ByteSearch } from "../../ports/byte-search.ts";
 import { type Simplified, simplifyRegex } from "../../regex/simplify.ts";
 import type { LabelFilter } from "../syntax/ast-stages.ts";
 import { anyOf } from "./any-of.ts";
-import { ContainsTest, type LineTest } from "./line-test.ts";
-import { bareName, type Names } from "./names.ts";
+import type { BaseLabels } from "./base-labels.ts";
+import { ContainsTest, type LineTest } from "./line-predicates.ts";
+import { bareName, type NameTable } from "./name-table.ts";
 import type { LokiStage } from "./reorder.ts";
 import type { Selection } from "./selection.ts";
-import type { StreamBase } from "./stream-base.ts";
 import { TRAITS } from "./traits.ts";
 
-/** After so many rows it is seen whether looking is worth the while. */
+/** The number of rows after which the prefilter's selectivity is judged. */
 const TRIAL_ROWS = 4096;
-/** It is not when this share of them passes. */
-const SHARE_MAX = 0.7;
+/** The prefilter is disabled if a larger share of rows passes. */
+const PASS_RATIO_MAX = 0.7;
 
 export class Prefilter {
   readonly #isName: (symbol: string) => boolean;
@@ -39,15 +38,15 @@ export class Prefilter {
     this.#test = test;
   }
 
-  narrow(block: Block, selection: Selection, base: StreamBase): void {
-    if (this.#isIdle || base.has(this.#id) || this.#isMetadata(block)) return;
+  narrow(block: Block, selection: Selection, base: BaseLabels): void {
+    if (this.#isDisabled || base.has(this.#id) || this.#isMetadata(block)) return;
     this.#seen += selection.count;
     selection.narrow(block, this.#test, true);
     this.#kept += selection.count;
   }
 
-  get #isIdle(): boolean {
-    return this.#seen > TRIAL_ROWS && this.#kept > SHARE_MAX * this.#seen;
+  get #isDisabled(): boolean {
+    return this.#seen > TRIAL_ROWS && this.#kept > PASS_RATIO_MAX * this.#seen;
   }
 
   /** Whether the value may come from structured metadata, under its own name or one that clashed. */
@@ -61,20 +60,20 @@ export class Prefilter {
   }
 }
 
-export function prefiltersOf(
+export function createPrefilters(
   stages: readonly LokiStage[],
-  names: Names,
+  names: NameTable,
   search: ByteSearch,
 ): Prefilter[] {
   const prefilters: Prefilter[] = [];
-  let mayHide = false;
+  let mayBeEscaped = false;
   for (const stage of stages) {
     const { values, isNeutral } = TRAITS[stage.kind];
     if (values === undefined && !isNeutral) break;
-    mayHide ||= values === "escaped";
+    mayBeEscaped ||= values === "escaped";
     if (stage.kind !== "label-filter") continue;
-    for (const { name, literals } of needsOf(stage.filter)) {
-      const test = testOf(literals, search, mayHide);
+    for (const { name, literals } of findRequiredLiterals(stage.filter)) {
+      const test = createLineTest(literals, search, mayBeEscaped);
       if (test !== undefined) prefilters.push(new Prefilter(name, names.id(name), test));
     }
   }
@@ -82,39 +81,42 @@ export function prefiltersOf(
 }
 
 /** A label whose value holds one of these texts in every row that passes. */
-interface Need {
+interface RequiredLiterals {
   readonly name: string;
   readonly literals: readonly string[];
 }
 
-function needsOf(filter: LabelFilter): Need[] {
-  if (filter.kind === "and") return [...needsOf(filter.left), ...needsOf(filter.right)];
+function findRequiredLiterals(filter: LabelFilter): RequiredLiterals[] {
+  if (filter.kind === "and")
+    return [...findRequiredLiterals(filter.left), ...findRequiredLiterals(filter.right)];
   if (filter.kind !== "string") return [];
   const { name, op, value } = filter.matcher;
   if (name.startsWith("__")) return [];
   if (op === "=") return [{ name, literals: [value] }];
   if (op !== "=~") return [];
-  return [{ name, literals: simplifyRegex(value, "label").flatMap(literalsOf) }];
+  return [{ name, literals: simplifyRegex(value, "label").flatMap(getLiterals) }];
 }
 
 /** A matching value contains one of these. Every value contains "". */
-function literalsOf(filter: Simplified<"label">): readonly string[] {
+function getLiterals(filter: Simplified<"label">): readonly string[] {
   return filter.kind === "regex" ? (filter.regex.literalSets()[0] ?? [""]) : [filter.literal];
 }
 
-/** Undefined when one of the texts has nothing to look for. */
-function testOf(
+/** Returns undefined if a literal has no searchable part. */
+function createLineTest(
   literals: readonly string[],
   search: ByteSearch,
-  mayHide: boolean,
+  mayBeEscaped: boolean,
 ): LineTest | undefined {
-  const needles = literals.map(surePart);
+  const needles = literals.map(longestVerbatimPart);
   if (needles.includes("")) return undefined;
-  const texts = mayHide ? [...needles, "\\"] : needles;
+  const texts = mayBeEscaped ? [...needles, "\\"] : needles;
   return anyOf(texts.map((text) => new ContainsTest(search, utf8(text))));
 }
 
-/** The longest part that stands in the line as it is: spaces and U+FFFD may be other bytes there. */
-function surePart(text: string): string {
+/**
+ * Returns the longest part that must appear verbatim. Spaces and U+FFFD may come from other bytes.
+ */
+function longestVerbatimPart(text: string): string {
   return text.split(/[ \ufffd]/).reduce((best, part) => (part.length > best.length ? part : best));
 }

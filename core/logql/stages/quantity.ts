@@ -3,26 +3,26 @@ import { byteSizeError, parseByteSize } from "../../golang/bytes-size.ts";
 import { goDurationError, goDurationSeconds } from "../../golang/duration.ts";
 import { floatError, parseGoFloat } from "../../golang/float.ts";
 import type { LabelBuilder } from "./label-builder.ts";
-import { quickFloat, quickSeconds, quickSize } from "./quick-number.ts";
+import { parseFloatFast, parseSecondsFast, parseSizeFast } from "./number-fast-path.ts";
 
 export interface Quantity {
-  /** Reads bytes; NaN when only `read` can tell. */
+  /** The fast path on bytes. NaN means that `read` must decide. */
   readonly quick: (bytes: Uint8Array, start: number, end: number) => number;
-  /** Undefined when the text is no such value. */
+  /** Returns undefined for invalid text. */
   readonly read: (text: string) => number | undefined;
-  /** What is said of a text that is none. */
+  /** The error message for invalid text. */
   readonly error: (text: string) => string;
 }
 
 export const QUANTITIES: Readonly<Record<"number" | "duration" | "bytes", Quantity>> = {
-  number: { quick: quickFloat, read: parseGoFloat, error: floatError },
+  number: { quick: parseFloatFast, read: parseGoFloat, error: floatError },
   /** Seconds. */
-  duration: { quick: quickSeconds, read: goDurationSeconds, error: goDurationError },
-  bytes: { quick: quickSize, read: parseByteSize, error: byteSizeError },
+  duration: { quick: parseSecondsFast, read: goDurationSeconds, error: goDurationError },
+  bytes: { quick: parseSizeFast, read: parseByteSize, error: byteSizeError },
 };
 
-/** The value of a label as it is, or its text when that is no such value. Undefined when it is missing. */
-export function quantityOf(
+/** Returns the label's parsed value, its text if it is invalid, or undefined if it is missing. */
+export function readQuantity(
   labels: LabelBuilder,
   id: number,
   quantity: Quantity,

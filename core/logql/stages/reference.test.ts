@@ -1,6 +1,6 @@
 /**
- * Blocks against the reference: random lines, more often broken than not, through random stages. And
- * what must be the same with itself: any split of a block, any direction, any hints.
+ * Compares the block pipeline with the reference implementation on random, often malformed lines
+ * and random stages. Results must not depend on block splits, direction or hints.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -12,14 +12,14 @@ import type { Block } from "../../model/block.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { LogExpr } from "../syntax/ast.ts";
 import { parseQuery } from "../syntax/parse.ts";
-import { compileExtractor, pushGrouping } from "./extract.ts";
 import { compilePipeline, type RunOptions } from "./pipeline.ts";
+import { compileExtractor, pushGrouping } from "./sample-extractor.ts";
 import { blockOf, type TestEntry } from "./testing/blocks.ts";
 import { evaluate } from "./testing/reference.ts";
 
 const SEED = 20231028;
-/** A busy machine is no failure. */
-const PATIENT = { timeout: 120_000 };
+/** Allows for a busy machine. */
+const LONG_TIMEOUT = { timeout: 120_000 };
 const STREAM: Labels = [
   ["app", "x"],
   ["p", "s"],
@@ -62,11 +62,11 @@ const value: fc.Arbitrary<string> = fc.letrec<{ value: string }>((tie) => ({
     text.map((content) => `"${content}"`),
     fc.constantFrom("1", "-2.50", "true", "false", "null", "tru", "0x1", ""),
     fc.array(tie("value"), { maxLength: 3 }).map((items) => `[${items.join(",")}]`),
-    objectOf(tie("value")),
+    jsonObject(tie("value")),
   ),
 })).value;
 
-function objectOf(member: fc.Arbitrary<string>): fc.Arbitrary<string> {
+function jsonObject(member: fc.Arbitrary<string>): fc.Arbitrary<string> {
   return fc
     .array(fc.tuple(word, fc.constantFrom(":", " : ", ":"), member), { maxLength: 5 })
     .map((members) => `{${members.map(([k, colon, v]) => `"${k}"${colon}${v}`).join(", ")}}`);
@@ -108,15 +108,15 @@ const ansi = fc
   .map((parts) => parts.join(""));
 
 const packed = fc
-  .tuple(objectOf(text.map((content) => `"${content}"`)), fc.boolean())
+  .tuple(jsonObject(text.map((content) => `"${content}"`)), fc.boolean())
   .map(([object, has]) => (has ? object.replace("{", '{"_entry":"a=1 b=error",') : object));
 
 /** A line, sometimes with its end cut off or a character knocked out. */
 const line = fc
-  .tuple(fc.oneof(objectOf(value), logfmt, ansi, packed), fc.nat(9), fc.nat(200))
-  .map(([whole, damage, place]) => {
+  .tuple(fc.oneof(jsonObject(value), logfmt, ansi, packed), fc.nat(9), fc.nat(200))
+  .map(([whole, damage, position]) => {
     const chars = [...whole];
-    const at = place % (chars.length + 1);
+    const at = position % (chars.length + 1);
     if (damage === 0) return chars.slice(0, at).join("");
     if (damage === 1) return chars.toSpliced(at, 1).join("");
     return whole;
@@ -180,20 +180,20 @@ const log: fc.Arbitrary<LogExpr> = fc
   .array(stage, { maxLength: 5 })
   .map((stages) => parseQuery(`{app="x"} ${stages.join(" ")}`) as LogExpr);
 
-test("a block comes to the same as its lines one by one", PATIENT, () => {
+test("the block pipeline matches the line-by-line reference", LONG_TIMEOUT, () => {
   fc.assert(
     fc.property(log, entries, (expr, rows) => {
-      const wanted = rows.flatMap((row, index) => {
+      const expected = rows.flatMap((row, index) => {
         const kept = evaluate(expr, STREAM, row);
-        return kept === undefined ? [] : [show(index, kept.labels(), kept.line)];
+        return kept === undefined ? [] : [formatRow(index, kept.labels(), kept.line)];
       });
-      assert.deepEqual(run(expr, blockOf(rows)), wanted);
+      assert.deepEqual(run(expr, blockOf(rows)), expected);
     }),
     { seed: SEED, numRuns: rounds(2000) },
   );
 });
 
-test("rows in pieces, from behind or out of place in the text come to the same", PATIENT, () => {
+test("results are the same for split, backward and scattered rows", LONG_TIMEOUT, () => {
   fc.assert(
     fc.property(log, entries, fc.nat(20), (expr, rows, cut) => {
       const block = blockOf(rows);
@@ -214,8 +214,8 @@ test("rows in pieces, from behind or out of place in the text come to the same",
   );
 });
 
-test("parsers that are told what is wanted find the same in sound lines", PATIENT, () => {
-  const sound = fc.array(
+test("parser hints do not change results for well-formed lines", LONG_TIMEOUT, () => {
+  const wellFormed = fc.array(
     fc.record({
       time: fc.constant(0n),
       line: fc
@@ -238,7 +238,7 @@ test("parsers that are told what is wanted find the same in sound lines", PATIEN
     '| a_v="12" and c_v="x"',
   );
   fc.assert(
-    fc.property(sound, filter, fc.boolean(), (rows, stages, wide) => {
+    fc.property(wellFormed, filter, fc.boolean(), (rows, stages, wide) => {
       const query = `{app="x"} | json ${stages}`;
       const names = wide ? ["a_v", "p_v", "sm", "app"] : ["c_v"];
       const sum = parseQuery(`sum by (${names}) (count_over_time(${query} [1m]))`);
@@ -246,17 +246,17 @@ test("parsers that are told what is wanted find the same in sound lines", PATIEN
       const samples = compileExtractor(pushGrouping(sum)!, { search: portableSearch })
         .forStream(ID)
         .run(blockOf(rows), { first: 0, end: rows.length });
-      const given = Array.from({ length: samples.count }, (_, index) => {
+      const actual = Array.from({ length: samples.count }, (_, index) => {
         const set = "labels" in samples.labels ? samples.labels : samples.labels[index]!;
-        return show(samples.rows[index]!, set.labels, `${samples.values[index]}`);
+        return formatRow(samples.rows[index]!, set.labels, `${samples.values[index]}`);
       });
       const expr = parseQuery(query) as LogExpr;
-      const wanted = rows.flatMap((row, index) => {
+      const expected = rows.flatMap((row, index) => {
         const kept = evaluate(expr, STREAM, row);
         const labels = kept?.labels().filter(([name]) => names.includes(name));
-        return labels === undefined ? [] : [show(index, labels, "1")];
+        return labels === undefined ? [] : [formatRow(index, labels, "1")];
       });
-      assert.deepEqual(given, wanted);
+      assert.deepEqual(actual, expected);
     }),
     { seed: SEED, numRuns: rounds(300) },
   );
@@ -269,14 +269,14 @@ function run(
   options: RunOptions = {},
 ): string[] {
   const pipeline = compilePipeline(expr, { search: portableSearch }).forStream(ID);
-  const survivors = pipeline.run(block, range, options);
-  return Array.from({ length: survivors.count }, (_, index) => {
-    const line = survivors.line(index);
-    return show(survivors.rows[index]!, survivors.labelsOf(index).labels, line);
+  const matched = pipeline.run(block, range, options);
+  return Array.from({ length: matched.count }, (_, index) => {
+    const line = matched.line(index);
+    return formatRow(matched.rows[index]!, matched.labelsOf(index).labels, line);
   });
 }
 
-function show(row: number, labels: Labels, line: string): string {
+function formatRow(row: number, labels: Labels, line: string): string {
   return `${row} ${printLabels(labels)} ${JSON.stringify(line)}`;
 }
 

@@ -1,28 +1,28 @@
 /** `| regexp "(?P<name>…)"`: labels from the named groups of the leftmost match. */
 import { compileRegex, type Regex } from "../../regex/regex.ts";
-import type { Hints } from "./hints.ts";
-import { wantsName } from "./hints.ts";
-import type { Names } from "./names.ts";
+import type { NameTable } from "./name-table.ts";
+import type { ParserHints } from "./parser-hints.ts";
+import { wantsName } from "./parser-hints.ts";
 import type { Row, RowStage } from "./row.ts";
 
 export class RegexpStage implements RowStage {
   readonly labelsOnly = false;
   readonly #regex: Regex;
-  /** By group, the number of its label's name; -1 for groups that nobody asks for. */
+  /** The label name ID of each group, or -1 if it is not needed. */
   readonly #ids: readonly number[];
-  readonly #isIdle: boolean;
+  readonly #isUnused: boolean;
   #didMatch = false;
 
-  constructor(pattern: string, hints: Hints, names: Names) {
+  constructor(pattern: string, hints: ParserHints, names: NameTable) {
     this.#regex = compileRegex(pattern);
     this.#ids = this.#regex.groupNames.map((name) =>
       name !== "" && wantsName(hints, name) ? names.id(name) : -1,
     );
-    this.#isIdle = this.#ids.every((id) => id < 0);
+    this.#isUnused = this.#ids.every((id) => id < 0);
   }
 
   run(row: Row): boolean {
-    if (this.#isIdle) return true;
+    if (this.#isUnused) return true;
     row.load();
     // The test saves decoding a line that does not match. After a match, the next line probably does.
     if (!this.#didMatch && !this.#regex.testBytes(row.text, row.start, row.end)) return true;
@@ -31,7 +31,7 @@ export class RegexpStage implements RowStage {
     if (groups === undefined) return true;
     for (let group = 1; group < this.#ids.length; group++) {
       const id = this.#ids[group]!;
-      // A group that took no part gives an empty label all the same.
+      // A group that did not participate still yields an empty label.
       if (id >= 0 && !row.labels.extractText(id, groups[group] ?? "")) return false;
     }
     return true;

@@ -1,18 +1,18 @@
 /** The row that stages work on: its line, which they may change, its labels, and its time. */
 import { utf8Size } from "../../bytes/text.ts";
 import type { Block } from "../../model/block.ts";
+import type { BaseLabels } from "./base-labels.ts";
+import { decodeText, encodeInto } from "./decode-text.ts";
 import type { LabelBuilder } from "./label-builder.ts";
 import { MetadataReader } from "./metadata.ts";
-import type { StreamBase } from "./stream-base.ts";
-import { decodeText, encodeInto } from "./text.ts";
 
 /** One operator on one row. */
 export interface RowStage {
   /** False drops the row. */
   run(row: Row): boolean;
-  /** True when labels are all it looks at, so that rows with equal labels fare alike. */
+  /** True if the stage reads only labels, so that rows with equal labels get the same result. */
   readonly labelsOnly: boolean;
-  /** Called when numbers of names found in lines are void. */
+  /** Called when the IDs of parsed names have been invalidated. */
   forget?(): void;
 }
 
@@ -38,7 +38,7 @@ export class Row {
     this.labels = labels;
   }
 
-  reset(block: Block, index: number, base: StreamBase, reader = this.#metadata): void {
+  reset(block: Block, index: number, base: BaseLabels, reader = this.#metadata): void {
     this.text = block.text;
     this.start = block.starts[index]!;
     this.end = block.ends[index]!;
@@ -58,12 +58,12 @@ export class Row {
     return this.#times[this.#index]!;
   }
 
-  /** Makes sure that `text`, `start` and `end` are the line. Whoever reads bytes calls it first. */
+  /** Updates `text`, `start` and `end` to the current line. Must be called before reading them. */
   load(): void {
     if (this.#isStale) this.#encode();
   }
 
-  /** The line as text; made when first asked for. */
+  /** The line, decoded lazily. */
   get line(): string {
     this.#line ??= decodeText(this.text, this.start, this.end);
     return this.#line;
@@ -81,7 +81,7 @@ export class Row {
 
   #encode(): void {
     const line = this.#line!;
-    // Values still in bytes lie in the old line: before it goes, they become text.
+    // Undecoded label values point into the old line, so they are decoded first.
     this.labels.moveTo(this.#scratch);
     if (this.#scratch.length < 3 * line.length) {
       this.#scratch = new Uint8Array(Math.max(4096, 4 * line.length));

@@ -1,9 +1,9 @@
-/** The numbers that a metric query takes of the rows of a block. */
+/** The samples that a metric query extracts from a block. */
 import type { Block } from "../../model/block.ts";
 import type { LabelSet } from "./label-set.ts";
-import { joinLabels, joinRows, NO_ROWS } from "./survivors.ts";
+import { concatLabelSets, concatRowIndexes, NO_ROWS } from "./matched-rows.ts";
 
-/** Samples of one block. All arrays are the caller's to read and nobody's to write. */
+/** The caller must not modify the arrays. */
 export interface Samples {
   readonly count: number;
   /** Indexes into the block, ascending. */
@@ -29,18 +29,18 @@ export function lineSizes({ starts, ends }: Block, rows: Uint32Array): Float64Ar
   return sizes;
 }
 
-/** The samples of stretches of one block, in ascending order, as those of the whole. */
-export function joinSamples(parts: readonly Samples[]): Samples {
-  const some = parts.filter(({ count }) => count > 0);
-  if (some.length <= 1) return some[0] ?? NO_SAMPLES;
-  const rows = joinRows(some);
+/** Concatenates the samples of ascending row ranges of one block. */
+export function concatSamples(parts: readonly Samples[]): Samples {
+  const nonEmpty = parts.filter(({ count }) => count > 0);
+  if (nonEmpty.length <= 1) return nonEmpty[0] ?? NO_SAMPLES;
+  const rows = concatRowIndexes(nonEmpty);
   const values = new Float64Array(rows.length);
   let at = 0;
-  for (const part of some) {
+  for (const part of nonEmpty) {
     values.set(part.values, at);
     at += part.count;
   }
-  return { count: rows.length, rows, labels: joinLabels(some), values };
+  return { count: rows.length, rows, labels: concatLabelSets(nonEmpty), values };
 }
 
 export const NO_SAMPLES: Samples = {

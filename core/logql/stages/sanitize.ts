@@ -1,13 +1,13 @@
-/** Names of fields made into names of labels. */
+/** Converts field names to valid label names. */
 import { trimSpace } from "../../golang/space.ts";
 
-const NOT_A_NAME = /[^A-Za-z0-9_]/gu;
+const INVALID_CHARS = /[^A-Za-z0-9_]/gu;
 const DIGIT_FIRST = /^[0-9]/;
-const GOOD = /^[A-Za-z_][A-Za-z0-9_]*$/;
+const VALID_NAME = /^[A-Za-z_][A-Za-z0-9_]*$/;
 
-/** A whole name. Empty when nothing but white space was given. */
+/** Returns "" for a name that is only whitespace. */
 export function sanitizeName(name: string): string {
-  if (GOOD.test(name)) return name;
+  if (VALID_NAME.test(name)) return name;
   return joinNames("", name);
 }
 
@@ -16,9 +16,9 @@ export function sanitizeName(name: string): string {
  * out, as Loki 3 does. Only the first character of the whole name must not be a digit.
  */
 export function joinNames(prefix: string, name: string): string {
-  const bare = trimSpace(name);
-  if (bare === "") return prefix;
-  const clean = bare.replace(NOT_A_NAME, "_");
+  const trimmed = trimSpace(name);
+  if (trimmed === "") return prefix;
+  const clean = trimmed.replace(INVALID_CHARS, "_");
   if (prefix !== "") return `${prefix}_${clean}`;
   return DIGIT_FIRST.test(clean) ? `_${clean}` : clean;
 }

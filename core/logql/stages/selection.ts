@@ -1,4 +1,4 @@
-/** The rows of a block that are still wanted, in ascending order. Stages only ever take rows away. */
+/** A selection vector: the remaining rows of a block, ascending. Stages only remove rows. */
 import type { Block } from "../../model/block.ts";
 
 export class Selection {
@@ -25,17 +25,16 @@ export class Selection {
     return this.#rows[index]!;
   }
 
-  /** The chosen rows. The view is void after the next change. */
+  /** The selected rows, valid until the next change. */
   view(): Uint32Array {
     return this.#rows.subarray(0, this.count);
   }
 
-  /** Rows of one's own. */
   copy(): Uint32Array {
     return this.#rows.slice(0, this.count);
   }
 
-  /** Keeps the rows that the test marks with 1, or those that it does not. */
+  /** Keeps the rows whose test result equals `wanted`. */
   narrow(block: Block, test: BlockTest, wanted: boolean): void {
     const marks = this.#marks.subarray(0, this.count);
     marks.fill(0);

@@ -1,12 +1,14 @@
-/** Stages that cannot be built. */
 import { BadRequest } from "../../model/errors.ts";
 import type { Stage } from "../syntax/ast-stages.ts";
 import { printStage } from "../syntax/print.ts";
 
-/** Makes something of a stage, or of several that Loki makes one of; when it cannot be made, says which it was. */
-export function makeOf<T>(stages: readonly Stage[], make: () => T): T {
+/**
+ * Runs `build` and adds the stages' text to a BadRequest. Loki reports adjacent line filters as one
+ * stage.
+ */
+export function withStageContext<T>(stages: readonly Stage[], build: () => T): T {
   try {
-    return make();
+    return build();
   } catch (error) {
     if (!(error instanceof BadRequest)) throw error;
     throw new BadRequest(

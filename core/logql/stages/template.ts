@@ -9,27 +9,27 @@ import type { TemplateData } from "../../golang/template/values.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Stage } from "../syntax/ast-stages.ts";
 import { DETAILS, ERROR } from "./error-labels.ts";
-import type { Growth } from "./growth.ts";
 import type { LabelBuilder } from "./label-builder.ts";
 import type { Row } from "./row.ts";
+import type { GrowthLimiter } from "./template-growth.ts";
 
 export const TEMPLATE_ERROR = "TemplateFormatErr";
 
-/** The text that a template makes, or why it makes none. */
+/** A template's output or error. */
 export type TemplateResult =
   | { readonly text: string; readonly error: undefined }
   | { readonly text: undefined; readonly error: string };
 
 export interface StageTemplateOptions extends TemplateOptions {
   /** Shared by the templates of a query. */
-  readonly growth: Growth;
+  readonly growth: GrowthLimiter;
 }
 
 export class LabelTemplate {
   readonly #template: Template;
-  readonly #growth: Growth;
+  readonly #growth: GrowthLimiter;
 
-  constructor(template: Template, growth: Growth) {
+  constructor(template: Template, growth: GrowthLimiter) {
     this.#template = template;
     this.#growth = growth;
   }
@@ -46,8 +46,8 @@ export class LabelTemplate {
   }
 }
 
-/** `name` is what the engine's messages call it; `prefix` goes before what it says of a bad text. */
-export function templateOf(
+/** `name` appears in the template engine's messages, and `prefix` precedes a compile error. */
+export function compileLabelTemplate(
   name: "line" | "label",
   text: string,
   options: StageTemplateOptions & { readonly prefix: string },
@@ -60,9 +60,9 @@ export function templateOf(
   }
 }
 
-/** The labels that the templates of a stage name: they must be there when it runs. */
+/** The labels that a stage's templates reference, which parsers must therefore extract. */
 export function templateFields(stage: Stage): readonly string[] {
-  return templateTexts(stage).flatMap((text) => fieldsOf(text));
+  return templateTexts(stage).flatMap((text) => getFields(text));
 }
 
 export function templateTexts(stage: Stage): readonly string[] {
@@ -71,17 +71,17 @@ export function templateTexts(stage: Stage): readonly string[] {
   return stage.formats.flatMap((format) => (format.kind === "template" ? [format.template] : []));
 }
 
-function fieldsOf(text: string): readonly string[] {
+function getFields(text: string): readonly string[] {
   try {
     return [...compileTemplate("label", text).fields];
   } catch (error) {
-    // Building the stage says in which words.
+    // The error is reported when the stage is built.
     if (error instanceof BadRequest) return [];
     throw error;
   }
 }
 
-/** The labels as they are whenever they are asked for. */
+/** A live view of the labels. */
 export function liveData(labels: LabelBuilder): TemplateData {
   return {
     get(name) {
@@ -93,7 +93,7 @@ export function liveData(labels: LabelBuilder): TemplateData {
   };
 }
 
-/** The labels as they are now. */
+/** A snapshot of the labels. */
 export function frozenData(labels: LabelBuilder): TemplateData {
   const frozen = snapshot(labels);
   return { get: (name) => frozen.get(name), all: () => frozen };

@@ -1,21 +1,21 @@
 /**
- * What planner, order, prefilter and extractor must know of a stage, besides what it does. Whoever adds a stage
- * adds it here, or it does not compile.
+ * The properties of each stage kind that planning, reordering, prefiltering and sample extraction
+ * rely on. The compiler requires an entry for every kind.
  */
 import type { Stage } from "../syntax/ast-stages.ts";
 
 export interface StageTraits {
-  /** Looks at the lines of a log query as a sequence, not at each by itself: Loki has no such stages. */
+  /** An extension to Loki that operates on the whole result instead of single lines. */
   readonly isBeyond?: true;
   /** Only drops rows. */
   readonly isFilter?: true;
-  /** Makes labels of the line. */
+  /** Extracts labels from the line. */
   readonly isParser?: true;
-  /** Of a parser: its values are bytes of the line, as they stand or behind escapes. */
+  /** For parsers: whether values appear in the line verbatim or may be escaped. */
   readonly values?: "plain" | "escaped";
-  /** Looks at the line: a template before it matters. */
+  /** Reads the line, so a preceding `line_format` matters. */
   readonly readsLine?: true;
-  /** Gives a new line, which the filters behind it see. */
+  /** Replaces the line that later filters see. */
   readonly replacesLine?: true;
   /** Neither makes labels nor changes the line. */
   readonly isNeutral?: true;
@@ -33,7 +33,7 @@ export const TRAITS: Readonly<Record<Stage["kind"], StageTraits>> = {
   unpack: { isParser: true, readsLine: true, replacesLine: true, keepsStreamLabels: true },
   "line-format": { replacesLine: true, keepsStreamLabels: true },
   "label-format": {},
-  // It changes the line, and filters behind it see the old one all the same, as in Loki.
+  // It changes the line, but later filters still see the original, as in Loki.
   decolorize: { keepsStreamLabels: true },
   drop: { isNeutral: true },
   keep: { isNeutral: true },

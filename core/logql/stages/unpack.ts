@@ -1,6 +1,6 @@
 /** `| unpack`: the line and labels that Promtail packed into a JSON object. */
-import type { Hints } from "./hints.ts";
-import { wantsName } from "./hints.ts";
+
+import { cleanText, decodeClean } from "./decode-text.ts";
 import {
   blockEnd,
   CLOSE_OBJECT,
@@ -18,36 +18,37 @@ import {
   tokenEnd,
   tokenKind,
 } from "./json-scan.ts";
-import { unescapeText } from "./json-text.ts";
-import { type Key, KeyTable, newKeyBudget } from "./keys.ts";
-import type { Names } from "./names.ts";
+import { unescapeText } from "./json-unescape.ts";
+import { type Key, KeyTable, newKeyBudget } from "./key-cache.ts";
+import type { NameTable } from "./name-table.ts";
+import type { ParserHints } from "./parser-hints.ts";
+import { wantsName } from "./parser-hints.ts";
 import type { Row, RowStage } from "./row.ts";
 import { sanitizeName } from "./sanitize.ts";
-import { cleanText, decodeClean } from "./text.ts";
 
 const ENTRY = "_entry";
-/** Instead of the number of a name: the key is that of the line. `@entry` and its like are labels. */
+/** The sentinel ID of the `_entry` key. Keys such as `@entry` are ordinary labels. */
 const ENTRY_ID = -2;
 const NO_OBJECT = "expecting json object(6), but it is not";
 
 export class UnpackStage implements RowStage {
   readonly labelsOnly = false;
-  readonly #hints: Hints;
-  readonly #names: Names;
+  readonly #hints: ParserHints;
+  readonly #names: NameTable;
   #keys: KeyTable;
-  /** What the line at hand holds; labels only count when there is an entry. */
+  /** The current line's unpacked entry and labels. The labels apply only if there is an entry. */
   #line: string | undefined;
   readonly #ids: number[] = [];
   readonly #values: string[] = [];
 
-  constructor(hints: Hints, names: Names) {
+  constructor(hints: ParserHints, names: NameTable) {
     this.#hints = hints;
     this.#names = names;
-    this.#keys = this.#table();
+    this.#keys = this.#createKeyTable();
   }
 
   forget(): void {
-    this.#keys = this.#table();
+    this.#keys = this.#createKeyTable();
   }
 
   run(row: Row): boolean {
@@ -71,7 +72,7 @@ export class UnpackStage implements RowStage {
     return true;
   }
 
-  /** Reads the object's strings. The text of an error, if there is one. */
+  /** Reads the object's string members and returns an error message, if any. */
   #walk(text: Uint8Array, start: number, end: number): string | undefined {
     this.#line = undefined;
     this.#ids.length = 0;
@@ -86,13 +87,13 @@ export class UnpackStage implements RowStage {
       if (closing === NO_END) return JSON_DETAILS.malformed;
       const keyEnd = closing < 0 ? ~closing : closing;
       const key = this.#keys.find(text, at + 1, keyEnd);
-      if (key.broken) return JSON_DETAILS.escape;
+      if (key.isInvalid) return JSON_DETAILS.escape;
       at = skipSpace(text, keyEnd + 1, end);
       if (at >= end || text[at] !== COLON) return JSON_DETAILS.malformed;
       at = skipSpace(text, at + 1, end);
       if (at >= end) return JSON_DETAILS.malformed;
 
-      const past = this.#value(key, text, at, end);
+      const past = this.#readValue(key, text, at, end);
       if (typeof past === "string") return past;
       at = skipSpace(text, past, end);
       if (at >= end) return JSON_DETAILS.array;
@@ -104,15 +105,15 @@ export class UnpackStage implements RowStage {
   }
 
   /** Offset past the value, or the text of an error. */
-  #value(key: Key, text: Uint8Array, at: number, end: number): number | string {
+  #readValue(key: Key, text: Uint8Array, at: number, end: number): number | string {
     const first = text[at];
     if (first === QUOTE) {
       const closing = stringEnd(text, at + 1, end);
       if (closing === NO_END) return JSON_DETAILS.string;
-      const value = key.wanted ? unpacked(text, at + 1, closing) : "";
-      // A label may do without its value, the line may not.
+      const value = key.wanted ? decodeString(text, at + 1, closing) : "";
+      // An invalid escape empties a label value, but is an error in the entry.
       if (value === undefined && key.id === ENTRY_ID) return JSON_DETAILS.escape;
-      if (key.wanted) this.#take(key.id, value ?? "");
+      if (key.wanted) this.#collect(key.id, value ?? "");
       return (closing < 0 ? ~closing : closing) + 1;
     }
     if (first === OPEN_OBJECT || first === OPEN_ARRAY) {
@@ -124,7 +125,7 @@ export class UnpackStage implements RowStage {
     return tokenKind(text, at, past) === TOKEN_UNKNOWN ? JSON_DETAILS.unknown : past;
   }
 
-  #take(id: number, value: string): void {
+  #collect(id: number, value: string): void {
     if (id === ENTRY_ID) this.#line = value;
     else {
       this.#ids.push(id);
@@ -132,22 +133,22 @@ export class UnpackStage implements RowStage {
     }
   }
 
-  #table(): KeyTable {
-    return new KeyTable((bytes) => this.#key(bytes), newKeyBudget());
+  #createKeyTable(): KeyTable {
+    return new KeyTable((bytes) => this.#createKey(bytes), newKeyBudget());
   }
 
-  #key(bytes: Uint8Array): Key {
+  #createKey(bytes: Uint8Array): Key {
     const text = unescapeText(bytes, 0, bytes.length);
-    const broken = text === undefined;
-    if (text === ENTRY) return { bytes, id: ENTRY_ID, wanted: true, broken, inner: undefined };
+    const isInvalid = text === undefined;
+    if (text === ENTRY) return { bytes, id: ENTRY_ID, wanted: true, isInvalid, inner: undefined };
     const name = sanitizeName(text ?? "");
     const wanted = name !== "" && wantsName(this.#hints, name);
-    return { bytes, id: wanted ? this.#names.id(name) : -1, wanted, broken, inner: undefined };
+    return { bytes, id: wanted ? this.#names.id(name) : -1, wanted, isInvalid, inner: undefined };
   }
 }
 
-/** The text of a string, undefined when one of its escapes is none. */
-function unpacked(text: Uint8Array, start: number, closing: number): string | undefined {
+/** Returns undefined for an invalid escape. */
+function decodeString(text: Uint8Array, start: number, closing: number): string | undefined {
   if (closing >= 0) return decodeClean(text, start, closing);
   const unescaped = unescapeText(text, start, ~closing);
   return unescaped === undefined ? undefined : cleanText(unescaped);

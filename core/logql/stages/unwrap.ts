@@ -2,8 +2,8 @@
 import type { Unwrap } from "../syntax/ast.ts";
 import type { LabelTest } from "./label-builder.ts";
 import { compileLabelFilter } from "./label-filter.ts";
-import type { Names } from "./names.ts";
-import { QUANTITIES, type Quantity, quantityOf } from "./quantity.ts";
+import type { NameTable } from "./name-table.ts";
+import { QUANTITIES, type Quantity, readQuantity } from "./quantity.ts";
 import type { Row } from "./row.ts";
 
 const UNWRAP_ERROR = "SampleExtractionErr";
@@ -23,18 +23,18 @@ export class UnwrapValue {
   readonly #conversion: Quantity;
   readonly #filters: readonly LabelTest[];
 
-  constructor(unwrap: Unwrap, names: Names) {
+  constructor(unwrap: Unwrap, names: NameTable) {
     this.#id = names.id(unwrap.name);
     this.#conversion = unwrapQuantity(unwrap);
     this.#filters = unwrap.filters.map((filter) => compileLabelFilter(filter, names));
   }
 
   /**
-   * The value, or undefined when the row gives no sample: the label is missing or empty, or a filter
-   * behind `unwrap` refuses the row. A text that is no value gives 0 and sets the row's error.
+   * Returns the sample value, or undefined if the label is missing or empty or a filter after
+   * `unwrap` rejects the row. An invalid value yields 0 and sets the row's error.
    */
-  of({ labels }: Row): number | undefined {
-    const value = quantityOf(labels, this.#id, this.#conversion);
+  read({ labels }: Row): number | undefined {
+    const value = readQuantity(labels, this.#id, this.#conversion);
     if (value === undefined || value === "") return undefined;
     if (typeof value === "string") {
       labels.error = UNWRAP_ERROR;

@@ -1,4 +1,4 @@
-/** The stages of a pipeline in the tree of a query; what lies around them is in ast.ts. */
+/** AST nodes of pipeline stages. The rest of the AST is in ast.ts. */
 import type { Matcher } from "../../model/matcher.ts";
 
 export type Stage =
@@ -9,15 +9,15 @@ export type Stage =
   | LabelFormatStage
   | DecolorizeStage
   | NamesStage
-  | BeyondStage;
+  | ExtensionStage;
 
 export type LineFilterOp = "|=" | "!=" | "|~" | "!~" | "|>" | "!>";
 
-/** One filter of a chain. `or` holds the alternatives of `|= "a" or "b"`, the first one apart. */
+/** One filter of a chain. For `|= "a" or "b"`, `or` holds the alternatives after the first. */
 export interface LineFilterStage {
   readonly kind: "line-filter";
   readonly op: LineFilterOp;
-  /** That of `|=` and `!=` may have bytes that are no UTF-8 (bytes/raw-text.ts). */
+  /** For `|=` and `!=` this may contain invalid UTF-8 (see bytes/raw-text.ts). */
   readonly match: string;
   /** True for `|= ip("…")`. */
   readonly ip: boolean;
@@ -25,7 +25,7 @@ export interface LineFilterStage {
 }
 
 export type ParserStage =
-  /** Empty `extractions` means everything; `arrays` is ours: descend into arrays too. */
+  /** Empty `extractions` extracts all fields. `arrays`, an extension, also descends into arrays. */
   | {
       readonly kind: "json";
       readonly extractions: readonly Extraction[];
@@ -109,8 +109,8 @@ export interface NamesStage {
   readonly names: readonly { readonly name: string; readonly matcher?: Matcher }[];
 }
 
-/** What Loki does not have; each is a syntax error there. */
-export type BeyondStage =
+/** Extensions to LogQL. Each is a syntax error in Loki. */
+export type ExtensionStage =
   | { readonly kind: "distinct"; readonly names: readonly string[] }
   | {
       readonly kind: "sort";

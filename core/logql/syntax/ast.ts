@@ -1,7 +1,6 @@
 /**
- * The tree of a LogQL query: plain readonly objects with a `kind`. Behaviour is in functions over
- * them: parse.ts makes them, check.ts refuses what Loki refuses, print.ts gives Loki's texts,
- * core/query/plan turns them into work.
+ * The LogQL AST: plain readonly objects with a `kind`. parse.ts builds it, validate.ts rejects what
+ * Loki rejects, print.ts formats it, and the query planner compiles it.
  */
 
 import type { Matcher } from "../../model/matcher.ts";
@@ -95,14 +94,14 @@ export type VectorOp =
   | "approx_topk"
   | "sort"
   | "sort_desc"
-  /** Ours: how many different values of the grouping's complement; see the beyond-Loki table. */
+  /** Extensions that count the distinct values of the labels outside the grouping. */
   | "count_distinct"
   | "approx_count_distinct";
 
 export interface VectorAggregation {
   readonly kind: "vector-aggregation";
   readonly op: VectorOp;
-  /** k of `topk` and its like. */
+  /** The k of `topk`, `bottomk` and `approx_topk`. */
   readonly parameter?: number;
   readonly inner: MetricExpr;
   readonly grouping?: Grouping;

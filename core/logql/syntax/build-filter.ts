@@ -1,57 +1,65 @@
-/** Parse tree → tree: matchers and label filters. */
+/** Builds the AST of matchers and label filters from the parse tree. */
 import type { Matcher, MatchOp } from "../../model/matcher.ts";
 import type { CompareOp, LabelFilter } from "./ast-stages.ts";
-import { checkMatcher } from "./check-text.ts";
-import { foldFilters, type Joint } from "./fold.ts";
-import { items, optional, type Parsed, part, parts, ruleOf, textOf } from "./node.ts";
-import { readBytes, readDuration, readNumber } from "./values.ts";
+import { readBytes, readDuration, readNumber } from "./literals.ts";
+import {
+  getChild,
+  getChildren,
+  getItems,
+  getRule,
+  getText,
+  optional,
+  type ParseNode,
+} from "./parse-tree.ts";
+import { type Connector, foldFilters } from "./precedence.ts";
+import { checkMatcher } from "./validate-patterns.ts";
 
-export function buildSelector(selector: Parsed): Matcher[] {
-  return items(part(selector, 1)).map(buildMatcher);
+export function buildSelector(selector: ParseNode): Matcher[] {
+  return getItems(getChild(selector, 1)).map(buildMatcher);
 }
 
-export function buildMatcher(matcher: Parsed): Matcher {
-  const [name, op, value] = parts(matcher) as [Parsed, Parsed, Parsed];
-  const built = { name: textOf(name), op: textOf(op) as MatchOp, value: textOf(value) };
+export function buildMatcher(matcher: ParseNode): Matcher {
+  const [name, op, value] = getChildren(matcher) as [ParseNode, ParseNode, ParseNode];
+  const built = { name: getText(name), op: getText(op) as MatchOp, value: getText(value) };
   checkMatcher(built);
   return built;
 }
 
-export function buildFilter(filter: Parsed): LabelFilter {
-  const [first, joints, others] = parts(filter) as [Parsed, Parsed, Parsed];
+export function buildFilter(filter: ParseNode): LabelFilter {
+  const [first, connectors, others] = getChildren(filter) as [ParseNode, ParseNode, ParseNode];
   return foldFilters(
-    [first, ...parts(others)].map(buildCondition),
-    parts(joints).map((joint) => {
-      const present = optional(joint);
-      return present === undefined ? "" : (textOf(present).toLowerCase() as Joint);
+    [first, ...getChildren(others)].map(buildCondition),
+    getChildren(connectors).map((connector) => {
+      const present = optional(connector);
+      return present === undefined ? "" : (getText(present).toLowerCase() as Connector);
     }),
   );
 }
 
-function buildCondition(condition: Parsed): LabelFilter {
-  const chosen = part(condition, 0);
-  const [first, op, third] = parts(chosen) as [Parsed, Parsed, Parsed];
-  switch (ruleOf(chosen)) {
+function buildCondition(condition: ParseNode): LabelFilter {
+  const alternative = getChild(condition, 0);
+  const [first, op, third] = getChildren(alternative) as [ParseNode, ParseNode, ParseNode];
+  switch (getRule(alternative)) {
     case "condition_group":
       return buildFilter(op);
     case "condition_ip":
       return {
         kind: "ip",
-        name: textOf(first),
-        op: textOf(op) as "=" | "!=",
-        pattern: textOf(part(chosen, 4)),
+        name: getText(first),
+        op: getText(op) as "=" | "!=",
+        pattern: getText(getChild(alternative, 4)),
       };
     case "condition_matcher":
       return { kind: "string", matcher: buildMatcher(first) };
     default:
-      return buildComparison(textOf(first), textOf(op), part(third, 0));
+      return buildComparison(getText(first), getText(op), getChild(third, 0));
   }
 }
 
-function buildComparison(name: string, opText: string, quantity: Parsed): LabelFilter {
+function buildComparison(name: string, opText: string, quantity: ParseNode): LabelFilter {
   const op = opText === "=" ? "==" : (opText as CompareOp);
-  const text = textOf(quantity);
-  switch (ruleOf(quantity)) {
+  const text = getText(quantity);
+  switch (getRule(quantity)) {
     case "quantity_duration":
       return { kind: "duration", name, op, value: readDuration(text)! };
     case "quantity_bytes":
@@ -62,9 +70,9 @@ function buildComparison(name: string, opText: string, quantity: Parsed): LabelF
 }
 
 /** The value of `sign? number`. */
-export function buildNumber(number: Parsed, what: string): number {
-  const [sign, digits] = parts(number) as [Parsed, Parsed];
-  const value = readNumber(textOf(digits), what);
+export function buildNumber(number: ParseNode, what: string): number {
+  const [sign, digits] = getChildren(number) as [ParseNode, ParseNode];
+  const value = readNumber(getText(digits), what);
   const minus = optional(sign);
-  return minus !== undefined && textOf(minus) === "-" ? -value : value;
+  return minus !== undefined && getText(minus) === "-" ? -value : value;
 }

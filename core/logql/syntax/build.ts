@@ -1,4 +1,4 @@
-/** Parse tree → tree: metric queries, and the query as a whole. */
+/** Builds the AST of metric queries, and of the query as a whole, from the parse tree. */
 import { parsePromDuration } from "../../golang/duration.ts";
 import { assert } from "../../model/errors.ts";
 import type {
@@ -16,61 +16,69 @@ import type {
 } from "./ast.ts";
 import { buildFilter, buildNumber, buildSelector } from "./build-filter.ts";
 import { buildLog, buildStages } from "./build-log.ts";
-import { rangeParameter, vectorParameter } from "./check.ts";
 import { ParseError } from "./errors.ts";
-import { foldOperators, type Operator } from "./fold.ts";
-import { items, optional, type Parsed, part, parts, ruleOf, textOf } from "./node.ts";
-import { readDuration, readNumber } from "./values.ts";
+import { readDuration, readNumber } from "./literals.ts";
+import {
+  getChild,
+  getChildren,
+  getItems,
+  getRule,
+  getText,
+  optional,
+  type ParseNode,
+} from "./parse-tree.ts";
+import { foldOperators, type Operator } from "./precedence.ts";
+import { rangeParameter, vectorParameter } from "./validate.ts";
 
-export function buildQuery(query: Parsed): Expr {
-  const chosen = part(query, 0);
-  return ruleOf(chosen) === "variants" ? buildVariants(chosen) : buildExpr(chosen);
+export function buildQuery(query: ParseNode): Expr {
+  const alternative = getChild(query, 0);
+  return getRule(alternative) === "variants" ? buildVariants(alternative) : buildExpr(alternative);
 }
 
-function buildExpr(expr: Parsed): Expr {
-  const [first, operators, others] = parts(expr) as [Parsed, Parsed, Parsed];
+function buildExpr(expr: ParseNode): Expr {
+  const [first, operators, others] = getChildren(expr) as [ParseNode, ParseNode, ParseNode];
   return foldOperators(
-    [first, ...parts(others)].map(buildOperand),
-    parts(operators).map(buildOperator),
+    [first, ...getChildren(others)].map(buildOperand),
+    getChildren(operators).map(buildOperator),
   );
 }
 
-function buildMetric(metric: Parsed): MetricExpr {
-  const built = buildExpr(part(metric, 0));
+function buildMetric(metric: ParseNode): MetricExpr {
+  const built = buildExpr(getChild(metric, 0));
   assert(built.kind !== "log", "the grammar let a log query stand for a metric query");
   return built;
 }
 
-function buildOperand(operand: Parsed): Expr {
-  const chosen = part(operand, 0);
-  switch (ruleOf(chosen)) {
+function buildOperand(operand: ParseNode): Expr {
+  const alternative = getChild(operand, 0);
+  switch (getRule(alternative)) {
     case "operand_group":
-      return buildExpr(part(chosen, 1));
+      return buildExpr(getChild(alternative, 1));
     case "log":
-      return buildLog(chosen);
+      return buildLog(alternative);
     case "rangeAggregation":
-      return buildRangeAggregation(chosen);
+      return buildRangeAggregation(alternative);
     case "vectorAggregation":
-      return buildVectorAggregation(part(chosen, 0));
+      return buildVectorAggregation(getChild(alternative, 0));
     case "distinctCount":
-      return buildDistinctCount(chosen);
+      return buildDistinctCount(alternative);
     case "labelReplace":
-      return buildLabelReplace(chosen);
+      return buildLabelReplace(alternative);
     case "vector":
       return {
         kind: "vector",
-        value: readNumber(textOf(part(chosen, 2)), "vectorExpr as a float"),
+        value: readNumber(getText(getChild(alternative, 2)), "vectorExpr as a float"),
       };
     default:
-      return { kind: "literal", value: buildNumber(chosen, "literal as a float") };
+      return { kind: "literal", value: buildNumber(alternative, "literal as a float") };
   }
 }
 
-function buildLabelReplace(call: Parsed): MetricExpr {
-  const text = (index: number) => textOf(part(call, index));
+function buildLabelReplace(call: ParseNode): MetricExpr {
+  const text = (index: number) => getText(getChild(call, index));
   return {
     kind: "label-replace",
-    inner: buildMetric(part(call, 2)),
+    inner: buildMetric(getChild(call, 2)),
     target: text(4),
     replacement: text(6),
     source: text(8),
@@ -78,49 +86,49 @@ function buildLabelReplace(call: Parsed): MetricExpr {
   };
 }
 
-function buildVariants(call: Parsed): VariantsExpr {
+function buildVariants(call: ParseNode): VariantsExpr {
   return {
     kind: "variants",
-    variants: items(part(call, 2)).map(buildMetric),
-    of: buildRange(part(call, 6)),
+    variants: getItems(getChild(call, 2)).map(buildMetric),
+    of: buildRange(getChild(call, 6)),
   };
 }
 
-function buildRangeAggregation(call: Parsed): MetricExpr {
-  const [name, , parameter, range, , grouping] = parts(call) as Parsed[];
-  const op = textOf(name!).toLowerCase() as RangeOp;
+function buildRangeAggregation(call: ParseNode): MetricExpr {
+  const [name, , parameter, range, , grouping] = getChildren(call) as ParseNode[];
+  const op = getText(name!).toLowerCase() as RangeOp;
   return {
     kind: "range",
     op,
     range: buildRange(range!),
     ...rangeParameter(op, parameterText(parameter!)),
-    ...groupingOf(optional(grouping!)),
+    ...buildGrouping(optional(grouping!)),
   };
 }
 
 /** The grouping stands before the parenthesis or after it; `call` is the case of the rule. */
-function buildVectorAggregation(call: Parsed): MetricExpr {
-  const children = parts(call);
+function buildVectorAggregation(call: ParseNode): MetricExpr {
+  const children = getChildren(call);
   const grouping =
-    ruleOf(call) === "vectorAggregation_before"
+    getRule(call) === "vectorAggregation_before"
       ? children.splice(1, 1)[0]
       : optional(children.at(-1)!);
   const [name, , parameter, inner] = children;
-  const op = textOf(name!).toLowerCase() as VectorOp;
+  const op = getText(name!).toLowerCase() as VectorOp;
   return {
     kind: "vector-aggregation",
     op,
     inner: buildMetric(inner!),
     ...vectorParameter(op, parameterText(parameter!)),
-    ...someGrouping(groupingOf(grouping)),
+    ...dropEmptyGrouping(buildGrouping(grouping)),
   };
 }
 
 /** `approx_count_distinct(user, … [1h]) by (zone)` is short for counting one series per user and zone. */
-function buildDistinctCount(call: Parsed): MetricExpr {
-  const name = textOf(part(call, 2));
-  const range = buildRange(part(call, 4));
-  const { grouping } = groupingOf(optional(part(call, 6)));
+function buildDistinctCount(call: ParseNode): MetricExpr {
+  const name = getText(getChild(call, 2));
+  const range = buildRange(getChild(call, 4));
+  const { grouping } = buildGrouping(optional(getChild(call, 6)));
   if (range.unwrap)
     throw new ParseError("approx_count_distinct counts the values of a label and takes no unwrap");
   if (grouping?.without)
@@ -141,97 +149,97 @@ function buildDistinctCount(call: Parsed): MetricExpr {
     inner: lines,
     grouping: perValue,
   };
-  return { ...count, inner, ...someGrouping({ grouping }) };
+  return { ...count, inner, ...dropEmptyGrouping({ grouping }) };
 }
 
-function parameterText(parameter: Parsed): string | undefined {
-  const given = optional(parameter);
-  return given && textOf(given);
+function parameterText(parameter: ParseNode): string | undefined {
+  const node = optional(parameter);
+  return node && getText(node);
 }
 
-function groupingOf(grouping: Parsed | undefined): { grouping?: Grouping } {
+function buildGrouping(grouping: ParseNode | undefined): { grouping?: Grouping } {
   if (grouping === undefined) return {};
-  const [word, names] = parts(grouping) as [Parsed, Parsed];
-  const without = textOf(word).toLowerCase() === "without";
-  return { grouping: { without, names: namesOf(names) } };
+  const [word, names] = getChildren(grouping) as [ParseNode, ParseNode];
+  const without = getText(word).toLowerCase() === "without";
+  return { grouping: { without, names: buildNames(names) } };
 }
 
 /** `sum by ()` is `sum`. */
-function someGrouping(given: { grouping?: Grouping }): { grouping?: Grouping } {
-  const { grouping } = given;
-  return grouping?.without === false && grouping.names.length === 0 ? {} : given;
+function dropEmptyGrouping(fields: { grouping?: Grouping }): { grouping?: Grouping } {
+  const { grouping } = fields;
+  return grouping?.without === false && grouping.names.length === 0 ? {} : fields;
 }
 
-function namesOf(names: Parsed): string[] {
-  return items(part(names, 1)).map(textOf);
+function buildNames(names: ParseNode): string[] {
+  return getItems(getChild(names, 1)).map(getText);
 }
 
-function buildRange(range: Parsed): LogRange {
-  const chosen = part(range, 0);
-  const child = (index: number) => part(chosen, index);
-  switch (ruleOf(chosen)) {
+function buildRange(range: ParseNode): LogRange {
+  const alternative = getChild(range, 0);
+  const child = (index: number) => getChild(alternative, index);
+  switch (getRule(alternative)) {
     case "range_group":
       return buildRange(child(1));
     case "range_bareGroup":
-      return rangeOf(bareLog(child(1)), child(3), child(4));
+      return createLogRange(bareLog(child(1)), child(3), child(4));
     case "range_logGroup":
-      return rangeOf(buildLog(child(1)), child(4), child(2));
+      return createLogRange(buildLog(child(1)), child(4), child(2));
     case "range_early": {
       const stages = buildStages(child(2));
-      return rangeOf({ ...bareLog(child(0)), stages }, child(1), child(3));
+      return createLogRange({ ...bareLog(child(0)), stages }, child(1), child(3));
     }
     default:
-      return rangeOf(buildLog(child(0)), child(2), child(1));
+      return createLogRange(buildLog(child(0)), child(2), child(1));
   }
 }
 
-function bareLog(selector: Parsed): LogExpr {
+function bareLog(selector: ParseNode): LogExpr {
   return { kind: "log", matchers: buildSelector(selector), stages: [] };
 }
 
-function rangeOf(log: LogExpr, window: Parsed, unwrap: Parsed): LogRange {
-  const [range, offset] = parts(window) as [Parsed, Parsed];
+function createLogRange(log: LogExpr, window: ParseNode, unwrap: ParseNode): LogRange {
+  const [range, offset] = getChildren(window) as [ParseNode, ParseNode];
   const shift = optional(offset);
-  const given = optional(unwrap);
+  const node = optional(unwrap);
   return {
     log,
-    ...(given && { unwrap: buildUnwrap(given) }),
-    range: parsePromDuration(textOf(range)),
-    offset: shift === undefined ? 0n : readDuration(textOf(part(shift, 1)))!,
+    ...(node && { unwrap: buildUnwrap(node) }),
+    range: parsePromDuration(getText(range)),
+    offset: shift === undefined ? 0n : readDuration(getText(getChild(shift, 1)))!,
   };
 }
 
-function buildUnwrap(unwrap: Parsed): Unwrap {
-  const chosen = part(part(unwrap, 2), 0);
-  const filters = parts(part(unwrap, 4)).map(buildFilter);
-  if (ruleOf(chosen) === "unwrapped_plain") return { name: textOf(chosen), filters };
+function buildUnwrap(unwrap: ParseNode): Unwrap {
+  const alternative = getChild(getChild(unwrap, 2), 0);
+  const filters = getChildren(getChild(unwrap, 4)).map(buildFilter);
+  if (getRule(alternative) === "unwrapped_plain") return { name: getText(alternative), filters };
   return {
-    name: textOf(part(chosen, 2)),
-    conversion: textOf(chosen).toLowerCase() as "bytes" | "duration" | "duration_seconds",
+    name: getText(getChild(alternative, 2)),
+    conversion: getText(alternative).toLowerCase() as "bytes" | "duration" | "duration_seconds",
     filters,
   };
 }
 
-function buildOperator(operator: Parsed): Operator {
-  const [op, bool, matching] = parts(operator) as [Parsed, Parsed, Parsed];
-  const given = optional(matching);
+function buildOperator(operator: ParseNode): Operator {
+  const [op, bool, matching] = getChildren(operator) as [ParseNode, ParseNode, ParseNode];
+  const node = optional(matching);
   return {
-    op: textOf(op).toLowerCase() as BinaryOp,
+    op: getText(op).toLowerCase() as BinaryOp,
     bool: optional(bool) !== undefined,
-    ...(given && { matching: buildMatching(given) }),
+    ...(node && { matching: buildMatching(node) }),
   };
 }
 
-function buildMatching(matching: Parsed): VectorMatching {
-  const [word, names, group] = parts(matching) as [Parsed, Parsed, Parsed];
-  const base = { on: textOf(word).toLowerCase() === "on", names: namesOf(names) };
-  const given = optional(group);
-  if (given === undefined) return { ...base, card: "one-to-one", include: [] };
-  const isLeft = textOf(given).toLowerCase() === "group_left";
-  const included = part(part(given, 1), 0);
+function buildMatching(matching: ParseNode): VectorMatching {
+  const [word, names, group] = getChildren(matching) as [ParseNode, ParseNode, ParseNode];
+  const base = { on: getText(word).toLowerCase() === "on", names: buildNames(names) };
+  const node = optional(group);
+  if (node === undefined) return { ...base, card: "one-to-one", include: [] };
+  const isLeft = getText(node).toLowerCase() === "group_left";
+  const included = getChild(getChild(node, 1), 0);
   return {
     ...base,
     card: isLeft ? "many-to-one" : "one-to-many",
-    include: ruleOf(included) === "groupNames_some" ? namesOf(part(included, 0)) : [],
+    include: getRule(included) === "groupNames_some" ? buildNames(getChild(included, 0)) : [],
   };
 }

@@ -1,4 +1,4 @@
-/** The text cases of fixtures/logql-parse: what parses to what, how it prints, and what is refused in which words. */
+/** Runs the parsing, printing and error cases in fixtures/logql-parse. */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
@@ -10,9 +10,9 @@ import { type Case, printTree, readCases } from "./testing/cases.ts";
 
 const FOLDER = new URL("../../../fixtures/logql-parse/", import.meta.url);
 
-const CHECKS: Readonly<Record<string, (given: Case) => void>> = {
+const CHECKS: Readonly<Record<string, (testCase: Case) => void>> = {
   refuse: ({ query, expected }) => {
-    assert.equal(messageOf(query), expected);
+    assert.equal(getParseError(query), expected);
   },
   tree: ({ query, expected }) => {
     assert.equal(printTree(parseQuery(query)), expected);
@@ -34,21 +34,21 @@ const CHECKS: Readonly<Record<string, (given: Case) => void>> = {
 
 for (const name of readdirSync(FOLDER).filter((file) => file.endsWith(".test"))) {
   const cases = readCases(readFileSync(new URL(name, FOLDER), "utf8"));
-  test(`parseQuery() answers the ${cases.length} cases of ${name}`, () => {
+  test(`parseQuery() passes the ${cases.length} cases of ${name}`, () => {
     assert.ok(cases.length > 0);
-    for (const given of cases) {
-      const check = CHECKS[given.word];
-      assert.ok(check, `${name}:${given.line}: no check is named ${given.word}`);
+    for (const testCase of cases) {
+      const check = CHECKS[testCase.word];
+      assert.ok(check, `${name}:${testCase.line}: no check is named ${testCase.word}`);
       try {
-        check(given);
+        check(testCase);
       } catch (error) {
-        throw new Error(`${name}:${given.line}: ${given.query}`, { cause: error });
+        throw new Error(`${name}:${testCase.line}: ${testCase.query}`, { cause: error });
       }
     }
   });
 }
 
-function messageOf(query: string): string {
+function getParseError(query: string): string {
   try {
     parseQuery(query);
   } catch (error) {

@@ -1,9 +1,9 @@
-/** The error of a query that is none, in Loki's words. */
+/** The error for an invalid query, in Loki's format. */
 import { BadRequest } from "../../model/errors.ts";
 import type { Place } from "../../model/place.ts";
 
-/** What Loki says of an error that has no place. */
-const NOWHERE: Place = { line: 0, column: 0 };
+/** Loki's position for an error without a location. */
+const NO_POSITION: Place = { line: 0, column: 0 };
 
 /** `parse error at line 1, col 2: …`, or `parse error : …` for what is wrong with the query as a whole. */
 export class ParseError extends BadRequest {
@@ -15,11 +15,11 @@ export class ParseError extends BadRequest {
 
   constructor(
     reason: string,
-    { line, column, offset }: Place & { readonly offset?: number } = NOWHERE,
+    { line, column, offset }: Place & { readonly offset?: number } = NO_POSITION,
     options: { cause?: unknown } = {},
   ) {
-    const place = line === 0 && column === 0 ? " " : ` at line ${line}, col ${column}`;
-    super(`parse error${place}: ${reason}`, options);
+    const location = line === 0 && column === 0 ? " " : ` at line ${line}, col ${column}`;
+    super(`parse error${location}: ${reason}`, options);
     this.line = line;
     this.column = column;
     this.offset = offset;

@@ -1,7 +1,7 @@
 /**
- * Texts that are mostly no queries: every one is answered, with a tree or with the user's own mistake. Two
- * parsers are compared on the way, Ohm's that makes trees and the LALR tables that make messages: they
- * must take the same token sequences. `TEST_ROUNDS=30` tries more of them.
+ * Mostly invalid input must yield a tree or a BadRequest. The Ohm parser, which builds trees, and
+ * the LALR tables, which produce messages, must accept the same token sequences. `TEST_ROUNDS=30`
+ * runs more cases.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -24,19 +24,19 @@ drop keep rate( count_over_time( quantile_over_time( vector( sum sum( topk( labe
 5 0.5 1e3 5m 1.5h 10KB --strict --arrays {a="b"} rate({a="b"}[1m]) |="x" |a=1 distinct sort first last desc of
 variants( # // /* */ ' é 😀 \u0000 \ufeff @`.split(/\s+/);
 
-test("parseQuery() answers any sequence of words", () => {
+test("parseQuery() handles any sequence of tokens", () => {
   const words = fc.array(fc.constantFrom(...WORDS, "\n"), { maxLength: 14 });
-  given(
+  fuzz(
     fc.tuple(words, fc.constantFrom("", " ")).map(([list, blank]) => list.join(blank)),
     3,
   );
 });
 
-test("parseQuery() answers queries with a piece taken out, put in or doubled", () => {
-  const place = fc.nat(10_000);
-  given(
+test("parseQuery() handles mutated queries", () => {
+  const position = fc.nat(10_000);
+  fuzz(
     fc
-      .tuple(exprs, place, fc.nat(6), fc.constantFrom("", "", ...WORDS))
+      .tuple(exprs, position, fc.nat(6), fc.constantFrom("", "", ...WORDS))
       .map(([tree, at, size, word]) => {
         const text = printExpr(tree);
         const index = at % (text.length + 1);
@@ -46,32 +46,33 @@ test("parseQuery() answers queries with a piece taken out, put in or doubled", (
   );
 });
 
-test("parseQuery() answers any text", () => {
-  given(fc.string({ unit: "binary", maxLength: 40 }), 5);
-  given(fc.string({ unit: "grapheme-ascii", maxLength: 40 }), 6);
+test("parseQuery() handles arbitrary text", () => {
+  fuzz(fc.string({ unit: "binary", maxLength: 40 }), 5);
+  fuzz(fc.string({ unit: "grapheme-ascii", maxLength: 40 }), 6);
 });
 
-function given(texts: Arbitrary<string>, seed: number): void {
+function fuzz(texts: Arbitrary<string>, seed: number): void {
   fc.assert(fc.property(texts, checkOne), { numRuns: RUNS, seed });
 }
 
 function checkOne(text: string): void {
-  const message = messageOf(text);
+  const message = getParseError(text);
   const { tokens, error } = lex(text);
   if (error !== undefined) {
     assert.notEqual(message, undefined, `lexer: ${error.reason}`);
     return;
   }
-  const isRead = new MessageTable(OUR_TABLE).run(tokens) === undefined;
+  const isAccepted = new MessageTable(OUR_TABLE).run(tokens) === undefined;
   const isSyntaxError =
     message?.includes("syntax error") === true && !/pattern parser/.test(message);
-  if (isRead) assert.equal(isSyntaxError, false, `only the tables take it: ${message}`);
-  // Loki takes what follows `|= "x" or` for an alternative; a query there is refused for what it is.
+  if (isAccepted) assert.equal(isSyntaxError, false, `only the tables take it: ${message}`);
+  // Loki reads what follows `|= "x" or` as an alternative; a query there fails with a semantic
+  // error.
   else assert.notEqual(message, undefined, "only the grammar takes it");
 }
 
 /** Undefined when the text is a query. */
-function messageOf(text: string): string | undefined {
+function getParseError(text: string): string | undefined {
   try {
     parseQuery(text);
     return undefined;

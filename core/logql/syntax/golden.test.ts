@@ -1,6 +1,6 @@
 /**
- * Every query that was put to Loki 2.9.1 and 3.7.6 (fixtures/golden, see its README): those that it
- * answered parse, those that it could not parse are refused in its words.
+ * Each query recorded against Loki 2.9.1 and 3.7.6 (fixtures/golden) must parse, or fail with
+ * Loki's error text.
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -12,30 +12,30 @@ import { parseQuery } from "./parse.ts";
 import { prettyExpr } from "./pretty.ts";
 import { printExpr } from "./print.ts";
 
-interface Answer {
+interface RecordedResponse {
   readonly status: number;
   readonly body: unknown;
 }
 
-interface Question extends Answer {
+interface Recording extends RecordedResponse {
   readonly id: string;
   readonly path: string;
   readonly params: Readonly<Record<string, unknown>>;
-  /** What the other of the two versions answered. */
-  readonly alt?: Answer;
+  /** The other version's response. */
+  readonly alt?: RecordedResponse;
 }
 
-test("parseQuery() agrees with every recorded answer", () => {
-  const questions = ["answers.json", "answers-3x.json"].flatMap(read);
-  const asked = questions.filter(({ params }) => typeof params["query"] === "string");
-  assert.ok(asked.length > 300);
-  for (const question of asked) {
-    const query = question.params["query"] as string;
-    const got = messageOf(query);
-    const wanted = [question, ...(question.alt ? [question.alt] : [])].map(parseErrorOf);
+test("parseQuery() agrees with every recorded response", () => {
+  const recordings = ["answers.json", "answers-3x.json"].flatMap(read);
+  const withQuery = recordings.filter(({ params }) => typeof params["query"] === "string");
+  assert.ok(withQuery.length > 300);
+  for (const recording of withQuery) {
+    const query = recording.params["query"] as string;
+    const got = getParseError(query);
+    const expected = [recording, ...(recording.alt ? [recording.alt] : [])].map(getRecordedError);
     const isNul = query.startsWith("\0"); // Loki's column there is of the query before.
-    const same = isNul ? got?.endsWith("invalid character NUL") : wanted.includes(got);
-    assert.ok(same, `${question.id}: got ${got}, want ${wanted.join(" or ")}`);
+    const same = isNul ? got?.endsWith("invalid character NUL") : expected.includes(got);
+    assert.ok(same, `${recording.id}: got ${got}, want ${expected.join(" or ")}`);
     if (got === undefined)
       assert.deepEqual(parseQuery(printExpr(parseQuery(query))), parseQuery(query));
   }
@@ -52,12 +52,12 @@ test("prettyExpr() agrees with every recorded format_query", () => {
   }
 });
 
-function read(name: string): Question[] {
+function read(name: string): Recording[] {
   return JSON.parse(readFileSync(join(GOLDEN, name), "utf8"));
 }
 
-/** The text of a query that does not parse. That a stage cannot be made is found later. */
-function parseErrorOf({ status, body }: Answer): string | undefined {
+/** Returns the recorded parse error. Stage compilation errors occur later and are excluded. */
+function getRecordedError({ status, body }: RecordedResponse): string | undefined {
   if (status !== 400) return undefined;
   const text = typeof body === "string" ? body : (body as { error: string }).error;
   return text.startsWith("parse error") && !text.startsWith("parse error : stage")
@@ -65,7 +65,7 @@ function parseErrorOf({ status, body }: Answer): string | undefined {
     : undefined;
 }
 
-function messageOf(query: string): string | undefined {
+function getParseError(query: string): string | undefined {
   try {
     parseQuery(query);
     return undefined;

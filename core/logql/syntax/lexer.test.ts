@@ -6,7 +6,7 @@ import { lex } from "./lexer.ts";
 import { TOKEN_NAMES } from "./tokens.ts";
 
 /** `IDENTIFIER:a = STRING:b`; tokens that are their own text, or stand for one word, by name only. */
-function tokensOf(text: string, options: LexOptions = {}): string {
+function formatTokens(text: string, options: LexOptions = {}): string {
   const { tokens, error } = lex(text, options);
   assert.equal(error, undefined, text);
   return tokens
@@ -20,111 +20,111 @@ function tokensOf(text: string, options: LexOptions = {}): string {
     .join(" ");
 }
 
-const given = (text: string, expected: string) => assert.equal(tokensOf(text), expected, text);
+const check = (text: string, expected: string) => assert.equal(formatTokens(text), expected, text);
 
-test("lex() tells function words from names by what follows", () => {
-  given("rate", "IDENTIFIER:rate");
-  given("rate(", "RATE (");
-  given("rate  (", "RATE (");
-  given("sum by (", "SUM by (");
-  given("sum without(", "SUM without (");
-  given("sum bypass (", "IDENTIFIER:sum IDENTIFIER:bypass (");
-  given(
+test("lex() distinguishes functions from identifiers by lookahead", () => {
+  check("rate", "IDENTIFIER:rate");
+  check("rate(", "RATE (");
+  check("rate  (", "RATE (");
+  check("sum by (", "SUM by (");
+  check("sum without(", "SUM without (");
+  check("sum bypass (", "IDENTIFIER:sum IDENTIFIER:bypass (");
+  check(
     "bytes( duration ( duration_seconds(",
     "BYTES_CONV ( DURATION_CONV ( DURATION_SECONDS_CONV (",
   );
-  given("ip ip(", "IDENTIFIER:ip ip (");
-  given("json(", "json (");
-  given("sum # by\n(", "SUM (");
-  given("COUNT_over_time(", "COUNT_OVER_TIME (");
+  check("ip ip(", "IDENTIFIER:ip ip (");
+  check("json(", "json (");
+  check("sum # by\n(", "SUM (");
+  check("COUNT_over_time(", "COUNT_OVER_TIME (");
 });
 
-test("lex() reads words of any case as 3.x does, and as 2.9.1 when asked", () => {
-  given("JSON By", "json by");
-  given("Json=", "IDENTIFIER:Json =");
+test("lex() ignores keyword case, except in Loki 2.9.1 mode", () => {
+  check("JSON By", "json by");
+  check("Json=", "IDENTIFIER:Json =");
   assert.equal(
-    tokensOf("JSON By Rate(", { plain: true }),
+    formatTokens("JSON By Rate(", { plain: true }),
     "IDENTIFIER:JSON IDENTIFIER:By IDENTIFIER:Rate (",
   );
 });
 
-test("lex() makes words of ours only where Loki would fail", () => {
-  given("| distinct a", "| distinct IDENTIFIER:a");
-  given("| distinct=1", "| IDENTIFIER:distinct = NUMBER:1");
-  given("| sort by a desc, b asc", "| sort by IDENTIFIER:a desc , IDENTIFIER:b asc");
-  given("| sort by(", "| SORT by (");
-  given("| first 5", "| first NUMBER:5");
-  given("| last>5", "| IDENTIFIER:last > NUMBER:5");
-  given("count_distinct(", "COUNT_DISTINCT (");
-  given("of variants", "IDENTIFIER:of IDENTIFIER:variants");
-  given("variants() of (", "VARIANTS ( ) of (");
-  const plain = tokensOf("| first 5 |> --arrays", { plain: true });
+test("lex() recognizes extension keywords only where Loki would fail", () => {
+  check("| distinct a", "| distinct IDENTIFIER:a");
+  check("| distinct=1", "| IDENTIFIER:distinct = NUMBER:1");
+  check("| sort by a desc, b asc", "| sort by IDENTIFIER:a desc , IDENTIFIER:b asc");
+  check("| sort by(", "| SORT by (");
+  check("| first 5", "| first NUMBER:5");
+  check("| last>5", "| IDENTIFIER:last > NUMBER:5");
+  check("count_distinct(", "COUNT_DISTINCT (");
+  check("of variants", "IDENTIFIER:of IDENTIFIER:variants");
+  check("variants() of (", "VARIANTS ( ) of (");
+  const plain = formatTokens("| first 5 |> --arrays", { plain: true });
   assert.equal(plain, "| IDENTIFIER:first NUMBER:5 | > - - IDENTIFIER:arrays");
 });
 
-test("lex() knows approx_topk when asked", () => {
-  given("approx_topk(", "IDENTIFIER:approx_topk (");
-  assert.equal(tokensOf("approx_topk(", { approxTopk: true }), "APPROX_TOPK (");
+test("lex() recognizes approx_topk when enabled", () => {
+  check("approx_topk(", "IDENTIFIER:approx_topk (");
+  assert.equal(formatTokens("approx_topk(", { approxTopk: true }), "APPROX_TOPK (");
 });
 
 test("lex() joins a number with a unit", () => {
-  given(
+  check(
     "5m 1.5h 1d12h 1s30ms 1ns",
     "DURATION:5m DURATION:1.5h DURATION:1d12h DURATION:1s30ms DURATION:1ns",
   );
-  given("5KB 1.5MiB 1k 10B", "BYTES:5KB BYTES:1.5MiB BYTES:1k BYTES:10B");
-  given("5mm", "NUMBER:5 IDENTIFIER:mm");
-  given("1kb", "BYTES:1k IDENTIFIER:b");
-  given("5m3", "NUMBER:5 IDENTIFIER:m3");
-  given(
+  check("5KB 1.5MiB 1k 10B", "BYTES:5KB BYTES:1.5MiB BYTES:1k BYTES:10B");
+  check("5mm", "NUMBER:5 IDENTIFIER:mm");
+  check("1kb", "BYTES:1k IDENTIFIER:b");
+  check("5m3", "NUMBER:5 IDENTIFIER:m3");
+  check(
     ".5 5. 1e3 0x1F 1_000 017",
     "NUMBER:.5 NUMBER:5. NUMBER:1e3 NUMBER:0x1F NUMBER:1_000 NUMBER:017",
   );
-  given("Inf NaN", "IDENTIFIER:Inf IDENTIFIER:NaN");
+  check("Inf NaN", "IDENTIFIER:Inf IDENTIFIER:NaN");
 });
 
-test("lex() takes a minus for a duration's, a flag's or an operator", () => {
-  given("1-5", "NUMBER:1 - NUMBER:5");
-  given("1-5m", "NUMBER:1 DURATION:-5m");
-  given("-1h30m", "DURATION:-1h30m");
-  given("1 -0", "NUMBER:1 - NUMBER:0");
-  given("--strict --keep-empty", "PARSER_FLAG PARSER_FLAG");
-  given("--strictt", "- - IDENTIFIER:strictt");
-  given("--arrays", "ARRAYS_FLAG");
+test("lex() reads a minus as part of a duration, a flag or an operator", () => {
+  check("1-5", "NUMBER:1 - NUMBER:5");
+  check("1-5m", "NUMBER:1 DURATION:-5m");
+  check("-1h30m", "DURATION:-1h30m");
+  check("1 -0", "NUMBER:1 - NUMBER:0");
+  check("--strict --keep-empty", "PARSER_FLAG PARSER_FLAG");
+  check("--strictt", "- - IDENTIFIER:strictt");
+  check("--arrays", "ARRAYS_FLAG");
 });
 
-test("lex() takes two characters before one", () => {
-  given("|=|~||>!>", "|= |~ | |> !>");
-  given("===~=", "== =~ =");
-  given("!=!~!", "!= !~ IDENTIFIER:!");
-  given("'b' @", "IDENTIFIER:'b' IDENTIFIER:@");
+test("lex() prefers two-character operators", () => {
+  check("|=|~||>!>", "|= |~ | |> !>");
+  check("===~=", "== =~ =");
+  check("!=!~!", "!= !~ IDENTIFIER:!");
+  check("'b' @", "IDENTIFIER:'b' IDENTIFIER:@");
 });
 
 test("lex() skips comments and blanks", () => {
-  given("a # b\n c // d\r\n /* e\n */ f\t#", "IDENTIFIER:a IDENTIFIER:c IDENTIFIER:f");
-  given('"#" `//`', "STRING:# STRING://");
-  given("\ufeffa", "IDENTIFIER:a");
-  given("[5m]", "RANGE:5m");
+  check("a # b\n c // d\r\n /* e\n */ f\t#", "IDENTIFIER:a IDENTIFIER:c IDENTIFIER:f");
+  check('"#" `//`', "STRING:# STRING://");
+  check("\ufeffa", "IDENTIFIER:a");
+  check("[5m]", "RANGE:5m");
 });
 
 test("lex() unquotes strings", () => {
-  const said = (text: string, expected: string) =>
+  const checkString = (text: string, expected: string) =>
     assert.equal(lex(text).tokens[0]!.text, expected);
-  said(String.raw`"\a\b\f\n\r\t\v\\\""`, '\x07\b\f\n\r\t\v\\"');
-  said(String.raw`"\101\x41\u0041\U0001f600"`, "AAA😀");
-  said(String.raw`"\xc3\xa9 \303\251"`, "é é");
-  said('"\\xff😀\\xc3"', "\udcff😀\udcc3");
-  said('`\\n\n"`', '\\n\n"');
-  said('""', "");
+  checkString(String.raw`"\a\b\f\n\r\t\v\\\""`, '\x07\b\f\n\r\t\v\\"');
+  checkString(String.raw`"\101\x41\u0041\U0001f600"`, "AAA😀");
+  checkString(String.raw`"\xc3\xa9 \303\251"`, "é é");
+  checkString('"\\xff😀\\xc3"', "\udcff😀\udcc3");
+  checkString('`\\n\n"`', '\\n\n"');
+  checkString('""', "");
 });
 
-test("lex() gives places in lines and code points, without a line after a look-ahead", () => {
-  const places = (text: string) =>
+test("lex() reports lines and code point columns, with line 0 after a lookahead", () => {
+  const positions = (text: string) =>
     lex(text)
       .tokens.map(({ line, column }) => `${line}:${column}`)
       .join(" ");
-  assert.equal(places(""), "0:0");
-  assert.equal(places(" "), "1:2");
-  assert.equal(places("a é\n😀b "), "1:1 1:3 2:1 2:2 2:4");
-  assert.equal(places("a |= [5m] 5m b"), "1:1 0:3 0:6 0:11 1:14 1:15");
+  assert.equal(positions(""), "0:0");
+  assert.equal(positions(" "), "1:2");
+  assert.equal(positions("a é\n😀b "), "1:1 1:3 2:1 2:2 2:4");
+  assert.equal(positions("a |= [5m] 5m b"), "1:1 0:3 0:6 0:11 1:14 1:15");
 });

@@ -1,18 +1,18 @@
 /**
- * Loki's lexer: text/scanner's tokens, and on top of them words, pairs of characters, durations, sizes,
- * ranges and flags. The token ends where the scanner's next character stands.
+ * The LogQL lexer. It adds keywords, two-character operators, durations, sizes, ranges and flags to
+ * the tokens of Go's text/scanner. A token ends at the scanner's next character.
  */
 import { parsePromDuration } from "../../golang/duration.ts";
 import { GoError } from "../../golang/go-error.ts";
+import { readBytes, readDuration, readGoDuration, unquote } from "./literals.ts";
 import { isDigit, type LexError, TextScanner } from "./scanner.ts";
 import {
   BYTES,
   DURATION,
   END,
+  EXTENSION_FUNCTIONS,
   FUNCTIONS,
-  FUNCTIONS_BEYOND,
   IDENTIFIER,
-  kindOf,
   NUMBER,
   PUNCTUATION,
   PUNCTUATION_3X,
@@ -21,45 +21,49 @@ import {
   STRING,
   type Token,
   type TokenKind,
+  tokenKind,
 } from "./tokens.ts";
-import { readBytes, readDuration, readGoDuration, unquote } from "./values.ts";
 
-// What a word of a query is: reserved, a function, one of our stages, or a name. That may depend on what follows it.
+// A word is a keyword, a function, an extension stage or an identifier, sometimes depending on what
+// follows it.
 
 export interface LexOptions {
-  /** Reads as 2.9.1 does, without what came after it: for error texts. */
+  /** Lexes like Loki 2.9.1, without later syntax, to reproduce its error texts. */
   readonly plain?: boolean;
   /** `approx_topk` is a function word. */
   readonly approxTopk?: boolean;
 }
 
-const PIPE = kindOf("|");
-const APPROX_TOPK = kindOf("APPROX_TOPK");
+const PIPE = tokenKind("|");
+const APPROX_TOPK = tokenKind("APPROX_TOPK");
 
-/** A parenthesis, or a grouping with one. In Loki only blanks may come before, in our reading comments too. */
+/**
+ * A parenthesis, optionally after a grouping. Loki allows only whitespace before it; CALL also
+ * allows comments.
+ */
 const PLAIN_CALL = /\s*(?:(?:by|without)\s*)?\(/uy;
 // Each comment can end in one place only, so nothing is tried twice.
 const GAP = String.raw`(?:\s|(?:#|//)[^\n]*(?:\n|$)|/\*(?:[^*]|\*(?!/))*\*/)*`;
 const CALL = new RegExp(String.raw`${GAP}(?:(?:by|without)${GAP})?\(`, "iuy");
 const COMPARISON = /\s*[=<>]/uy;
 
-/** Stages of ours and what makes the word one: something that in Loki cannot follow a name. */
+/** Extension stages, each with a lookahead that cannot follow an identifier in Loki. */
 const STAGE_WORDS: ReadonlyMap<string, { readonly kind: TokenKind; readonly before: RegExp }> =
   new Map([
-    ["distinct", { kind: kindOf("distinct"), before: /\s+[\p{L}_]/uy }],
-    ["sort", { kind: kindOf("sort"), before: /\s+by\s+[\p{L}_]/iuy }],
-    ["first", { kind: kindOf("first"), before: /\s+\d/uy }],
-    ["last", { kind: kindOf("last"), before: /\s+\d/uy }],
+    ["distinct", { kind: tokenKind("distinct"), before: /\s+[\p{L}_]/uy }],
+    ["sort", { kind: tokenKind("sort"), before: /\s+by\s+[\p{L}_]/iuy }],
+    ["first", { kind: tokenKind("first"), before: /\s+\d/uy }],
+    ["last", { kind: tokenKind("last"), before: /\s+\d/uy }],
   ]);
 
-/** After a name no second one can stand in Loki. */
+/** These are unambiguous because Loki never allows two identifiers in a row. */
 const ORDER_WORDS: ReadonlyMap<string, TokenKind> = new Map([
-  ["asc", kindOf("asc")],
-  ["desc", kindOf("desc")],
+  ["asc", tokenKind("asc")],
+  ["desc", tokenKind("desc")],
 ]);
 
-/** Of the word that the scanner has just read. */
-function kindOfWord(
+/** Classifies the word that the scanner has just read. */
+function classifyWord(
   scanner: TextScanner,
   previous: TokenKind | undefined,
   { plain = false, approxTopk = false }: LexOptions,
@@ -71,7 +75,7 @@ function kindOfWord(
     // In 2.9.1 `Pattern` is a name: it stays one where a name is compared.
     return key !== word && follows(scanner, COMPARISON) ? IDENTIFIER : reserved;
   }
-  const call = FUNCTIONS.get(key) ?? (plain ? undefined : FUNCTIONS_BEYOND.get(key));
+  const call = FUNCTIONS.get(key) ?? (plain ? undefined : EXTENSION_FUNCTIONS.get(key));
   const isKnown = call !== undefined && (call !== APPROX_TOPK || approxTopk);
   if (isKnown && follows(scanner, plain ? PLAIN_CALL : CALL)) return call;
   if (plain) return IDENTIFIER;
@@ -87,7 +91,7 @@ function follows({ index, text }: TextScanner, pattern: RegExp): boolean {
 }
 
 export interface Lexed {
-  /** Up to `$end`, or up to the token that the error belongs to, without it. */
+  /** The tokens through `$end`, or those before the token with the error. */
   readonly tokens: readonly Token[];
   readonly error?: LexError;
 }
@@ -104,12 +108,11 @@ export function lex(text: string, options: LexOptions = {}): Lexed {
   }
 }
 
-const FLAG = kindOf("PARSER_FLAG");
-const ARRAYS_FLAG = kindOf("ARRAYS_FLAG");
+const FLAG = tokenKind("PARSER_FLAG");
+const ARRAYS_FLAG = tokenKind("ARRAYS_FLAG");
 
-// What reaches this bound is no flag, duration or size. Without it a long text would be looked at again from
-// each of its characters.
-const AHEAD_MAX = 100;
+// No flag, duration or size is this long. Without the bound, lookahead would take quadratic time.
+const LOOKAHEAD_MAX = 100;
 const LETTERS = /[\p{L}-]{0,100}/uy;
 const DURATION_REST = /[\p{N}.nuµmshdwy]{0,100}/uy;
 const BYTES_REST = /[\p{N}.BikKMGTP]{0,100}/uy;
@@ -130,16 +133,16 @@ class Lexer {
         case "end":
           return this.#token(END);
         case "word":
-          return this.#token(kindOfWord(this.#scanner, previous, this.#options));
+          return this.#token(classifyWord(this.#scanner, previous, this.#options));
         case "number":
-          return this.#token(this.#number());
+          return this.#token(this.#scanNumber());
         case "string":
         case "raw-string":
-          return this.#string(lexeme);
+          return this.#scanString(lexeme);
         case "char":
           return this.#token(IDENTIFIER);
         case "other": {
-          const token = this.#other();
+          const token = this.#scanOther();
           if (token !== undefined) return token;
         }
       }
@@ -147,18 +150,18 @@ class Lexer {
   }
 
   #token(kind: TokenKind, text = this.#scanner.lexeme()): Token {
-    const { offset, place } = this.#scanner;
-    return { kind, text, offset, line: place.line, column: place.column };
+    const { offset, position } = this.#scanner;
+    return { kind, text, offset, line: position.line, column: position.column };
   }
 
-  #number(): TokenKind {
+  #scanNumber(): TokenKind {
     const literal = this.#scanner.lexeme();
-    const duration = this.#ahead(DURATION_REST);
+    const duration = this.#lookAhead(DURATION_REST);
     if (duration !== "" && readDuration(literal + duration) !== undefined) {
       this.#skip(duration);
       return DURATION;
     }
-    const bytes = this.#ahead(BYTES_REST);
+    const bytes = this.#lookAhead(BYTES_REST);
     if (bytes !== "" && readBytes(literal + bytes) !== undefined) {
       this.#skip(bytes);
       return BYTES;
@@ -166,7 +169,7 @@ class Lexer {
     return NUMBER;
   }
 
-  #string(lexeme: "string" | "raw-string"): Token {
+  #scanString(lexeme: "string" | "raw-string"): Token {
     const body = this.#scanner.lexeme().slice(1, -1);
     if (lexeme === "raw-string" || this.#scanner.error !== undefined) {
       return this.#token(STRING, body);
@@ -177,15 +180,15 @@ class Lexer {
   }
 
   /** Undefined after a comment. */
-  #other(): Token | undefined {
+  #scanOther(): Token | undefined {
     const char = this.#scanner.lexeme();
     if (char === "#") {
       this.#skipLine();
       return undefined;
     }
-    if (char === "[") return this.#range();
+    if (char === "[") return this.#scanRange();
     if (char === "-") {
-      const kind = this.#minus();
+      const kind = this.#scanMinus();
       if (kind !== undefined) return this.#token(kind);
     }
     const pair = char + this.#scanner.char;
@@ -203,7 +206,7 @@ class Lexer {
   }
 
   /** `[5m]`, taken as it stands up to the bracket. */
-  #range(): Token {
+  #scanRange(): Token {
     const start = this.#scanner.index;
     const end = this.#scanner.text.indexOf("]", start);
     const text = this.#scanner.text.slice(start, end < 0 ? undefined : end);
@@ -223,14 +226,14 @@ class Lexer {
   }
 
   /** A flag or a negative duration; undefined when the minus is an operator. */
-  #minus(): TokenKind | undefined {
+  #scanMinus(): TokenKind | undefined {
     if (this.#scanner.char === "-") {
-      const letters = this.#ahead(LETTERS);
+      const letters = this.#lookAhead(LETTERS);
       const kind = this.#flag(`-${letters}`);
       if (kind !== undefined) this.#skip(letters);
       return kind;
     }
-    const duration = this.#ahead(DURATION_REST);
+    const duration = this.#lookAhead(DURATION_REST);
     const isDuration = /\D$/u.test(duration) && readGoDuration(`-${duration}`) !== undefined;
     if (!isDigit(this.#scanner.char) || !isDuration) return undefined;
     this.#skip(duration);
@@ -242,11 +245,11 @@ class Lexer {
     return text === "--arrays" && !this.#options.plain ? ARRAYS_FLAG : undefined;
   }
 
-  /** What the pattern takes of the text that comes next; nothing when that is too long. */
-  #ahead(pattern: RegExp): string {
+  /** Returns the pattern's match at the current offset, or "" if it is too long. */
+  #lookAhead(pattern: RegExp): string {
     pattern.lastIndex = this.#scanner.index;
     const [text] = pattern.exec(this.#scanner.text)!;
-    return text.length < AHEAD_MAX ? text : "";
+    return text.length < LOOKAHEAD_MAX ? text : "";
   }
 
   #skip(text: string): void {

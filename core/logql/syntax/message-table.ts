@@ -1,19 +1,20 @@
 /**
- * Runs an LALR(1) parser over tokens until it cannot go on. It makes no tree: where it stops, and what it
- * would have read there, is what error messages need. scripts/grammar.ts has the form of the tables.
+ * Runs an LALR(1) parser over tokens to find the first unexpected token and the expected
+ * alternatives, for error messages. It builds no tree. scripts/grammar.ts describes the table
+ * format.
  */
 import { END, TOKEN_NAMES, type Token } from "./tokens.ts";
 
-export interface Stop {
-  /** Of the token that cannot be read. */
+export interface ParseFailure {
+  /** The index of the unexpected token. */
   readonly index: number;
-  /** What could have been instead; empty when that is more than a message lists. */
+  /** The acceptable tokens; empty if there are more than a message lists. */
   readonly expected: readonly number[];
 }
 
 const MAX_EXPECTED = 4;
 
-/** One of the tables of messages.gen.ts. A state's line is taken apart when the parser comes by. */
+/** A table from messages.gen.ts. Each state is decoded when the parser reaches it. */
 export class MessageTable {
   readonly #productions: readonly string[];
   readonly #states: readonly string[];
@@ -25,11 +26,14 @@ export class MessageTable {
   }
 
   /** Undefined when every token could be read. */
-  run(tokens: readonly Token[]): Stop | undefined {
+  run(tokens: readonly Token[]): ParseFailure | undefined {
     return this.#read(tokens, [0]);
   }
 
-  /** Every kind that could come after these tokens, which have no END; none when they are wrong themselves. */
+  /**
+   * Returns the token kinds that can follow a prefix (without END), or none if the prefix is
+   * invalid.
+   */
   following(tokens: readonly Token[]): number[] {
     const stack = [0];
     if (this.#read(tokens, stack) !== undefined) return [];
@@ -38,10 +42,10 @@ export class MessageTable {
     );
   }
 
-  #read(tokens: readonly Pick<Token, "kind">[], stack: number[]): Stop | undefined {
+  #read(tokens: readonly Pick<Token, "kind">[], stack: number[]): ParseFailure | undefined {
     for (let index = 0; index < tokens.length; ) {
       const { kind } = tokens[index]!;
-      const [shifts = "", , always = "", reductions = ""] = this.#state(stack.at(-1)!);
+      const [shifts = "", , defaultReduction = "", reductions = ""] = this.#state(stack.at(-1)!);
       const shift = lookUp(shifts, `${kind}>`);
       if (shift !== undefined) {
         if (kind === END) return undefined;
@@ -50,10 +54,10 @@ export class MessageTable {
         continue;
       }
       const explicit = lookUp(reductions, `${kind}<`);
-      if (explicit === undefined && always === "") {
-        return { index, expected: expectedOf(shifts, reductions) };
+      if (explicit === undefined && defaultReduction === "") {
+        return { index, expected: listExpected(shifts, reductions) };
       }
-      this.#reduce(stack, explicit ?? Number(always));
+      this.#reduce(stack, explicit ?? Number(defaultReduction));
     }
     return undefined;
   }
@@ -76,7 +80,7 @@ function lookUp(list: string, key: string): number | undefined {
   return start < 0 ? undefined : Number.parseInt(list.slice(start + key.length), 10);
 }
 
-function expectedOf(shifts: string, reductions: string): number[] {
+function listExpected(shifts: string, reductions: string): number[] {
   const kinds = [shifts, reductions]
     .flatMap((list) => list.split(" "))
     .map((entry) => Number.parseInt(entry, 10))

@@ -1,8 +1,8 @@
 /**
- * Query text → tree. The lexer is Loki's, the grammar is grammar.ohm over its tokens, and what Loki refuses
- * is refused in its words: syntax-error.ts finds those, for a parse that fails knows only that it did.
+ * Parses query text into an AST, by matching grammar.ohm against the lexer's tokens. A failed match
+ * carries no detail, so syntax-error.ts derives Loki's error text.
  */
-// The parser generator: https://ohmjs.org. The grammar comes to it ready-made, so that loading costs little.
+// The parser generator (https://ohmjs.org). The grammar is precompiled so that it loads quickly.
 
 import * as ohm from "ohm-js";
 import { utf8Size } from "../../bytes/text.ts";
@@ -12,34 +12,34 @@ import { BadRequest } from "../../model/errors.ts";
 import type { Matcher } from "../../model/matcher.ts";
 import type { Expr, LogExpr } from "./ast.ts";
 import { buildQuery } from "./build.ts";
-import { checkExpr } from "./check.ts";
 import { ParseError } from "./errors.ts";
 import { RECIPE } from "./grammar.gen.ts";
 import type { LexOptions } from "./lexer.ts";
 import { type Lexed, lex } from "./lexer.ts";
 import { simpleQuery } from "./simple-query.ts";
 import { syntaxError } from "./syntax-error.ts";
-import { charOf, IDENTIFIER, kindOf, type Token } from "./tokens.ts";
-import { depthOf, logsOf } from "./visit.ts";
+import { encodeTokenKind, IDENTIFIER, type Token, tokenKind } from "./tokens.ts";
+import { checkExpr } from "./validate.ts";
+import { collectLogExprs, measureDepth } from "./visit.ts";
 
-/** Queries of this many bytes are refused, as in 3.x; 2.9.1 takes fewer than 5120. */
+/** Queries of this size are rejected, as in Loki 3.x; 2.9.1 accepts fewer than 5120 bytes. */
 const MAX_BYTES = 131_072;
 
-/** The parser remembers what it tried at each token: some four kilobytes a token. */
+/** The parser's memo table takes about 4 kB per token. */
 const MAX_TOKENS = 50_000;
 
-/** Parentheses inside each other. The parser takes some fifteen calls for each. */
+/** The parser uses about fifteen stack frames per level of parentheses. */
 const MAX_NESTING = 128;
 
-/** Queries or filters inside each other, as chains of operators make them: whoever walks the tree may recurse. */
+/** Limits the AST depth that operator chains create, since tree walkers recurse. */
 const MAX_DEPTH = 1000;
 
-/** Stages of one pipeline. Each is there for every line, and none of them can be interrupted within one. */
+/** Every stage runs for every line, and processing a line cannot be interrupted. */
 const MAX_STAGES = 1000;
 
 export type ParseOptions = Pick<LexOptions, "approxTopk">;
 
-/** Throws ParseError in Loki's words. */
+/** Throws ParseError with Loki's message. */
 export function parseQuery(text: string, options: ParseOptions = {}): Expr {
   const expr = parseTree(text, options);
   checkExpr(expr);
@@ -53,26 +53,26 @@ export function parseLogQuery(text: string, options: ParseOptions = {}): LogExpr
   return expr;
 }
 
-/** The same for whoever has the lines already: matchers that every stream passes are as good as others there. */
+/** Like `parseLogQuery`, but allows match-all matchers, for callers that already have the lines. */
 export function parseLineTest(text: string): LogExpr {
   const expr = parseTree(text, {});
   if (expr.kind === "log" && expr.matchers.length > 0) return expr;
   const at = text.search(/\S/);
-  const place = `parse error at line 1, col ${at + (expr.kind === "log" ? 2 : 1)}`;
+  const prefix = `parse error at line 1, col ${at + (expr.kind === "log" ? 2 : 1)}`;
   const found =
-    expr.kind === "log" ? "}, expecting IDENTIFIER" : `${wordFor(text[at]!)}, expecting {`;
-  throw new BadRequest(`${place}: syntax error: unexpected ${found}`);
+    expr.kind === "log" ? "}, expecting IDENTIFIER" : `${guessTokenName(text[at]!)}, expecting {`;
+  throw new BadRequest(`${prefix}: syntax error: unexpected ${found}`);
 }
 
-/** What the parser calls a token that begins so. */
-function wordFor(char: string): string {
+/** Returns the name of the token that starts with this character. */
+function guessTokenName(char: string): string {
   if (char === "(") return char;
   return /[\d.+-]/.test(char) ? "NUMBER" : "IDENTIFIER";
 }
 
 /**
- * A bare selector, as the series and label endpoints take it. `{}` and its like pass unless `checked`:
- * what they select there is every stream.
+ * Parses a bare selector for the series and label endpoints. Match-all selectors such as `{}` are
+ * allowed unless `checked`.
  */
 export function parseSelector(
   text: string,
@@ -86,20 +86,20 @@ export function parseSelector(
   return expr.matchers;
 }
 
-/** Trees of texts that came lately: dashboards and rules send the same again and again, and nobody changes a tree. */
-const trees = new Memo<Expr>(512);
-const KEPT_CHARS_MAX = 1024;
+/** Caches recent ASTs, which are immutable. Dashboards and rules repeat the same queries. */
+const astCache = new Memo<Expr>(512);
+const CACHED_CHARS_MAX = 1024;
 
 function parseTree(text: string, options: ParseOptions): Expr {
-  if (text.length > KEPT_CHARS_MAX) return parseAnew(text, options);
-  return trees.get(`${options.approxTopk} ${text}`, () => parseAnew(text, options));
+  if (text.length > CACHED_CHARS_MAX) return parseUncached(text, options);
+  return astCache.get(`${options.approxTopk} ${text}`, () => parseUncached(text, options));
 }
 
 /** The grammar sees only the kinds of tokens, so queries that differ in names and literals share a match. */
-const shapes = new Memo<ohm.MatchResult>(64);
+const matchCache = new Memo<ohm.MatchResult>(64);
 const SHAPE_TOKENS_MAX = 128;
 
-function parseAnew(text: string, options: ParseOptions): Expr {
+function parseUncached(text: string, options: ParseOptions): Expr {
   const bytes = utf8Size(text);
   if (bytes >= MAX_BYTES) {
     throw new ParseError(`input size too long (${bytes} > ${MAX_BYTES})`);
@@ -110,18 +110,18 @@ function parseAnew(text: string, options: ParseOptions): Expr {
   const simple = simpleQuery(lexed.tokens);
   if (simple !== undefined) return simple;
   const { grammar, read } = (parser ??= makeParser());
-  const kinds = charsOf(lexed);
+  const kinds = encodeTokens(lexed);
   const match =
     kinds.length > SHAPE_TOKENS_MAX
       ? grammar.match(kinds)
-      : shapes.get(kinds, () => grammar.match(kinds));
+      : matchCache.get(kinds, () => grammar.match(kinds));
   if (match.failed()) throw syntaxError(text, lexed, options);
   const stray = lexed.tokens.find(({ kind, text }) => kind === IDENTIFIER && !WORD.test(text));
   if (stray !== undefined) throw new ParseError(strayReason(stray), stray);
   const expr = buildQuery({ node: read(match), tokens: lexed.tokens });
-  const depth = depthOf(expr);
+  const depth = measureDepth(expr);
   if (depth > MAX_DEPTH) throw new ParseError(`query nests too deep (${depth} > ${MAX_DEPTH})`);
-  const stages = Math.max(0, ...logsOf(expr).map((log) => log.stages.length));
+  const stages = Math.max(0, ...collectLogExprs(expr).map((log) => log.stages.length));
   if (stages > MAX_STAGES) {
     throw new ParseError(`pipeline has too many stages (${stages} > ${MAX_STAGES})`);
   }
@@ -130,14 +130,16 @@ function parseAnew(text: string, options: ParseOptions): Expr {
 
 const WORD = /^[\p{L}_]/u;
 
-/** The lexer takes for a name what it has no other use for: `;`, `…`, `'a'`. Loki 2.9.1 goes on with it. */
+/**
+ * The lexer treats unrecognized input (`;`, `…`, `'a'`) as an identifier, which Loki 2.9.1 accepts.
+ */
 function strayReason({ text }: Token): string {
   if (text.startsWith("'")) return "syntax error: unexpected STRING";
   return `syntax error: unexpected character ${quote(text)}`;
 }
 
-const OPEN = kindOf("(");
-const CLOSE = kindOf(")");
+const OPEN = tokenKind("(");
+const CLOSE = tokenKind(")");
 
 function checkSize(tokens: readonly Token[]): void {
   if (tokens.length > MAX_TOKENS) {
@@ -155,10 +157,10 @@ function checkSize(tokens: readonly Token[]): void {
 }
 
 /** The tokens without `$end`, a character each. */
-function charsOf({ tokens }: Lexed): string {
+function encodeTokens({ tokens }: Lexed): string {
   return tokens
     .slice(0, -1)
-    .map(({ kind }) => charOf(kind))
+    .map(({ kind }) => encodeTokenKind(kind))
     .join("");
 }
 
@@ -167,7 +169,7 @@ interface Parser {
   readonly read: (match: ohm.MatchResult) => ohm.Node;
 }
 
-/** Made with the first query. */
+/** Created on first use. */
 let parser: Parser | undefined;
 
 function makeParser(): Parser {

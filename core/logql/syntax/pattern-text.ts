@@ -7,7 +7,7 @@ export function splitPattern(expression: string): string[] {
   return expression.match(PART) ?? [];
 }
 
-/** The name of a part that is a capture, `_` of one without; undefined of text. */
+/** Returns a capture's name (`_` if unnamed), or undefined for a literal. */
 export function captureName(part: string | undefined): string | undefined {
   return part !== undefined && /^<\w+>$/.test(part) && !/^<\d/.test(part)
     ? part.slice(1, -1)

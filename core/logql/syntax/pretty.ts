@@ -1,6 +1,6 @@
 /**
- * Tree → text over several lines, as `format_query` answers. What takes at most 100 bytes
- * stays on one line; anything longer is broken into its parts, each indented one level deeper.
+ * Formats an AST over several lines, for `format_query`. An expression of up to 100 bytes stays on
+ * one line; a longer one is split into parts, each indented one level.
  */
 import { utf8 } from "../../bytes/text.ts";
 import { printGoDuration, printPromDuration } from "../../golang/duration.ts";
@@ -9,79 +9,82 @@ import { quote } from "../../golang/quote.ts";
 import { printMatchers } from "../../labels/matcher.ts";
 import type { BinaryExpr, Expr, LogExpr, LogRange } from "./ast.ts";
 import type { Stage } from "./ast-stages.ts";
-import { isFirst } from "./fold.ts";
+import { readDuration } from "./literals.ts";
+import { bindsFirst } from "./precedence.ts";
 import { printExpr, printGrouping, printOperator, printStage, printUnwrap } from "./print.ts";
-import { readDuration } from "./values.ts";
 
 const LINE_BYTES_MAX = 100;
 
 export function prettyExpr(expr: Expr): string {
-  return lines(expr, 0).join("\n");
+  return formatLines(expr, 0).join("\n");
 }
 
-function lines(expr: Expr, level: number): string[] {
+function formatLines(expr: Expr, level: number): string[] {
   const line = printExpr(expr);
-  if (fits(line)) return [indented(line, level)];
+  if (fits(line)) return [indent(line, level)];
   switch (expr.kind) {
     case "log":
       return logLines(expr, level);
     case "range":
-      return called(expr.op, level, [
+      return formatCall(expr.op, level, [
         ...parameterLine(expr.parameter, level),
         ...rangeLines(expr.range, level + 1),
-      ]).concat([`${indented(")", level)}${printGrouping(expr.grouping, ", ")}`]);
+      ]).concat([`${indent(")", level)}${printGrouping(expr.grouping, ", ")}`]);
     case "vector-aggregation":
-      return called(`${expr.op}${printGrouping(expr.grouping, ", ")}`, level, [
+      return formatCall(`${expr.op}${printGrouping(expr.grouping, ", ")}`, level, [
         ...parameterLine(expr.parameter, level),
-        ...lines(expr.inner, level + 1),
-      ]).concat([indented(")", level)]);
+        ...formatLines(expr.inner, level + 1),
+      ]).concat([indent(")", level)]);
     case "binary":
       return [
-        ...legLines(expr, "left", level + 1),
-        indented(printOperator(expr, ", "), level),
-        ...legLines(expr, "right", level + 1),
+        ...formatOperand(expr, "left", level + 1),
+        indent(printOperator(expr, ", "), level),
+        ...formatOperand(expr, "right", level + 1),
       ];
     case "label-replace": {
       const texts = [expr.target, expr.replacement, expr.source, expr.pattern].map((text) => [
-        indented(quote(text), level + 1),
+        indent(quote(text), level + 1),
       ]);
-      const inner = lines(expr.inner, level + 1);
+      const inner = formatLines(expr.inner, level + 1);
       return [
-        ...called("label_replace", level, commaLines([inner, ...texts])),
-        indented(")", level),
+        ...formatCall("label_replace", level, commaLines([inner, ...texts])),
+        indent(")", level),
       ];
     }
     case "variants": {
-      const variants = expr.variants.map((variant) => lines(variant, level + 1));
+      const variants = expr.variants.map((variant) => formatLines(variant, level + 1));
       return [
-        ...called("variants", level, commaLines(variants)),
-        indented(") of (", level),
+        ...formatCall("variants", level, commaLines(variants)),
+        indent(") of (", level),
         ...rangeLines(expr.of, level + 1),
-        indented(")", level),
+        indent(")", level),
       ];
     }
     case "literal":
     case "vector":
-      return [indented(line, level)];
+      return [indent(line, level)];
   }
 }
 
-/** Loki leaves out all parentheses here; we those that may be left out. On one line they are there anyway. */
-function legLines(expr: BinaryExpr, side: "left" | "right", level: number): string[] {
+/**
+ * Loki omits all parentheses here, but those that precedence requires are kept. The one-line form
+ * always has them.
+ */
+function formatOperand(expr: BinaryExpr, side: "left" | "right", level: number): string[] {
   const leg = expr[side];
-  const isBroken = leg.kind === "binary" && !fits(printExpr(leg));
+  const isMultiline = leg.kind === "binary" && !fits(printExpr(leg));
   const isGrouped =
-    isBroken && (side === "left" ? !isFirst(leg.op, expr.op) : isFirst(expr.op, leg.op));
-  if (!isGrouped) return lines(leg, level);
-  return [indented("(", level), ...lines(leg, level + 1), indented(")", level)];
+    isMultiline && (side === "left" ? !bindsFirst(leg.op, expr.op) : bindsFirst(expr.op, leg.op));
+  if (!isGrouped) return formatLines(leg, level);
+  return [indent("(", level), ...formatLines(leg, level + 1), indent(")", level)];
 }
 
-function called(head: string, level: number, body: readonly string[]): string[] {
-  return [indented(`${head}(`, level), ...body];
+function formatCall(head: string, level: number, body: readonly string[]): string[] {
+  return [indent(`${head}(`, level), ...body];
 }
 
 function parameterLine(parameter: number | undefined, level: number): string[] {
-  return parameter === undefined ? [] : [indented(`${formatFloat(parameter)},`, level + 1)];
+  return parameter === undefined ? [] : [indent(`${formatFloat(parameter)},`, level + 1)];
 }
 
 /** A comma behind the last line of each part but the last. */
@@ -93,18 +96,18 @@ function commaLines(parts: readonly (readonly string[])[]): string[] {
 
 function logLines(log: LogExpr, level: number): string[] {
   return [
-    indented(printMatchers(log.matchers), level),
-    ...chains(log.stages).flatMap((chain) => chainLines(chain, level + 1)),
+    indent(printMatchers(log.matchers), level),
+    ...groupLineFilters(log.stages).flatMap((chain) => chainLines(chain, level + 1)),
   ];
 }
 
 /** Line filters that follow each other stay together, any other stage is by itself. */
-function chains(stages: readonly Stage[]): Stage[][] {
+function groupLineFilters(stages: readonly Stage[]): Stage[][] {
   const found: Stage[][] = [];
   for (const stage of stages) {
     const last = found.at(-1);
-    const goesOn = stage.kind === "line-filter" && last?.[0]?.kind === "line-filter";
-    if (goesOn) last!.push(stage);
+    const continuesChain = stage.kind === "line-filter" && last?.[0]?.kind === "line-filter";
+    if (continuesChain) last!.push(stage);
     else found.push([stage]);
   }
   return found;
@@ -115,21 +118,21 @@ function chainLines(chain: readonly Stage[], level: number): string[] {
   if (chain[0]!.kind === "decolorize") return [printStage(chain[0]!)];
   const texts = chain.map(printStage);
   const line = texts.join(" ");
-  return fits(line) ? [indented(line, level)] : texts.map((text) => indented(text, level));
+  return fits(line) ? [indent(line, level)] : texts.map((text) => indent(text, level));
 }
 
 /** The log query, the unwrap and its filters below it, and the range behind the last of these lines. */
 function rangeLines({ log, unwrap, range, offset }: LogRange, level: number): string[] {
-  const body = lines(log, level);
+  const body = formatLines(log, level);
   if (unwrap !== undefined) {
-    body.push(...printUnwrap(unwrap).map((text) => indented(text, level + 1)));
+    body.push(...printUnwrap(unwrap).map((text) => indent(text, level + 1)));
   }
-  const shift = offset === 0n ? "" : ` offset ${offsetText(offset)}`;
+  const shift = offset === 0n ? "" : ` offset ${formatOffset(offset)}`;
   return [...body.slice(0, -1), `${body.at(-1)} [${printPromDuration(range)}]${shift}`];
 }
 
-/** Prometheus's form, unless parsing it gives something else: it has no nanoseconds, and no minus. */
-function offsetText(offset: bigint): string {
+/** Uses the Prometheus format unless it would not round-trip: it has no nanoseconds or sign. */
+function formatOffset(offset: bigint): string {
   const text = printPromDuration(offset);
   return readDuration(text) === offset ? text : printGoDuration(offset);
 }
@@ -138,6 +141,6 @@ function fits(line: string): boolean {
   return utf8(line).length <= LINE_BYTES_MAX;
 }
 
-function indented(text: string, level: number): string {
+function indent(text: string, level: number): string {
   return "  ".repeat(level) + text;
 }

@@ -1,4 +1,6 @@
-/** Printing and parsing are each other's opposite. Single forms are in fixtures/logql-parse/print.test. */
+/**
+ * Printing and parsing must round-trip. Individual cases are in fixtures/logql-parse/print.test.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -27,14 +29,14 @@ test("parseQuery() of prettyExpr() is the same tree", () => {
 });
 
 test("printStage() gives a stage as errors quote it", () => {
-  const given = (stages: string) => {
+  const check = (stages: string) => {
     const tree = parseQuery(`{a="b"} ${stages}`);
     assert.ok(tree.kind === "log");
     assert.equal(tree.stages.map(printStage).join(" "), stages);
   };
   // From recorded errors: golden data, group bad.
-  given('| line_format "{{.x"');
-  given("| label_format a=b,a=c");
-  given('| json lvl="level",city="user.geo-city"');
-  given('| addr=ip("300.1.1.1")');
+  check('| line_format "{{.x"');
+  check("| label_format a=b,a=c");
+  check('| json lvl="level",city="user.geo-city"');
+  check('| addr=ip("300.1.1.1")');
 });

@@ -1,6 +1,6 @@
 /**
- * Tree → query text, as Loki prints it: parsing the text gives the same tree again. Where
- * 2.9.1 prints less than the tree says (sizes to two digits, `by ()`) it is said in full, as in 3.x.
+ * Prints an AST as Loki does, such that parsing the text gives the same AST. Where 2.9.1 loses
+ * information (rounded sizes, `by ()`), it is printed in full, as in 3.x.
  */
 import { printByteSize } from "../../golang/bytes-size.ts";
 import { printGoDuration, printPromDuration } from "../../golang/duration.ts";
@@ -20,7 +20,7 @@ import type {
   VectorAggregation,
 } from "./ast.ts";
 import type { Extraction, LabelFilter, LabelFormat, LineFilterStage, Stage } from "./ast-stages.ts";
-import { readBytes } from "./values.ts";
+import { readBytes } from "./literals.ts";
 
 export function printExpr(expr: Expr): string {
   switch (expr.kind) {
@@ -53,7 +53,7 @@ function printLog({ matchers, stages }: LogExpr): string {
   return [printMatchers(matchers), ...stages.map(printStage)].join(" ");
 }
 
-/** A stage with its bar: `| json`, `|= "a"`. Errors about a stage quote it so. */
+/** Prints a stage with its operator (`| json`, `|= "a"`), as errors quote it. */
 export function printStage(stage: Stage): string {
   switch (stage.kind) {
     case "line-filter":
@@ -146,8 +146,8 @@ function printMatcher({ name, op, value }: Matcher): string {
 }
 
 /**
- * Loki's short form where it says the same, else every byte. Neither `0B` nor `1EB` can be read: one starts
- * a binary number, the other breaks off an exponent.
+ * Uses Loki's short form if it is exact, and bytes otherwise. `0B` and `1EB` do not parse: they lex
+ * as a binary number and an incomplete exponent.
  */
 function printBytes(bytes: bigint): string {
   if (bytes === 0n) return "0kB";
@@ -173,13 +173,13 @@ export function printUnwrap({ name, conversion, filters }: Unwrap): string[] {
 }
 
 function printRangeAggregation({ op, parameter, range, grouping }: RangeAggregation): string {
-  const front = parameter === undefined ? "" : `${formatFloat(parameter)},`;
-  return `${op}(${front}${printRange(range)})${printGrouping(grouping, ",")}`;
+  const prefix = parameter === undefined ? "" : `${formatFloat(parameter)},`;
+  return `${op}(${prefix}${printRange(range)})${printGrouping(grouping, ",")}`;
 }
 
 function printVectorAggregation({ op, parameter, inner, grouping }: VectorAggregation): string {
-  const front = parameter === undefined ? "" : `${parameter},`;
-  return `${op}${printGrouping(grouping, ",")}(${front}${printExpr(inner)})`;
+  const prefix = parameter === undefined ? "" : `${parameter},`;
+  return `${op}${printGrouping(grouping, ",")}(${prefix}${printExpr(inner)})`;
 }
 
 /** ` by (a,b)`, with its space, or nothing. */
@@ -190,18 +190,18 @@ export function printGrouping(grouping: Grouping | undefined, comma: string): st
 
 /** `/ on (a) group_left (b)`; without a group a space follows `on (a)`, as Loki has it. */
 export function printOperator({ op, bool, matching, right }: BinaryExpr, comma: string): string {
-  const front = bool ? `${op} bool` : op;
-  if (matching === undefined) return front;
+  const prefix = bool ? `${op} bool` : op;
+  if (matching === undefined) return prefix;
   const { on, names, card, include } = matching;
-  const joint = `${front} ${on ? "on" : "ignoring"} (${names.join(comma)}) `;
-  if (card === "one-to-one") return joint;
+  const clause = `${prefix} ${on ? "on" : "ignoring"} (${names.join(comma)}) `;
+  if (card === "one-to-one") return clause;
   const side = card === "many-to-one" ? "group_left" : "group_right";
   // A parenthesis behind the bare word would be read as its list.
   const isBare = include.length === 0 && !printExpr(right).startsWith("(");
-  return `${joint}${side}${isBare ? "" : ` (${include.join(comma)})`}`;
+  return `${clause}${side}${isBare ? "" : ` (${include.join(comma)})`}`;
 }
 
-/** What is no number is written as what gives it: `NaN` would not parse. */
+/** Non-finite values are printed as expressions, since `NaN` would not parse. */
 export function printNumber(value: number): string {
   if (Number.isNaN(value)) return "(0 / 0)";
   if (value === Number.POSITIVE_INFINITY) return "(2 ^ 1024)";

@@ -1,14 +1,11 @@
-/**
- * Splits text as Go's package text/scanner does, whose words for broken literals and whose idea of a
- * place Loki passes on. `char` is the next character, read ahead; `place` is where the last token began.
- */
+/** Tokenizes like Go's text/scanner, whose error texts and positions Loki exposes. */
 import type { Place } from "../../model/place.ts";
 
 export type Lexeme = "end" | "word" | "number" | "string" | "raw-string" | "char" | "other";
 
 export interface LexError {
   readonly reason: string;
-  readonly place: Place;
+  readonly position: Place;
   /** Where the token starts in the text. */
   readonly offset: number;
 }
@@ -20,10 +17,10 @@ export class TextScanner {
   readonly text: string;
   /** The next character, "" at the end. */
   char = "";
-  /** Of the last token. */
+  /** The start of the last token. */
   offset = 0;
-  place: Place = { line: 0, column: 0 };
-  /** The first thing that is wrong, and the place of the token at that time. */
+  position: Place = { line: 0, column: 0 };
+  /** The first error, with the position of the token being read. */
   error: LexError | undefined;
 
   #index = 0;
@@ -38,7 +35,7 @@ export class TextScanner {
     if (this.char === "\ufeff") this.advance();
   }
 
-  /** Where the next character stands. */
+  /** The offset of the next character. */
   get index(): number {
     return this.#index;
   }
@@ -49,18 +46,18 @@ export class TextScanner {
   }
 
   fail(reason: string): void {
-    this.error ??= { reason, place: this.place, offset: this.offset };
+    this.error ??= { reason, position: this.position, offset: this.offset };
   }
 
-  /** Steps over characters outside of any token. The place loses its line, as it does in Go. */
+  /** Skips characters outside a token. As in Go, this resets the position's line to 0. */
   skip(count: number): void {
-    this.place = { line: 0, column: this.place.column };
+    this.position = { line: 0, column: this.position.column };
     for (; count > 0; count--) this.advance();
   }
 
   /** Reads the next token past blanks and comments of the kinds that Go has. */
   scan(): Lexeme {
-    this.place = { line: 0, column: this.place.column };
+    this.position = { line: 0, column: this.position.column };
     for (;;) {
       while (isBlank(this.char)) this.advance();
       this.#startToken();
@@ -74,7 +71,7 @@ export class TextScanner {
   #startToken(): void {
     this.offset = this.#index;
     const isAfterNewline = this.#column === 0;
-    this.place = isAfterNewline
+    this.position = isAfterNewline
       ? { line: this.#line - 1, column: this.#lastLineSize }
       : { line: this.#line, column: this.#column };
   }
@@ -163,13 +160,13 @@ export class TextScanner {
     else this.advance();
   }
 
-  /** Reads one character ahead; what is wrong with it is found now, while the token before it is read. */
+  /** Reads one character ahead, so an invalid character is reported at the preceding token. */
   advance(): void {
     const previous = this.char;
     this.#index = this.#nextIndex;
     const code = this.text.codePointAt(this.#index);
     if (code === undefined) {
-      // The end has a column of its own, once, and none in a text that is empty.
+      // The end of a non-empty text occupies one column.
       if (previous !== "") this.#column++;
       this.char = "";
       return;
@@ -195,10 +192,10 @@ export function isDigit(char: string): boolean {
   return char >= "0" && char <= "9" && char.length === 1;
 }
 
-// Reads a number as Go's package text/scanner does, with its words for one that is broken.
+// Numbers are scanned like Go's text/scanner, with its error texts.
 
-/** The scanner, within a number. */
-interface NumberText {
+/** The part of the scanner that number scanning uses. */
+interface NumberScanner {
   /** The next character, "" at the end. */
   readonly char: string;
   advance(): void;
@@ -208,7 +205,7 @@ interface NumberText {
 }
 
 /** A number as Go source has it: prefixes, underscores, fraction, exponent. */
-function scanNumber(text: NumberText, isFraction: boolean): "number" {
+function scanNumber(text: NumberScanner, isFraction: boolean): "number" {
   let prefix = "";
   if (!isFraction && text.char === "0") {
     text.advance();
@@ -218,7 +215,7 @@ function scanNumber(text: NumberText, isFraction: boolean): "number" {
   }
   const name = LITERAL_NAMES[prefix]!;
   const isHex = prefix === "x";
-  const whole = isFraction ? "" : digits(text, isHex);
+  const whole = isFraction ? "" : scanDigits(text, isHex);
   let fraction = "";
   if (!isFraction && text.char === ".") {
     text.advance();
@@ -226,7 +223,7 @@ function scanNumber(text: NumberText, isFraction: boolean): "number" {
   }
   if (isFraction) {
     if (prefix === "o" || prefix === "b") text.fail(`invalid radix point in ${name}`);
-    fraction = digits(text, isHex);
+    fraction = scanDigits(text, isHex);
   }
   const hasDigits = prefix === "0" || /[^_]/.test(whole + fraction);
   if (!hasDigits) text.fail(`${name} has no digits`);
@@ -234,7 +231,7 @@ function scanNumber(text: NumberText, isFraction: boolean): "number" {
   if (isHex && isFraction && !hasExponent) {
     text.fail("hexadecimal mantissa requires a 'p' exponent");
   }
-  const wrong = WRONG_DIGITS[prefix]?.exec(whole);
+  const wrong = INVALID_DIGITS[prefix]?.exec(whole);
   if (wrong && !isFraction && !hasExponent) text.fail(`invalid digit '${wrong[0]}' in ${name}`);
   if (hasStrayUnderscore(text.lexeme(), prefix)) {
     text.fail("'_' must separate successive digits");
@@ -242,7 +239,7 @@ function scanNumber(text: NumberText, isFraction: boolean): "number" {
   return "number";
 }
 
-function scanExponent(text: NumberText, prefix: string): boolean {
+function scanExponent(text: NumberScanner, prefix: string): boolean {
   const letter = text.char.toLowerCase();
   if (letter !== "e" && letter !== "p") return false;
   if (letter === "e" && prefix !== "" && prefix !== "0") {
@@ -252,11 +249,11 @@ function scanExponent(text: NumberText, prefix: string): boolean {
   }
   text.advance();
   if (text.char === "+" || text.char === "-") text.advance();
-  if (!/\d/.test(digits(text, false))) text.fail("exponent has no digits");
+  if (!/\d/.test(scanDigits(text, false))) text.fail("exponent has no digits");
   return true;
 }
 
-function digits(text: NumberText, isHex: boolean): string {
+function scanDigits(text: NumberScanner, isHex: boolean): string {
   const digit = isHex ? /^[0-9a-fA-F_]$/ : /^[0-9_]$/;
   let read = "";
   for (; digit.test(text.char); text.advance()) read += text.char;
@@ -271,7 +268,7 @@ const LITERAL_NAMES: Readonly<Record<string, string>> = {
   x: "hexadecimal literal",
 };
 
-const WRONG_DIGITS: Readonly<Record<string, RegExp>> = { "0": /[89]/, o: /[89]/, b: /[2-9]/ };
+const INVALID_DIGITS: Readonly<Record<string, RegExp>> = { "0": /[89]/, o: /[89]/, b: /[2-9]/ };
 
 /** An underscore stands between two digits, or between a prefix and a digit. */
 function hasStrayUnderscore(literal: string, prefix: string): boolean {

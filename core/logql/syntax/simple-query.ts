@@ -5,17 +5,17 @@
 import type { MatchOp } from "../../model/matcher.ts";
 import type { LogExpr } from "./ast.ts";
 import type { LineFilterOp, LineFilterStage } from "./ast-stages.ts";
-import { checkMatcher } from "./check-text.ts";
-import { END, IDENTIFIER, kindOf, STRING, type Token } from "./tokens.ts";
+import { END, IDENTIFIER, STRING, type Token, tokenKind } from "./tokens.ts";
+import { checkMatcher } from "./validate-patterns.ts";
 
 const SELECTOR = [
-  [kindOf("{")],
+  [tokenKind("{")],
   [IDENTIFIER],
-  ["=", "!=", "=~", "!~"].map(kindOf),
+  ["=", "!=", "=~", "!~"].map(tokenKind),
   [STRING],
-  [kindOf("}")],
+  [tokenKind("}")],
 ];
-const FILTERS = ["|=", "!=", "|~", "!~"].map(kindOf);
+const FILTERS = ["|=", "!=", "|~", "!~"].map(tokenKind);
 const FILTERS_MAX = 4;
 
 /** Undefined for any other query. */

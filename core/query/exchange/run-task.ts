@@ -1,7 +1,7 @@
 /** The worker's side of a scan: decodes the spans of a task and runs its pipelines. */
 
-import { sliceRows } from "../../chunk/copies.ts";
 import { rowsWithin } from "../../chunk/merge.ts";
+import { sliceRows } from "../../chunk/replicas.ts";
 import { copyRows } from "../../chunk/sort.ts";
 import { MemoryShare } from "../../concurrency/memory-pool.ts";
 import { Pacer } from "../../concurrency/pacer.ts";

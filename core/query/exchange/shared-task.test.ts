@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { blockOf, rowsOf } from "../../../fixtures/chunk/rows.ts";
+import { blockToRows, rowsToBlock } from "../../../fixtures/chunk/rows.ts";
 import { HeadBlock } from "../../chunk/head.ts";
 import { SymbolTable } from "../../chunk/symbols.ts";
 import { parseLogQuery } from "../../logql/syntax/parse.ts";
@@ -9,7 +9,7 @@ import type { FilterTask } from "./tasks.ts";
 
 test("of a head that has room for a block, another thread gets the rows and not the room", () => {
   const head = new HeadBlock(4, new SymbolTable(), { textSize: 300_000, rows: 10, pairs: 0 });
-  head.append(blockOf([[5n, "one line"]]), 0);
+  head.append(rowsToBlock([[5n, "one line"]]), 0);
   const times = { minTime: 5n, maxTime: 5n };
   const blocks = [{ ...times, rows: 1, bytes: head.size, content: head.block() }];
   const span = { ...times, data: { kind: "held", blocks } } as const;
@@ -22,6 +22,6 @@ test("of a head that has room for a block, another thread gets the rows and not 
   assert.ok(data.kind === "held");
   const { content } = data.blocks[0]!;
   assert.ok("text" in content);
-  assert.deepEqual(rowsOf(content), [[5n, "one line"]]);
+  assert.deepEqual(blockToRows(content), [[5n, "one line"]]);
   assert.ok(content.text.buffer.byteLength < 100);
 });

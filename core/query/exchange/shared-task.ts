@@ -3,7 +3,7 @@
  * block's buffer is allocated at full size, so the used bytes are moved to shared memory.
  */
 import { shared } from "../../bytes/copy.ts";
-import { sharedSymbols, withSymbols } from "../../chunk/shared-symbols.ts";
+import { shareSymbols, withSymbols } from "../../chunk/shared-symbols.ts";
 import type { HeldBlock } from "../../ports/log-source.ts";
 import type { QueryTask, TaskSpan } from "./tasks.ts";
 
@@ -29,7 +29,7 @@ function sharedBlock(block: HeldBlock): HeldBlock {
   else content = { ...content, text: sharedIfLarge(content.text) };
   const symbols = ("packed" in content ? content : content.metadata)?.symbols ?? [];
   if (symbols.length < SYMBOLS_MIN) return { ...block, content };
-  return { ...block, content: withSymbols(content, []), symbols: sharedSymbols(symbols) };
+  return { ...block, content: withSymbols(content, []), symbols: shareSymbols(symbols) };
 }
 
 function sharedIfLarge(bytes: Uint8Array): Uint8Array {

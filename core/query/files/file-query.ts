@@ -3,8 +3,8 @@
 import { rawText } from "../../bytes/raw-text.ts";
 import { Pacer } from "../../concurrency/pacer.ts";
 import { LineBounds } from "../../logfile/line-pieces.ts";
-import type { RowRange } from "../../logql/stages/machine.ts";
-import type { Survivors } from "../../logql/stages/survivors.ts";
+import type { MatchedRows } from "../../logql/stages/matched-rows.ts";
+import type { RowRange } from "../../logql/stages/stage-runner.ts";
 import type { LogExpr } from "../../logql/syntax/ast.ts";
 import type { Around } from "../../ports/query-service.ts";
 import { ContextWindow, checkAround } from "../operators/context-of-matches.ts";
@@ -117,7 +117,7 @@ async function* searchFile(
     const firstNumber = lineCount + 1;
     lineCount += bounds.count;
     const { block, firstLines } = parseBlock(input, bounds, !skipsLineLabels);
-    const materialize = (passed: Survivors) =>
+    const materialize = (passed: MatchedRows) =>
       Array.from(passed.rows, (row, at): FileLine => {
         let line = lineAt(passed, at, stream);
         // Invalid UTF-8 is passed through unchanged.

@@ -3,7 +3,7 @@ import { fnv1 } from "../../bytes/fnv1.ts";
 import { utf8 } from "../../bytes/text.ts";
 import { printGoDuration, printPromDuration } from "../../golang/duration.ts";
 import type { Expr, MetricExpr } from "../../logql/syntax/ast.ts";
-import { longestRange, selectorsOf } from "../../logql/syntax/visit.ts";
+import { collectSelectors, longestRange } from "../../logql/syntax/visit.ts";
 import { BadRequest, LimitExceeded } from "../../model/errors.ts";
 import type { BlockedQuery, Limits } from "../../model/limits.ts";
 import { nsOf } from "../../model/time.ts";
@@ -78,7 +78,7 @@ function checkLength(
 
 function checkLabels(expr: Expr, { requiredLabels, minimumLabelsNumber }: Limits): void {
   if (requiredLabels.length === 0 && minimumLabelsNumber === 0) return;
-  for (const matchers of selectorsOf(expr)) {
+  for (const matchers of collectSelectors(expr)) {
     const present = matchers.map(({ name }) => name);
     const missing = requiredLabels.filter((name) => !present.includes(name));
     if (missing.length > 0) {
@@ -127,7 +127,7 @@ function matchesText({ pattern, regex, hash }: BlockedQuery, text: string): bool
 }
 
 export function checkMatchers(expr: Expr, { maxStreamsMatchersPerQuery: most }: Limits): void {
-  for (const { length } of selectorsOf(expr)) {
+  for (const { length } of collectSelectors(expr)) {
     if (most > 0 && length > most) {
       throw new LimitExceeded(
         "max_streams_matchers_per_query",

@@ -1,9 +1,9 @@
 /** Matches with their neighbouring lines, as `grep -C` shows them. One scan finds both. */
 import { rowsWithin } from "../../chunk/merge.ts";
 import { Pacer } from "../../concurrency/pacer.ts";
-import type { RowRange } from "../../logql/stages/machine.ts";
-import type { Survivors } from "../../logql/stages/pipeline.ts";
-import { isBeyond } from "../../logql/stages/reorder.ts";
+import type { MatchedRows } from "../../logql/stages/pipeline.ts";
+import { isExtensionStage } from "../../logql/stages/reorder.ts";
+import type { RowRange } from "../../logql/stages/stage-runner.ts";
 import type { LogExpr } from "../../logql/syntax/ast.ts";
 import type { StreamId } from "../../model/block.ts";
 import { BadRequest, LimitExceeded } from "../../model/errors.ts";
@@ -35,7 +35,7 @@ export function checkAround({ before, after }: Around, expr?: LogExpr): void {
       );
     }
   }
-  const beyond = expr?.stages.find(isBeyond);
+  const beyond = expr?.stages.find(isExtensionStage);
   if (beyond !== undefined)
     throw new BadRequest(`lines of context cannot go with | ${beyond.kind}`);
 }
@@ -114,7 +114,7 @@ export async function* linesAround(
     const found = await matching.run(input, rows, { backward });
     context.stats.postFilterLines += found.count;
     const all = plain.runSync(input, rows);
-    const flip = (index: number, { count }: Survivors) => (backward ? count - 1 - index : index);
+    const flip = (index: number, { count }: MatchedRows) => (backward ? count - 1 - index : index);
     const matches = new Map<number, LineEntry>();
     for (let index = 0; index < found.count; index++) {
       const at = flip(index, found);

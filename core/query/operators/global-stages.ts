@@ -7,7 +7,7 @@ import { compareText } from "../../bytes/text.ts";
 import type { Pacer } from "../../concurrency/pacer.ts";
 import { labelValue } from "../../labels/labels.ts";
 import type { LabelSet } from "../../logql/stages/label-set.ts";
-import type { BeyondStage } from "../../logql/syntax/ast-stages.ts";
+import type { ExtensionStage } from "../../logql/syntax/ast-stages.ts";
 import type { Direction } from "../../ports/query-service.ts";
 import type { LogPlan } from "../plan/plan.ts";
 import type { Budget } from "../runtime/budget.ts";
@@ -18,7 +18,7 @@ interface Labelled {
 }
 
 /** The direction to scan in, and the number of lines after which the scan may stop. */
-export function scanOrder(stages: readonly BeyondStage[], { direction, limit }: LogPlan) {
+export function scanOrder(stages: readonly ExtensionStage[], { direction, limit }: LogPlan) {
   const [stage] = stages;
   if (stage?.kind === "first") return { direction: "forward", enough: stage.count } as const;
   if (stage?.kind === "last") return { direction: "backward", enough: stage.count } as const;
@@ -40,7 +40,7 @@ export function distinctFilter(names: readonly string[], budget?: Budget) {
 /** Takes lines in the order of `scanned`, and returns them sorted or in the order of `wanted`. */
 export async function orderLines<T extends Labelled>(
   lines: readonly T[],
-  stages: readonly BeyondStage[],
+  stages: readonly ExtensionStage[],
   { scanned, wanted, pacer }: { scanned: Direction; wanted: Direction; pacer: Pacer },
 ): Promise<T[]> {
   let result = scanned === wanted ? [...lines] : lines.toReversed();
@@ -55,7 +55,7 @@ export async function orderLines<T extends Labelled>(
   return result;
 }
 
-type SortKey = Extract<BeyondStage, { kind: "sort" }>["by"][number];
+type SortKey = Extract<ExtensionStage, { kind: "sort" }>["by"][number];
 
 /** Each value is looked up and read once, not in every comparison. */
 async function sorted<T extends Labelled>(

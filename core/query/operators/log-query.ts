@@ -1,6 +1,6 @@
 /** The operators of a log query above the merge: cursor, interval, global stages and limit. */
 import { Pacer } from "../../concurrency/pacer.ts";
-import { isBeyond } from "../../logql/stages/reorder.ts";
+import { isExtensionStage } from "../../logql/stages/reorder.ts";
 import type { LogExpr } from "../../logql/syntax/ast.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Limits } from "../../model/limits.ts";
@@ -147,7 +147,7 @@ function intervalFilter({ interval, splitMs }: LogPlan): LineFilter {
 
 /** A cursor is a position in the stored order, so it cannot follow an order that the query makes. */
 export function checkCursor(expr: LogExpr, interval: bigint): void {
-  const global = expr.stages.find(isBeyond);
+  const global = expr.stages.find(isExtensionStage);
   if (global !== undefined) throw new BadRequest(`a cursor cannot go with | ${global.kind}`);
   if (interval > 0n) throw new BadRequest("a cursor cannot go with an interval");
 }

@@ -6,10 +6,10 @@ import { BufferLoan } from "../../bytes/spare.ts";
 import { rowsWithin } from "../../chunk/merge.ts";
 import { Pacer } from "../../concurrency/pacer.ts";
 import { labelValue } from "../../labels/labels.ts";
+import { hashText } from "../../logql/stages/decode-text.ts";
 import { LabelSet } from "../../logql/stages/label-set.ts";
-import type { RowRange } from "../../logql/stages/machine.ts";
-import type { Survivors } from "../../logql/stages/survivors.ts";
-import { hashText } from "../../logql/stages/text.ts";
+import type { MatchedRows } from "../../logql/stages/matched-rows.ts";
+import type { RowRange } from "../../logql/stages/stage-runner.ts";
 import type { RangeAggregation } from "../../logql/syntax/ast.ts";
 import type { StreamBlock, StreamId } from "../../model/block.ts";
 import type { LineEntry } from "../../ports/query-service.ts";
@@ -68,7 +68,7 @@ export async function collectLines<Line extends LineEntry>(
 }
 
 /** Materializes a row, so that it can outlive its block. */
-export function lineAt(rows: Survivors, index: number, stream: StreamId): OrderedLine {
+export function lineAt(rows: MatchedRows, index: number, stream: StreamId): OrderedLine {
   return { time: rows.time(index), line: rows.line(index), labels: rows.labelsOf(index), stream };
 }
 

@@ -1,19 +1,19 @@
 import type { Substitute } from "../../logql/stages/compile.ts";
+import { concatMatchedRows, type MatchedRows } from "../../logql/stages/matched-rows.ts";
+import { NameTable } from "../../logql/stages/name-table.ts";
+import { logHints } from "../../logql/stages/parser-hints.ts";
+import { compilePipeline, type Pipeline, splitTail } from "../../logql/stages/pipeline.ts";
 import {
   compileExtractor,
   type Extractor,
   type ExtractorOptions,
   sampleHints,
   sampleStages,
-} from "../../logql/stages/extract.ts";
-import { logHints } from "../../logql/stages/hints.ts";
-import { Machine, type RowRange } from "../../logql/stages/machine.ts";
-import { Names } from "../../logql/stages/names.ts";
-import { compilePipeline, type Pipeline, splitTail } from "../../logql/stages/pipeline.ts";
-import { joinSamples, type Samples } from "../../logql/stages/samples.ts";
-import { joinSurvivors, type Survivors } from "../../logql/stages/survivors.ts";
+} from "../../logql/stages/sample-extractor.ts";
+import { concatSamples, type Samples } from "../../logql/stages/samples.ts";
+import { type RowRange, StageRunner } from "../../logql/stages/stage-runner.ts";
 import type { LogExpr, RangeAggregation } from "../../logql/syntax/ast.ts";
-import type { BeyondStage } from "../../logql/syntax/ast-stages.ts";
+import type { ExtensionStage } from "../../logql/syntax/ast-stages.ts";
 import type { StreamBlock } from "../../model/block.ts";
 import type { Consumer } from "../plan/physical.ts";
 import type { ScanContext } from "../runtime/context.ts";
@@ -24,7 +24,7 @@ export type PipelineContext = Pick<ScanContext, "search" | "clock" | "signal">;
 /** The stages of a log query over blocks of text. Throws BadRequest for an invalid stage. */
 export class LinePipeline {
   /** Stages that need all lines; the caller applies them after the merge. */
-  readonly globalStages: readonly BeyondStage[];
+  readonly globalStages: readonly ExtensionStage[];
   readonly #pipeline: Pipeline;
   readonly #slices: TimeSlicer;
 
@@ -38,13 +38,13 @@ export class LinePipeline {
     { stream, block }: StreamBlock,
     rows: RowRange = { first: 0, end: block.rows },
     options: { readonly limit?: number; readonly backward?: boolean } = {},
-  ): Promise<Survivors> {
+  ): Promise<MatchedRows> {
     const batches = await this.#slices.run(this.#pipeline.forStream(stream), block, rows, options);
-    return joinSurvivors(block, batches);
+    return concatMatchedRows(block, batches);
   }
 
   /** For work that is known to be short. */
-  runSync({ stream, block }: StreamBlock, rows = { first: 0, end: block.rows }): Survivors {
+  runSync({ stream, block }: StreamBlock, rows = { first: 0, end: block.rows }): MatchedRows {
     return this.#pipeline.forStream(stream).run(block, rows);
   }
 }
@@ -67,7 +67,7 @@ export class SamplePipeline {
   }
 
   async run({ stream, block }: StreamBlock, rows: RowRange): Promise<Samples> {
-    return joinSamples(await this.#slices.run(this.#extractor.forStream(stream), block, rows));
+    return concatSamples(await this.#slices.run(this.#extractor.forStream(stream), block, rows));
   }
 }
 
@@ -76,9 +76,13 @@ export function compileForColumns(
   consumer: Consumer,
   { search, clock }: PipelineContext,
   substitute: Substitute,
-): Machine {
+): StageRunner {
   const isLog = consumer.kind === "log";
   const stages = isLog ? splitTail(consumer.log.stages).stages : sampleStages(consumer.aggregation);
   const hints = isLog ? logHints(stages) : sampleHints(consumer.aggregation);
-  return new Machine(new Names(), stages, hints, { search, substitute, now: () => clock.now() });
+  return new StageRunner(new NameTable(), stages, hints, {
+    search,
+    substitute,
+    now: () => clock.now(),
+  });
 }

@@ -7,9 +7,9 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { portableSearch } from "../../bytes/search.ts";
 import { labelsOf } from "../../labels/labels.ts";
-import type { RowRange } from "../../logql/stages/machine.ts";
+import { concatMatchedRows, MatchedRows } from "../../logql/stages/matched-rows.ts";
 import type { RunOptions } from "../../logql/stages/pipeline.ts";
-import { joinSurvivors, Survivors } from "../../logql/stages/survivors.ts";
+import type { RowRange } from "../../logql/stages/stage-runner.ts";
 import { blockOf } from "../../logql/stages/testing/blocks.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
 import type { Block } from "../../model/block.ts";
@@ -51,7 +51,7 @@ class SlowStages {
     this.#msOf = options.msOf;
   }
 
-  run(block: Block, rows: RowRange, { limit, backward = false }: RunOptions): Survivors {
+  run(block: Block, rows: RowRange, { limit, backward = false }: RunOptions): MatchedRows {
     this.ranges.push(rows);
     for (let row = rows.first; row < rows.end; row++) this.#clock.ms += this.#msOf(row);
     const all = Uint32Array.from(
@@ -59,7 +59,7 @@ class SlowStages {
       (_, index) => rows.first + index,
     );
     const kept = backward ? all.slice(-limit!) : all.slice(0, limit);
-    return new Survivors(block, kept, []);
+    return new MatchedRows(block, kept, []);
   }
 }
 
@@ -72,7 +72,7 @@ function stretchesOn(clock: WorkClock) {
   const slicer = new TimeSlicer(clock);
   return {
     survivors: async (stages: SlowStages, block: Block, rows: RowRange, options?: RunOptions) =>
-      joinSurvivors(block, await slicer.run(stages, block, rows, options)),
+      concatMatchedRows(block, await slicer.run(stages, block, rows, options)),
   };
 }
 

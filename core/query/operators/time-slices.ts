@@ -6,8 +6,8 @@
 
 import { Pacer } from "../../concurrency/pacer.ts";
 import { TIME_SLICE_MS } from "../../concurrency/scheduler.ts";
-import type { RowRange } from "../../logql/stages/machine.ts";
 import type { RunOptions } from "../../logql/stages/pipeline.ts";
+import type { RowRange } from "../../logql/stages/stage-runner.ts";
 import type { Block } from "../../model/block.ts";
 import type { Clock } from "../../ports/clock.ts";
 

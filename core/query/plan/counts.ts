@@ -4,7 +4,7 @@
  * that look unused, and so may see other lines and labels; `countBy` writes one that does not.
  */
 import { DETAILS, ERROR, PRESERVE } from "../../logql/stages/error-labels.ts";
-import { isBeyond } from "../../logql/stages/reorder.ts";
+import { isExtensionStage } from "../../logql/stages/reorder.ts";
 import { TRAITS } from "../../logql/stages/traits.ts";
 import type { LogExpr, MetricExpr } from "../../logql/syntax/ast.ts";
 import type { LabelFilter, Stage } from "../../logql/syntax/ast-stages.ts";
@@ -61,7 +61,7 @@ export function planCount(written: LogExpr, request: CountRequest): CountPlan {
   const end = written.stages.findLastIndex(({ kind }) => kind !== "sort") + 1;
   const log =
     end < written.stages.length ? { ...written, stages: written.stages.slice(0, end) } : written;
-  const isGlobal = log.stages.some(isBeyond);
+  const isGlobal = log.stages.some(isExtensionStage);
   return { log, isGlobal, aggregation: isGlobal ? undefined : planAggregation(log, request) };
 }
 

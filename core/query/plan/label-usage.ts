@@ -1,7 +1,7 @@
 /** Which labels a pipeline depends on, and in what way. */
 import { DETAILS, ERROR } from "../../logql/stages/error-labels.ts";
-import type { UsedFields } from "../../logql/stages/hints.ts";
-import { bareName } from "../../logql/stages/names.ts";
+import { bareName } from "../../logql/stages/name-table.ts";
+import type { UsedFields } from "../../logql/stages/parser-hints.ts";
 import { templateFields, templateTexts } from "../../logql/stages/template.ts";
 import { TRAITS } from "../../logql/stages/traits.ts";
 import type { Grouping, Unwrap } from "../../logql/syntax/ast.ts";

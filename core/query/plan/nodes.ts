@@ -1,6 +1,6 @@
 /** The part of a metric plan that puts numbers together: a tree whose ends are leaves and constants. */
 import { labelsOf } from "../../labels/labels.ts";
-import { pushGrouping } from "../../logql/stages/extract.ts";
+import { pushGrouping } from "../../logql/stages/sample-extractor.ts";
 import { calculate, isSetOp, type NumberOp, type SetOp } from "../../logql/syntax/arithmetic.ts";
 import type {
   BinaryExpr,
@@ -12,8 +12,8 @@ import type {
   VectorMatching,
   VectorOp,
 } from "../../logql/syntax/ast.ts";
-import { NO_REAL_MATCHER } from "../../logql/syntax/check.ts";
 import { ParseError } from "../../logql/syntax/errors.ts";
+import { NO_REAL_MATCHER } from "../../logql/syntax/validate.ts";
 import { Bug } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { Matcher } from "../../model/matcher.ts";

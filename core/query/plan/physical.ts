@@ -2,8 +2,9 @@
  * The physical plan of a scan: for each consumer its rewritten pipeline, the predicates that prune
  * rows for it and the labels it needs. Scans and operators use these and analyse no stage themselves.
  */
-import { sampleGrouping, sampleStages } from "../../logql/stages/extract.ts";
-import type { UsedFields } from "../../logql/stages/hints.ts";
+
+import type { UsedFields } from "../../logql/stages/parser-hints.ts";
+import { sampleGrouping, sampleStages } from "../../logql/stages/sample-extractor.ts";
 import { TRAITS } from "../../logql/stages/traits.ts";
 import {
   countsBytes,

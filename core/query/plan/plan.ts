@@ -5,9 +5,9 @@
  */
 
 import { printPromDuration } from "../../golang/duration.ts";
-import { isBeyond } from "../../logql/stages/reorder.ts";
+import { isExtensionStage } from "../../logql/stages/reorder.ts";
 import type { Expr, LogExpr, MetricExpr } from "../../logql/syntax/ast.ts";
-import { longestRange, rangesOf, walk } from "../../logql/syntax/visit.ts";
+import { collectRanges, longestRange, walk } from "../../logql/syntax/visit.ts";
 import { BadRequest, LimitExceeded } from "../../model/errors.ts";
 import type { Matcher } from "../../model/matcher.ts";
 import { nsOf } from "../../model/time.ts";
@@ -98,8 +98,8 @@ function checkMetric(expr: MetricExpr, { limits }: QueryParams): void {
     throw new BadRequest("multi variant queries are disabled for this instance");
   }
   const allowed = nsOf(limits.maxQueryRangeMs);
-  for (const { log, range } of rangesOf(expr)) {
-    const beyond = log.stages.find(isBeyond);
+  for (const { log, range } of collectRanges(expr)) {
+    const beyond = log.stages.find(isExtensionStage);
     if (beyond !== undefined) {
       throw new BadRequest(`${beyond.kind} is for log queries, it has no meaning in a range`);
     }

@@ -1,10 +1,10 @@
 /** Conditions on stored rows, derived from a pipeline, in a form that an index can evaluate. */
-import { alternativesOf } from "../../logql/stages/line-filter.ts";
+import { getAlternatives } from "../../logql/stages/line-filter.ts";
 import { TRAITS } from "../../logql/stages/traits.ts";
 import type { LabelFilter, LineFilterStage, Stage } from "../../logql/syntax/ast-stages.ts";
 import { captureName, splitPattern } from "../../logql/syntax/pattern-text.ts";
 import { BadRequest } from "../../model/errors.ts";
-import type { Node } from "../../regex/node.ts";
+import type { Node } from "../../regex/ast.ts";
 import { parseRegex } from "../../regex/parse.ts";
 import { type Simplified, simplifyRegex } from "../../regex/simplify.ts";
 import { sourceNames } from "./label-usage.ts";
@@ -130,7 +130,7 @@ function unlessInvalid<T>(derive: () => T, fallback: T): T {
 
 function fromLineFilter(filter: LineFilterStage): Predicate {
   const { op } = filter;
-  const alternatives = alternativesOf(filter).map(({ match, ip }) => {
+  const alternatives = getAlternatives(filter).map(({ match, ip }) => {
     if (ip) return UNDECIDED;
     if (op.endsWith("=")) return contains(match);
     if (op.endsWith("~")) return or(simplifyRegex(match, "line").map(fromRegex));

@@ -1,7 +1,7 @@
 /** Normalizes a pipeline, so that its cost does not depend on its spelling. No rule changes a result. */
 import { portableSearch } from "../../bytes/search.ts";
 import { DETAILS, ERROR, PRESERVE } from "../../logql/stages/error-labels.ts";
-import { alternativesOf, compileLineFilter } from "../../logql/stages/line-filter.ts";
+import { compileLineFilter, getAlternatives } from "../../logql/stages/line-filter.ts";
 import { patternParts } from "../../logql/stages/pattern-parts.ts";
 import { TRAITS } from "../../logql/stages/traits.ts";
 import type { Grouping } from "../../logql/syntax/ast.ts";
@@ -70,7 +70,7 @@ export function splitLineFilters(stages: readonly Stage[]): {
 /** Turns literal regexes into literals, and drops a filter that every line passes. */
 function simplifyLineFilter(filter: LineFilterStage): LineFilterStage[] {
   const { op } = filter;
-  const alternatives = alternativesOf(filter);
+  const alternatives = getAlternatives(filter);
   if (op === "|>" || op === "!>" || alternatives.some(({ ip }) => ip)) return [filter];
   const literals = alternatives.flatMap(({ match }) =>
     op.endsWith("~") ? simplifyRegex(match, "line").map(exactLiteral) : [match],

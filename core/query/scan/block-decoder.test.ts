@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { blockOf, type GivenRow, rowsOf } from "../../../fixtures/chunk/rows.ts";
+import { blockToRows, rowsToBlock, type TestRow } from "../../../fixtures/chunk/rows.ts";
 import { portableSearch as search } from "../../bytes/search.ts";
 import { decodeBlock } from "../../chunk/decode.ts";
 import { HeadBlock } from "../../chunk/head.ts";
@@ -21,15 +21,15 @@ const NOW = 1_700_000_000_000_000_000n;
 /** Reads blocks of these rows as one part does, each without its last `cut` bytes. */
 function reader(needles: readonly LiteralSet[], format: WrittenFormat = 4) {
   const { codecs } = new BlockDecoder({ codecs: portableCodecs, search }, needles);
-  return async (rows: readonly GivenRow[], cut = 0) => {
+  return async (rows: readonly TestRow[], cut = 0) => {
     const symbols = new SymbolTable();
-    const [head, given] = [new HeadBlock(format, symbols), blockOf(rows)];
+    const [head, given] = [new HeadBlock(format, symbols), rowsToBlock(rows)];
     for (let row = 0; row < rows.length; row++) head.append(given, row);
     const payload = head.payload();
     const meta = { rows: head.rows, uncompressedSize: head.size };
     const options = { format, encoding: ENCODINGS.none, symbols: symbols.list, codecs };
     const block = await decodeBlock(payload.subarray(0, payload.length - cut), meta, options);
-    return { all: rowsOf(head.block()), seen: rowsOf(block) };
+    return { all: blockToRows(head.block()), seen: blockToRows(block) };
   };
 }
 
@@ -55,7 +55,7 @@ for (const format of [3, 4] as const) {
     await fc.assert(
       fc.asyncProperty(blocks, needles, async (each, wanted) => {
         const read = reader(wanted, format);
-        const has = ([, line]: GivenRow) =>
+        const has = ([, line]: TestRow) =>
           wanted.every((some) => some.some((text) => line.includes(text)));
         for (const rows of each) {
           const { all, seen } = await read(rows);
@@ -67,7 +67,7 @@ for (const format of [3, 4] as const) {
   });
 }
 
-const lines = Array.from({ length: 100 }, (_, at): GivenRow => {
+const lines = Array.from({ length: 100 }, (_, at): TestRow => {
   return [NOW + BigInt(at), `${at % 10 ? "GET /" : "POST /orders/7"} ${at % 50 ? 200 : 503} ok`];
 });
 

@@ -5,8 +5,8 @@
 import { release } from "../../bytes/release.ts";
 import { utf8 } from "../../bytes/text.ts";
 import type { BlockCodecs } from "../../chunk/decode.ts";
-import type { RowTail } from "../../chunk/rows.ts";
-import { type RowBytes, siftRows } from "../../chunk/sift-rows.ts";
+import type { RowTail } from "../../chunk/decode-rows.ts";
+import { prefilterRows, type RowBytes } from "../../chunk/prefilter.ts";
 import type { Block } from "../../model/block.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { Codecs } from "../../ports/codecs.ts";
@@ -61,7 +61,11 @@ export class BlockDecoder {
     // The first block tells which is the rarest.
     for (const literal of this.#prefilters) {
       const find = (from: number) => this.#search.indexOf(all.text, literal, from);
-      const filtered = siftRows(all.text, { find, rowsMax: Math.min(rowsMax, best.rows), tail });
+      const filtered = prefilterRows(all.text, {
+        find,
+        rowsMax: Math.min(rowsMax, best.rows),
+        tail,
+      });
       if (filtered !== undefined) [best, prefilters] = [filtered, [literal]];
     }
     this.#prefilters = prefilters;

@@ -3,7 +3,7 @@
  * prefetched within a bound and decoded when their turn comes, so a query that reaches its limit
  * stops before most of the work.
  */
-import { uniteCopies } from "../../chunk/copies.ts";
+import { mergeReplicas } from "../../chunk/replicas.ts";
 import { Pacer } from "../../concurrency/pacer.ts";
 import type { Block, StreamBlock, StreamId } from "../../model/block.ts";
 import type { ScanStats } from "../../model/stats.ts";
@@ -189,7 +189,7 @@ async function readGroup(
     ages.push(member.age);
   }
   if (blocks.length <= 1) return blocks[0];
-  const { block, duplicates } = uniteCopies(blocks, ages);
+  const { block, duplicates } = mergeReplicas(blocks, ages);
   stats.duplicates += duplicates;
   return block;
 }

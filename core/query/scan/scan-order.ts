@@ -4,7 +4,7 @@
  */
 
 import { firstRowAt, lanesOf } from "../../bytes/lanes.ts";
-import { sliceRows, trimmed } from "../../chunk/copies.ts";
+import { sliceRows, trimBlockText } from "../../chunk/replicas.ts";
 import { sameLabels } from "../../labels/labels.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
@@ -186,7 +186,7 @@ export function takeUpTo(
     const place = pending.findIndex((other) => byLow(left, other) <= 0);
     pending.splice(place < 0 ? pending.length : place, 0, left);
   }
-  return trimmed(taken);
+  return trimBlockText(taken);
 }
 
 function isInside({ minTime, maxTime }: Span | BlockHandle, window: ScanWindow): boolean {

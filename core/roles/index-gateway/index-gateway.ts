@@ -3,7 +3,7 @@
 import type { IndexedSeries } from "../../index/series-cache.ts";
 import { printLabels } from "../../labels/labels.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
-import { selectorsOf } from "../../logql/syntax/visit.ts";
+import { collectSelectors } from "../../logql/syntax/visit.ts";
 import { METRIC_NAME } from "../../model/labels.ts";
 import type { Schema } from "../../model/schema.ts";
 import type { LogSource, Select, StreamVolume } from "../../ports/log-source.ts";
@@ -68,7 +68,7 @@ export function serveIndex(index: LogSource, schema?: Schema): RpcHandlers {
       volumeResponse(request, select, await streamSizes(source, select, request)),
     ),
     ...handleServerStream(INDEX_GATEWAY.shards, async function* (request, call) {
-      const [matchers = []] = selectorsOf(parseQuery(request.query));
+      const [matchers = []] = collectSelectors(parseQuery(request.query));
       const select = { ...parseIndexRequest({ ...request, matchers: "" }, call), matchers };
       // Chunks count whole, because they are fetched whole.
       const volumes = await streamSizes(index, select, ALL_TIME);

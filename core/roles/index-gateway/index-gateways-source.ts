@@ -1,7 +1,7 @@
 /** The store through index gateways, ours or Loki's: they list the chunks, which are read here. */
 
 import type { IndexedSeries } from "../../index/series-cache.ts";
-import { sortTexts } from "../../index/texts.ts";
+import { sortByBytes } from "../../index/strings.ts";
 import { labelsOf } from "../../labels/labels.ts";
 import type { StreamId } from "../../model/block.ts";
 import { BadRequest, Unavailable } from "../../model/errors.ts";
@@ -78,7 +78,7 @@ export class IndexGatewaysSource implements LogSource {
       const names = new Set<string>();
       for (const { labels } of await this.series(select))
         for (const [name] of labels) names.add(name);
-      return sortTexts([...names]);
+      return sortByBytes([...names]);
     }
     const request = { ...indexRequest(select), metricName };
     const found = await this.#call(select, unaryCall(INDEX_GATEWAY.labelNames, request));

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RECORDED, recordedCalls, recordedCorpus } from "../../../fixtures/grpc/calls.ts";
 import { utf8Size } from "../../bytes/text.ts";
-import { uniteTexts } from "../../index/texts.ts";
+import { mergeSortedStrings } from "../../index/strings.ts";
 import { fingerprint } from "../../labels/fingerprint.ts";
 import { labelValue, printLabels } from "../../labels/labels.ts";
 import { compileMatcher, matchesAll } from "../../labels/matcher.ts";
@@ -57,7 +57,7 @@ function indexOf(calls: Calls): LogSource {
       return matchesAll(matchers.map(compileMatcher), stream.labels);
     });
   const texts = (select: Select, of: (labels: Labels) => string[]) =>
-    uniteTexts(matching(select).map(({ stream }) => of(stream.labels)));
+    mergeSortedStrings(matching(select).map(({ stream }) => of(stream.labels)));
   return {
     streams: async (select) => matching(select),
     series: async (select) => matching(select).map(({ stream }) => stream),

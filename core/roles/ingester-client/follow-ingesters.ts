@@ -1,7 +1,7 @@
 /** Tails all ingesters of a ring and removes the replicas' duplicates. */
 import { fromUtf8 } from "../../bytes/text.ts";
-import { pairsOf, textsOf } from "../../chunk/same-entry.ts";
-import { ascending, pickRows } from "../../chunk/sort.ts";
+import { getRowPairs, pairsToStrings } from "../../chunk/entry-equality.ts";
+import { identityOrder, pickRows } from "../../chunk/sort.ts";
 import { printMatchers } from "../../labels/matcher.ts";
 import type { StreamBlock } from "../../model/block.ts";
 import { WaitingLines } from "../../model/waiting-lines.ts";
@@ -67,9 +67,9 @@ export function followIngesters({ ring, peers, clock }: Network & { readonly rin
 
 /** Also adds them to `seen`. */
 function unseenRows({ stream, block }: StreamBlock, seen: Map<string, number>, nowMs: number) {
-  const rows = ascending(block.rows).filter((row) => {
+  const rows = identityOrder(block.rows).filter((row) => {
     const line = fromUtf8(block.text, block.starts[row]!, block.ends[row]!);
-    const metadata = textsOf(pairsOf(block.metadata, row)).toSorted();
+    const metadata = pairsToStrings(getRowPairs(block.metadata, row)).toSorted();
     const key = `${block.times[row]} ${stream.fingerprint} ${metadata} ${line}`;
     if (seen.has(key)) return false;
     seen.set(key, nowMs);

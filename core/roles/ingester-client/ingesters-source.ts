@@ -2,7 +2,7 @@
 
 import { Memo } from "../../cache/cache.ts";
 import { Semaphore } from "../../concurrency/semaphore.ts";
-import { uniteTexts } from "../../index/texts.ts";
+import { mergeSortedStrings } from "../../index/strings.ts";
 import { printMatchers } from "../../labels/matcher.ts";
 import { distinctStreams, numbersByLabels } from "../../labels/stream-numbers.ts";
 import type { StreamId } from "../../model/block.ts";
@@ -65,7 +65,7 @@ export class IngestersSource implements LogSource {
     const query = matchers.length === 0 ? "" : printMatchers(matchers);
     const request = { name: name ?? "", values: name !== undefined, start, end, query };
     const responses = await this.#quorum(select).unary(QUERIER.label, request);
-    return uniteTexts(responses.map(({ values }) => [...values]));
+    return mergeSortedStrings(responses.map(({ values }) => [...values]));
   }
 
   async series(select: Select): Promise<StreamId[]> {

@@ -3,8 +3,8 @@
  * snapshot that leaves them in place, else in slices that are fetched on demand.
  */
 import { utf8Size } from "../../bytes/text.ts";
-import { trimmed, uniteCopies } from "../../chunk/copies.ts";
 import { mergeBlocks } from "../../chunk/merge.ts";
+import { mergeReplicas, trimBlockText } from "../../chunk/replicas.ts";
 import { sortedByTime } from "../../chunk/sort.ts";
 import type { Semaphore } from "../../concurrency/semaphore.ts";
 import { quote } from "../../golang/quote.ts";
@@ -175,7 +175,7 @@ async function fetchLines(read: Read, bounds: SliceBounds, bytesMax = Infinity):
         if (bytes > bytesMax) throw TOO_MANY_LINES;
         for (const { stream, block } of sentStreams(message, known)) {
           if (block.rows === 0 || select.wants?.(stream) === false) continue;
-          getOrInsert(blocks, stream, () => []).push(trimmed(block));
+          getOrInsert(blocks, stream, () => []).push(trimBlockText(block));
         }
       }
     } catch (error) {
@@ -188,7 +188,7 @@ async function fetchLines(read: Read, bounds: SliceBounds, bytesMax = Infinity):
     const key = printLabels(stream.labels);
     const block = sortedByTime(mergeBlocks(blocks).block);
     const other = fetched.get(key)?.block;
-    fetched.set(key, { stream, block: other ? uniteCopies([other, block]).block : block });
+    fetched.set(key, { stream, block: other ? mergeReplicas([other, block]).block : block });
   }
   return fetched;
 }

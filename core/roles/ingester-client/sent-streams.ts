@@ -2,7 +2,7 @@
  * The lines in an ingester's answer, as they were pushed. Ingesters send them as a query shows them: structured metadata
  * stands among the labels too, and where it has the name of a label it is called `…_extracted`.
  */
-import { pairsOf, textsOf } from "../../chunk/same-entry.ts";
+import { getRowPairs, pairsToStrings } from "../../chunk/entry-equality.ts";
 import { decodeProto } from "../../distributor/decode-proto.ts";
 import { parseLabels } from "../../distributor/parse-labels.ts";
 import type { Block, StreamBlock } from "../../model/block.ts";
@@ -19,7 +19,9 @@ export function sentStreams(message: Uint8Array, known: KnownStreams): StreamBlo
     if (block.metadata === undefined || labelText.endsWith(AS_PUSHED))
       return { stream: known.named(labelText.trimEnd()), block };
     // Rows that have the same labels have the same metadata.
-    const added = new Set(textsOf(pairsOf(block.metadata, 0)).filter((_, at) => at % 2 === 0));
+    const added = new Set(
+      pairsToStrings(getRowPairs(block.metadata, 0)).filter((_, at) => at % 2 === 0),
+    );
     const labels = parseLabels(labelText).filter(([name]) => !added.has(name));
     const renamed = labels.map(([name]) => name).filter((name) => added.has(name + EXTRACTED));
     return { stream: known.of(labels), block: renamed.reduce(withPushedName, block) };

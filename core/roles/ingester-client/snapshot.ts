@@ -1,7 +1,7 @@
 /** The querier's side of rpc/snapshot.ts: spans whose lines stay in the ingesters for a metric query. */
 import { sameBytes } from "../../bytes/same.ts";
 import { ByteWriter } from "../../bytes/writer.ts";
-import { trimmed } from "../../chunk/copies.ts";
+import { trimBlockText } from "../../chunk/replicas.ts";
 import { Outbox } from "../../concurrency/outbox.ts";
 import { deriveSignal } from "../../concurrency/scheduler.ts";
 import { Semaphore } from "../../concurrency/semaphore.ts";
@@ -169,7 +169,8 @@ class Snapshot implements RemoteReader {
       return this.#exchange({ windows }, ({ window, rows }) => {
         if (window >= windows.length)
           throw new Corrupt(`rows for window ${window} of ${windows.length}`);
-        for (const stream of decodeProto(rows)) (blocks[window] ??= []).push(trimmed(stream.rows));
+        for (const stream of decodeProto(rows))
+          (blocks[window] ??= []).push(trimBlockText(stream.rows));
       });
     });
     return blocks;

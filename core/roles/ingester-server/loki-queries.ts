@@ -3,7 +3,7 @@ import { ByteWriter } from "../../bytes/writer.ts";
 import { xxhash64 } from "../../bytes/xxhash64.ts";
 import { entryMessage } from "../../frontend/protobuf.ts";
 import { printLabels } from "../../labels/labels.ts";
-import { pushGrouping } from "../../logql/stages/extract.ts";
+import { pushGrouping } from "../../logql/stages/sample-extractor.ts";
 import type { Expr, RangeAggregation } from "../../logql/syntax/ast.ts";
 import { parseLogQuery, parseQuery } from "../../logql/syntax/parse.ts";
 import { BadRequest } from "../../model/errors.ts";

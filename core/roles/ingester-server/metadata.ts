@@ -1,6 +1,6 @@
 /** What an ingester's memory has, without its lines: label names and values, series, how much there is. */
 
-import { sortTexts } from "../../index/texts.ts";
+import { sortByBytes } from "../../index/strings.ts";
 import { exactVolume } from "../../ingester/exact-volume.ts";
 import type { Ingester } from "../../ingester/ingester.ts";
 import { toObject } from "../../labels/labels.ts";
@@ -38,7 +38,7 @@ export function ingesterIndex(
           else if (label === name) found.add(value);
         }
       }
-      return { values: sortTexts([...found]) };
+      return { values: sortByBytes([...found]) };
     }),
     ...handleUnary(QUERIER.series, async ({ groups, shards, ...bounds }, call) => {
       const part = inShards(source, resolveShards(shards, schema, bounds.start ?? 0n));

@@ -3,9 +3,9 @@
  * described by digests, from which the querier sees what replicas and stored chunks have too.
  */
 import { BufferLoan } from "../../bytes/spare.ts";
-import { sliceRows } from "../../chunk/copies.ts";
 import { rowsWithin } from "../../chunk/merge.ts";
-import { ascending } from "../../chunk/sort.ts";
+import { sliceRows } from "../../chunk/replicas.ts";
+import { identityOrder } from "../../chunk/sort.ts";
 import { Pacer } from "../../concurrency/pacer.ts";
 import { encodePush } from "../../distributor/encode-proto.ts";
 import { printLabels } from "../../labels/labels.ts";
@@ -136,7 +136,7 @@ async function* respond(
   for (const [window, { stream, minTime, maxTime }] of windows.entries()) {
     const bounds = { from: minTime, through: maxTime + 1n };
     for await (const { block, range } of readBlocks(streams[stream]!.spans, bounds, pacer)) {
-      for (const { rows } of cutRows(block, ascending(range.end).subarray(range.first)))
+      for (const { rows } of cutRows(block, identityOrder(range.end).subarray(range.first)))
         yield { window, rows: encodePush([{ labels: [], labelText: "{}", rows }]) };
     }
   }

@@ -7,7 +7,7 @@ import type { Expr } from "../../logql/syntax/ast.ts";
 import type { CompareOp } from "../../logql/syntax/ast-stages.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
 import { printExpr } from "../../logql/syntax/print.ts";
-import { rangesOf } from "../../logql/syntax/visit.ts";
+import { collectRanges } from "../../logql/syntax/visit.ts";
 
 export interface Expression {
   readonly text: string;
@@ -38,7 +38,7 @@ export function parseExpression(text: string): Expression {
   const cached = cache.get(text);
   if (cached !== undefined) return cached;
   const tree = parseRuleQuery(text);
-  const ranges = rangesOf(tree);
+  const ranges = collectRanges(tree);
   const scans = ranges.map(
     ({ log, range, offset }) => `${printMatchers(log.matchers)} ${range} ${offset}`,
   );

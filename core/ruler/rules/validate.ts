@@ -1,6 +1,6 @@
 /** Validates a rule, with Loki's error messages. */
 import { quote } from "../../golang/quote.ts";
-import { adviceOn } from "../../logql/syntax/advice.ts";
+import { getQueryAdvice } from "../../logql/syntax/advice.ts";
 import { ParseError } from "../../logql/syntax/errors.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { type Labels, METRIC_NAME } from "../../model/labels.ts";
@@ -49,7 +49,7 @@ function validateExpression(rule: Rule, group: string): RuleError | undefined {
     field: "expr",
     text: `could not parse expression for ${subject}: ${error.message}`,
     ...(error instanceof ParseError && error.line > 0 && { within: error }),
-    advice: adviceOn(rule.expr, error.message)?.cure,
+    advice: getQueryAdvice(rule.expr, error.message)?.fix,
   };
 }
 

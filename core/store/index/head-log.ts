@@ -8,7 +8,7 @@ import { BadRequest, Corrupt } from "../../model/errors.ts";
 import { type Label, type Labels, METRIC_NAME } from "../../model/labels.ts";
 import { literalTenant } from "../../model/tenant.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
-import { readSegment } from "../../wal/segment.ts";
+import { readSegment } from "../../wal/segment-reader.ts";
 import { chunkId } from "../segments/keys.ts";
 import type { IndexEntry } from "../sink.ts";
 

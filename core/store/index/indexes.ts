@@ -7,8 +7,8 @@ import { pooled } from "../../concurrency/pooled.ts";
 import { startedAhead } from "../../concurrency/started-ahead.ts";
 import { overlaps, type Window } from "../../index/chunk-list.ts";
 import { type IndexedSeries, orderChunks } from "../../index/series-cache.ts";
+import { mergeSortedStrings, sortByBytes } from "../../index/strings.ts";
 import { isBoltKey, TENANT_LABEL } from "../../index/table.ts";
-import { sortTexts, uniteTexts } from "../../index/texts.ts";
 import { labelValue } from "../../labels/labels.ts";
 import { compileMatcher } from "../../labels/matcher.ts";
 import { distinctStreams, numbersByPlace } from "../../labels/stream-numbers.ts";
@@ -71,7 +71,7 @@ export class Indexes {
     });
     for (const { stream } of unflushed) for (const [name] of stream.labels) names.add(name);
     names.delete(TENANT_LABEL);
-    return sortTexts([...names]);
+    return sortByBytes([...names]);
   }
 
   async labelValues(select: Select, name: string): Promise<string[]> {
@@ -82,7 +82,7 @@ export class Indexes {
       else file.find(query, series);
     });
     const values = new Set(found.map(({ stream }) => labelValue(stream.labels, name)));
-    return uniteTexts([...lists, sortTexts([...values])]).filter((value) => value !== "");
+    return mergeSortedStrings([...lists, sortByBytes([...values])]).filter((value) => value !== "");
   }
 
   /** The series that `visit` finds in the files, oldest first, and then those of the head. */

@@ -160,7 +160,7 @@ test("orderChunks() sorts and deduplicates as the index writer does", () => {
     fc.property(fc.array(ref), (refs) => {
       const columns = new ChunkColumns();
       columns.addAll(refs);
-      columns.order();
+      columns.sortUnique();
       assert.deepEqual(orderChunks(refs.map((one) => ({ ...one }))), columns.refs());
     }),
     RUNS,

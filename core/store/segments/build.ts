@@ -12,7 +12,7 @@ import type { Journal } from "../../ports/journal.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { type BuiltSegment, SegmentBuilder, type SegmentInput } from "../../segment/builder.ts";
-import { clusterChunks } from "../../segment/cluster.ts";
+import { clusterChunks } from "../../segment/cluster-chunks.ts";
 import type { ChunkStore } from "../chunks/chunks.ts";
 import type { ChunkPlace } from "../sink.ts";
 import { partitionDay, segmentKey } from "./keys.ts";

@@ -1,6 +1,6 @@
 /** A fake push server that records what it receives and lets a test choose the responses. */
 import { fromUtf8 } from "../../../../core/bytes/text.ts";
-import { pairsOf, textsOf } from "../../../../core/chunk/same-entry.ts";
+import { getRowPairs, pairsToStrings } from "../../../../core/chunk/entry-equality.ts";
 import { snappyDecodeBlock } from "../../../../core/compress/snappy.ts";
 import { decodeProto } from "../../../../core/distributor/decode-proto.ts";
 
@@ -61,7 +61,7 @@ export class FakePushServer {
           line,
           time: block.times[row]!,
           tenant,
-          metadata: textsOf(pairsOf(block.metadata, row)),
+          metadata: pairsToStrings(getRowPairs(block.metadata, row)),
         };
       }),
     );

@@ -17,8 +17,8 @@ export function streamOf(labels: Readonly<Record<string, string>>): StreamId {
 }
 
 /**
- * A block of these entries. Between the lines stand bytes that belong to none, as in stored chunks:
- * they must not be found by a filter, so by default they spell a word that tests look for.
+ * Builds a block with filler bytes between the lines, as in stored chunks. Filters must not match
+ * the filler, so by default it is a word that tests search for.
  */
 export function blockOf(entries: readonly TestEntry[], filler = "needle"): Block {
   const encoder = new TextEncoder();
@@ -42,20 +42,20 @@ export function blockOf(entries: readonly TestEntry[], filler = "needle"): Block
   const block = { rows: entries.length, times, text, starts, ends };
   const hasMetadata = entries.some(({ metadata }) => (metadata ?? []).length > 0);
   return hasMetadata
-    ? { ...block, metadata: columnOf(entries.map((e) => e.metadata ?? [])) }
+    ? { ...block, metadata: buildMetadataColumn(entries.map((e) => e.metadata ?? [])) }
     : block;
 }
 
-function columnOf(rows: readonly Labels[]): MetadataColumn {
+function buildMetadataColumn(rows: readonly Labels[]): MetadataColumn {
   const symbols: string[] = [];
-  const indexOf = (text: string): number => {
-    const known = symbols.indexOf(text);
-    return known >= 0 ? known : symbols.push(text) - 1;
+  const intern = (text: string): number => {
+    const existing = symbols.indexOf(text);
+    return existing >= 0 ? existing : symbols.push(text) - 1;
   };
   const pairs: number[] = [];
   const firsts = [0];
   for (const row of rows) {
-    for (const [name, value] of row) pairs.push(indexOf(name), indexOf(value));
+    for (const [name, value] of row) pairs.push(intern(name), intern(value));
     firsts.push(pairs.length / 2);
   }
   return { symbols, firsts: Uint32Array.from(firsts), pairs: Uint32Array.from(pairs) };

@@ -6,7 +6,7 @@ export type Outcome =
   | { readonly kind: "dropped" }
   | { readonly kind: "fails"; readonly message: string }
   | { readonly kind: "value"; readonly value: number; readonly labels: Labels }
-  /** `keeps`: beside the labels of the stream; `labels`: all of them. */
+  /** `keeps` lists the labels added to the stream's; `labels` lists all of them. */
   | {
       readonly kind: "keeps" | "labels";
       readonly labels: Labels;
@@ -14,7 +14,7 @@ export type Outcome =
     };
 
 export interface CaseLine {
-  /** Where it stands: `json.test:12`. */
+  /** The source location, such as `json.test:12`. */
   readonly place: string;
   readonly line: string;
   readonly metadata: Labels;
@@ -29,7 +29,7 @@ export interface Case {
   /** Stages of a log query, or a metric query. */
   readonly text: string;
   readonly lines: readonly CaseLine[];
-  /** What is said when the query cannot be built. */
+  /** The expected error if the query cannot be compiled. */
   readonly fails: string | undefined;
 }
 
@@ -41,31 +41,37 @@ interface Draft extends Omit<Case, "lines" | "fails"> {
 export function parseCases(file: string, text: string): Case[] {
   const cases: Draft[] = [];
   let [stream, metadata]: [Labels, Labels] = [[], []];
-  let [about, given]: [string, string | undefined] = ["", undefined];
+  let [about, input]: [string, string | undefined] = ["", undefined];
   for (const [index, row] of text.split("\n").entries()) {
     const place = `${file}:${index + 1}`;
-    const [, word = "", rest = ""] = /^(\S+) ?(.*)$/.exec(row) ?? [];
-    const open = cases.at(-1);
-    if (word === "") continue;
-    else if (word === "#") about = rest;
-    else if (word === "stream") stream = readLabels(rest);
-    else if (word === "metadata") metadata = readLabels(rest);
-    else if (word === "in") given = rest.startsWith('"') ? JSON.parse(rest) : rest;
-    else if (word === "eval" || word === "samples") {
-      cases.push({ place, about, kind: word, stream, text: rest, lines: [], fails: undefined });
+    const [, keyword = "", rest = ""] = /^(\S+) ?(.*)$/.exec(row) ?? [];
+    const current = cases.at(-1);
+    if (keyword === "") continue;
+    else if (keyword === "#") about = rest;
+    else if (keyword === "stream") stream = readLabels(rest);
+    else if (keyword === "metadata") metadata = readLabels(rest);
+    else if (keyword === "in") input = rest.startsWith('"') ? JSON.parse(rest) : rest;
+    else if (keyword === "eval" || keyword === "samples") {
+      cases.push({ place, about, kind: keyword, stream, text: rest, lines: [], fails: undefined });
       about = "";
-      given = undefined;
-    } else if (open !== undefined && given === undefined && word === "fails") open.fails = rest;
-    else if (open !== undefined && given !== undefined) {
-      open.lines.push({ place, line: given, metadata, outcome: readOutcome(word, rest, place) });
-      [given, metadata] = [undefined, []];
-    } else throw new Error(`${place}: ${word} is out of place`);
+      input = undefined;
+    } else if (current !== undefined && input === undefined && keyword === "fails")
+      current.fails = rest;
+    else if (current !== undefined && input !== undefined) {
+      current.lines.push({
+        place,
+        line: input,
+        metadata,
+        outcome: readOutcome(keyword, rest, place),
+      });
+      [input, metadata] = [undefined, []];
+    } else throw new Error(`${place}: ${keyword} is out of place`);
   }
   return cases;
 }
 
-function readOutcome(word: string, rest: string, place: string): Outcome {
-  switch (word) {
+function readOutcome(keyword: string, rest: string, place: string): Outcome {
+  switch (keyword) {
     case "dropped":
       return { kind: "dropped" };
     case "fails":
@@ -78,15 +84,15 @@ function readOutcome(word: string, rest: string, place: string): Outcome {
     case "keeps":
     case "labels": {
       const [labels = "", line] = rest.split("} as ");
-      const given = line === undefined ? undefined : (JSON.parse(line) as string);
-      return { kind: word, labels: readLabels(labels), line: given };
+      const expectedLine = line === undefined ? undefined : (JSON.parse(line) as string);
+      return { kind: keyword, labels: readLabels(labels), line: expectedLine };
     }
     default:
-      throw new Error(`${place}: ${word} is no outcome`);
+      throw new Error(`${place}: ${keyword} is no outcome`);
   }
 }
 
-/** Labels as they are printed; here an empty value counts. */
+/** Parses printed labels, keeping empty values. */
 function readLabels(text: string): Labels {
   const pairs = [...text.matchAll(/(\w+)=("(?:[^"\\]|\\.)*")/g)].map(
     ([, name, value]): Label => [name!, JSON.parse(value!) as string],

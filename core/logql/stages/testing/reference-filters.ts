@@ -1,4 +1,4 @@
-/** What filters say of a line and of labels, as the spec tells it. */
+/** Reference implementations of line filters and label filters. */
 import { compileIp } from "../../../regex/ip.ts";
 import { compileRegex } from "../../../regex/regex.ts";
 import type { LabelFilter, LineFilterStage } from "../../syntax/ast-stages.ts";
@@ -12,8 +12,8 @@ export interface FilteredRow {
 
 export function passesLineFilter(line: string, { op, match, ip, or }: LineFilterStage): boolean {
   const texts = [{ match, ip }, ...or].filter(({ match }, _, all) => {
-    // An alternative that says nothing is left out beside others.
-    return match !== "" || op.startsWith("!") || all.every((one) => one.match === "");
+    // An empty alternative is ignored when there are others.
+    return match !== "" || op.startsWith("!") || all.every((other) => other.match === "");
   });
   const found = texts.some((text) => {
     if (text.ip) return compileIp(text.match).test(line);
@@ -58,10 +58,10 @@ function passesQuantity(
   if (text === undefined) return false;
   const { read, error } = QUANTITIES[filter.kind];
   const value = read(text);
-  const wanted = Number(filter.value) / (filter.kind === "duration" ? 1e9 : 1);
+  const threshold = Number(filter.value) / (filter.kind === "duration" ? 1e9 : 1);
   if (value !== undefined) {
-    const order = { ">": value > wanted, ">=": value >= wanted, "<": value < wanted };
-    const rest = { "<=": value <= wanted, "==": value === wanted, "!=": value !== wanted };
+    const order = { ">": value > threshold, ">=": value >= threshold, "<": value < threshold };
+    const rest = { "<=": value <= threshold, "==": value === threshold, "!=": value !== threshold };
     return { ...order, ...rest }[filter.op];
   }
   if (row.error === "") [row.error, row.details] = ["LabelFilterErr", error(text)];

@@ -1,7 +1,7 @@
-/** The parsers of the reference: over text, one field after the other, with no thought of speed. */
+/** Simple, unoptimized reference implementations of the parsers. */
 
 export interface Parsed {
-  /** Names and values in the order of the line, names as they come out of it; undefined for a pair that gives no label. */
+  /** Names and values in line order. The value is undefined if the pair yields no label. */
   readonly fields: (readonly [name: string, value: string | undefined])[];
   error?: string;
 }
@@ -12,45 +12,48 @@ const E_ARRAY = "Value is array, but can't find closing ']' symbol";
 const E_STRING = "Value is string, but can't find closing '\"' symbol";
 
 /** Half a surrogate pair. */
-const LONE = /\p{Surrogate}/gu;
+const LONE_SURROGATE = /\p{Surrogate}/gu;
 
 const E_ESCAPE = "Encountered an invalid escape sequence in a string";
 
 export class Failure extends Error {}
 
 /** Calls back for each member of the object at the start of the text. */
-function eachMember(text: string, member: (key: string, kind: string, raw: string) => void): void {
+function forEachMember(
+  text: string,
+  member: (key: string, kind: string, raw: string) => void,
+): void {
   let at = 0;
-  const space = (): void => {
+  const skipSpace = (): void => {
     while (at < text.length && SPACE.includes(text[at]!)) at++;
   };
-  const need = (message: string): void => {
-    space();
+  const expectMore = (message: string): void => {
+    skipSpace();
     if (at >= text.length) throw new Failure(message);
   };
-  need(E_OBJECT);
+  expectMore(E_OBJECT);
   if (text[at] !== "{") throw new Failure(E_OBJECT);
   at++;
-  need("Malformed JSON error");
+  expectMore("Malformed JSON error");
   while (text[at] !== "}") {
     if (text[at] !== '"') throw new Failure(E_OBJECT);
     const end = stringEnd(text, at);
     if (end < 0) throw new Failure("Malformed JSON error");
-    const key = unescaped(text.slice(at + 1, end));
+    const key = unescapeJson(text.slice(at + 1, end));
     if (key === undefined) throw new Failure(E_ESCAPE);
     at = end + 1;
-    need("Malformed JSON error");
+    expectMore("Malformed JSON error");
     if (text[at] !== ":") throw new Failure("Malformed JSON error");
     at++;
-    need("Malformed JSON error");
+    expectMore("Malformed JSON error");
     const [kind, past] = valueAt(text, at);
     member(key, kind, text.slice(at, past));
     at = past;
-    need(E_ARRAY);
+    expectMore(E_ARRAY);
     if (text[at] === "}") return;
     if (text[at] !== ",") throw new Failure(E_OBJECT);
     at++;
-    need(E_ARRAY);
+    expectMore(E_ARRAY);
   }
 }
 
@@ -93,55 +96,55 @@ function blockEnd(text: string, at: number): number {
   return -1;
 }
 
-export function unescaped(raw: string): string | undefined {
+export function unescapeJson(raw: string): string | undefined {
   if (!/^(?:[^\\]|\\["\\/bfnrt]|\\u[\da-fA-F]{4})*$/s.test(raw)) return undefined;
   const text = raw.replace(/\\(u[\da-fA-F]{4}|.)/gs, (_, code: string) =>
     code.length > 1
       ? String.fromCharCode(Number.parseInt(code.slice(1), 16))
       : ("\b\f\n\r\t"["bfnrt".indexOf(code)] ?? code),
   );
-  return text.search(LONE) >= 0 ? undefined : text;
+  return text.search(LONE_SURROGATE) >= 0 ? undefined : text;
 }
 
 export function clean(text: string | undefined): string {
   return (text ?? "").replaceAll("\ufffd", " ");
 }
 
-export function segment(name: string, isFirst: boolean): string {
+export function sanitizeSegment(name: string, isFirst: boolean): string {
   const bare = name.trim().replace(/[^A-Za-z0-9_]/gu, "_");
   return isFirst && /^\d/.test(bare) ? `_${bare}` : bare;
 }
 
-/** `enters` tells which objects are looked into, by their flattened names. */
+/** `enters` selects, by flattened name, the objects to descend into. */
 export function parseJson(line: string, enters: (name: string) => boolean = () => true): Parsed {
   const fields: [string, string][] = [];
   const walk = (text: string, prefix: string): void =>
-    eachMember(text, (key, kind, raw) => {
-      const own = segment(key, prefix === "");
+    forEachMember(text, (key, kind, raw) => {
+      const own = sanitizeSegment(key, prefix === "");
       const name = [prefix, own].filter((part) => part !== "").join("_");
       if (kind === "object") {
         if (enters(name)) walk(raw, name);
-      } else if (kind === "string") fields.push([name, clean(unescaped(raw.slice(1, -1)))]);
+      } else if (kind === "string") fields.push([name, clean(unescapeJson(raw.slice(1, -1)))]);
       else if (kind === "plain") fields.push([name, clean(raw)]);
     });
-  return failing(fields, () => walk(line, ""));
+  return catchFailure(fields, () => walk(line, ""));
 }
 
 /** Strings only; keys as they are. */
 export function parsePacked(line: string): Parsed {
   const fields: [string, string][] = [];
   if (!line.startsWith("{")) return { fields, error: "expecting json object(6), but it is not" };
-  return failing(fields, () =>
-    eachMember(line, (key, kind, raw) => {
+  return catchFailure(fields, () =>
+    forEachMember(line, (key, kind, raw) => {
       if (kind !== "string") return;
-      const text = unescaped(raw.slice(1, -1));
+      const text = unescapeJson(raw.slice(1, -1));
       if (key === "_entry" && text === undefined) throw new Failure(E_ESCAPE);
       fields.push([key, clean(text)]);
     }),
   );
 }
 
-function failing(fields: [string, string][], walk: () => void): Parsed {
+function catchFailure(fields: [string, string][], walk: () => void): Parsed {
   try {
     walk();
     return { fields };
@@ -154,7 +157,7 @@ function failing(fields: [string, string][], walk: () => void): Parsed {
 const PAIR =
   /^(?<key>[^\0- ="]*)(?:(?<equals>=)(?:"(?<quoted>(?:[^"\\]|\\[\s\S])*)"|(?<open>")|(?<bare>[^\0- ="]*)))?/;
 
-/** Every pair of the line; a value of undefined is a pair that is lost, with the reason. */
+/** Returns the valid pairs. In strict mode it stops at the first error. */
 export function parseLogfmt(line: string, options: { strict: boolean }): Parsed {
   const fields: [string, string][] = [];
   const size = (text: string): number => new TextEncoder().encode(text).length;
@@ -164,47 +167,47 @@ export function parseLogfmt(line: string, options: { strict: boolean }): Parsed 
     if (at >= line.length) return { fields };
     const { key = "", equals, quoted, open, bare } = PAIR.exec(line.slice(at))!.groups!;
     const next = at + PAIR.exec(line.slice(at))![0].length;
-    let [error, place, value]: [string | undefined, number, string] = [undefined, next, ""];
+    let [error, errorOffset, value]: [string | undefined, number, string] = [undefined, next, ""];
     const after = line[next];
     if (equals === undefined && after === '"') error = `unexpected '"'`;
-    else if (equals !== undefined && key === "") [error, place] = ["unexpected '='", at];
-    else if (open !== undefined) [error, place] = ["unterminated quoted value", line.length];
+    else if (equals !== undefined && key === "") [error, errorOffset] = ["unexpected '='", at];
+    else if (open !== undefined) [error, errorOffset] = ["unterminated quoted value", line.length];
     else if (bare !== undefined && (after === "=" || after === '"'))
       error = `unexpected '${after}'`;
-    else if (key.includes("\ufffd")) [error, place] = ["invalid key", at + key.length];
+    else if (key.includes("\ufffd")) [error, errorOffset] = ["invalid key", at + key.length];
     else if (quoted === undefined) value = bare ?? "";
     else {
-      const text = logfmtText(quoted);
+      const text = unescapeLogfmt(quoted);
       if (text === undefined) error = "invalid quoted value";
       else value = text;
     }
-    // Only the value of bad quotes is lost; anything else takes what sticks to it along.
-    const goesOn = error === undefined || error === "invalid quoted value";
-    at = goesOn ? next : place;
-    if (error === undefined) fields.push([segment(key, true), clean(value)]);
+    // An invalid quoted value loses only itself; other errors skip to the next space.
+    const isRecoverable = error === undefined || error === "invalid quoted value";
+    at = isRecoverable ? next : errorOffset;
+    if (error === undefined) fields.push([sanitizeSegment(key, true), clean(value)]);
     else {
-      const reason = `logfmt syntax error at pos ${size(line.slice(0, place)) + 1} : ${error}`;
+      const reason = `logfmt syntax error at pos ${size(line.slice(0, errorOffset)) + 1} : ${error}`;
       if (options.strict) return { fields, error: reason };
-      while (!goesOn && at < line.length && line[at]! > " ") at++;
+      while (!isRecoverable && at < line.length && line[at]! > " ") at++;
     }
   }
 }
 
-function logfmtText(quoted: string): string | undefined {
+function unescapeLogfmt(quoted: string): string | undefined {
   if (!quoted.includes("\\")) return quoted;
   const halves = /\\u[\da-fA-F]{4}/g;
-  // One escape after the other: what follows an escaped backslash is none.
+  // Escapes are matched in sequence, so that an escaped backslash does not start another.
   const plain = quoted.replace(/(?:\\u[\da-fA-F]{4})+|\\[\s\S]/g, (run) => {
     if (run.length === 2) return run === "\\'" ? "'" : run;
-    // Half a pair is U+FFFD here, where JSON has it as broken.
+    // A lone surrogate becomes U+FFFD here, whereas JSON rejects it.
     return run
       .match(halves)!
       .map((unit) => String.fromCharCode(Number.parseInt(unit.slice(2), 16)))
       .join("")
-      .replace(LONE, "\ufffd")
+      .replace(LONE_SURROGATE, "\ufffd")
       .replace(/[\\"]/g, "\\$&");
   });
-  return unescaped(plain);
+  return unescapeJson(plain);
 }
 
 export function parsePattern(line: string, pattern: string): Parsed {

@@ -1,6 +1,6 @@
 /**
- * The stages as the spec tells them, one line at a time: maps of labels, lines as text, nothing left
- * out and nothing remembered. The blocks must come to the same.
+ * The reference implementation of the stages: one line at a time, with strings and maps, and no
+ * shortcuts or caches. The block pipeline must produce the same results.
  */
 import { compileTemplate } from "../../../golang/template/template.ts";
 import { compileMatcher } from "../../../labels/matcher.ts";
@@ -14,7 +14,7 @@ import {
   parseLogfmt,
   parsePacked,
   parsePattern,
-  segment,
+  sanitizeSegment,
 } from "./reference-parsers.ts";
 import { findPath, logfmtNames } from "./reference-paths.ts";
 
@@ -24,21 +24,24 @@ export type Wanted = ReadonlySet<string> | undefined;
 const ESCAPES =
   /[\u001b\u009b][[\]()#;?]*(?:(?:(?:[a-zA-Z\d]*(?:;[a-zA-Z\d]*)*)?\u0007)|(?:(?:\d{1,4}(?:;\d{0,4})*)?[\dA-PRZcf-ntqry=><~]))/g;
 
-/** What comes of a line, undefined when it is dropped. A metric query asks for the `wanted` names alone. */
+/**
+ * Returns the processed row, or undefined if it is dropped. A metric query extracts only the
+ * `wanted` names.
+ */
 export function evaluate(
   log: LogExpr,
   stream: Labels,
   entry: { line: string; time: bigint; metadata: Labels },
   wanted?: Wanted,
 ): Row | undefined {
-  const stages = inOrder(log.stages);
+  const stages = reorderStages(log.stages);
   const row = new Row(stream, entry, { stages, wanted });
   for (const [index, stage] of stages.entries()) if (!row.run(stage, index)) return undefined;
   return row;
 }
 
-/** Line filters move in front of what does not give a new line. */
-function inOrder(stages: readonly Stage[]): Stage[] {
+/** Moves line filters ahead of stages that do not replace the line. */
+function reorderStages(stages: readonly Stage[]): Stage[] {
   const done: Stage[] = [];
   let [filters, others]: [Stage[], Stage[]] = [[], []];
   for (const stage of stages) {
@@ -60,7 +63,7 @@ const PARSERS: ReadonlySet<Stage["kind"]> = new Set([
 ]);
 
 /** The one name that a filter is about. */
-function nameOf(filter: LabelFilter): string | undefined {
+function getLabelName(filter: LabelFilter): string | undefined {
   if (filter.kind === "string") return filter.matcher.name;
   return "left" in filter ? undefined : filter.name;
 }
@@ -69,15 +72,15 @@ function mayChange(stage: Stage, name: string): boolean {
   switch (stage.kind) {
     case "label-format":
       return stage.formats.some(
-        (one) => one.name === name || ("source" in one && one.source === name),
+        (item) => item.name === name || ("source" in item && item.source === name),
       );
     case "drop":
-      return stage.names.some((one) => one.name === name);
+      return stage.names.some((item) => item.name === name);
     case "keep":
-      return !stage.names.some((one) => one.name === name && one.matcher === undefined);
+      return !stage.names.some((item) => item.name === name && item.matcher === undefined);
     case "json":
     case "logfmt":
-      return stage.extractions.some((one) => [one.name, `${one.name}_extracted`].includes(name));
+      return stage.extractions.some((item) => [item.name, `${item.name}_extracted`].includes(name));
     default:
       return stage.kind === "unpack";
   }
@@ -153,7 +156,7 @@ class Row {
         if (stage.extractions.length > 0) return this.jsonPaths(stage);
         const enters = (prefix: string) =>
           this.wanted === undefined || [...this.wanted].some((name) => name.startsWith(prefix));
-        return this.take(parseJson(this.line, enters), "JSONParserErr", index);
+        return this.applyParsed(parseJson(this.line, enters), "JSONParserErr", index);
       }
       case "logfmt": {
         const parsed = parseLogfmt(this.line, stage);
@@ -161,15 +164,15 @@ class Row {
         const fields = parsed.fields.map(
           ([name, value]) => [name, value === "" && !stage.keepEmpty ? undefined : value] as const,
         );
-        return this.take({ ...parsed, fields }, "LogfmtParserErr", index);
+        return this.applyParsed({ ...parsed, fields }, "LogfmtParserErr", index);
       }
       case "pattern":
-        return this.take(parsePattern(this.line, stage.pattern), "", index);
+        return this.applyParsed(parsePattern(this.line, stage.pattern), "", index);
       case "regexp": {
         const groups = new RegExp(stage.pattern.replaceAll("(?P<", "(?<"), "u").exec(this.line);
         const found = Object.entries(groups?.groups ?? {});
         const fields = found.map(([name, value]) => [name, value ?? ""] as const);
-        return this.take({ fields }, "", index);
+        return this.applyParsed({ fields }, "", index);
       }
       case "unpack":
         return this.unpack(index);
@@ -186,28 +189,29 @@ class Row {
         return true;
       case "drop":
       case "keep":
-        this.choose(stage);
+        this.dropOrKeep(stage);
         return true;
       default:
         throw new Error(`no reference for ${stage.kind}`);
     }
   }
 
-  /** Sets what a parser found, each label as long as its filter lets it. */
-  take({ fields, error }: Parsed, kind: string, index: number): boolean {
+  /** Sets the parsed labels until one fails its early filter. */
+  applyParsed({ fields, error }: Parsed, kind: string, index: number): boolean {
     const isUnpack = this.stages[index]!.kind === "unpack";
     for (const [field, value] of fields) {
       const isWanted = field !== "" && (this.wanted?.has(field) ?? true);
       if (isWanted && value !== undefined) {
-        const name = this.free(field);
+        const name = this.resolveName(field);
         const isNew = !this.parsed.has(name);
         if (isNew || isUnpack) this.set(name, value);
         if (isNew && this.wanted?.has(name)) this.found++;
         if ((isNew || isUnpack) && !this.passesEarly(name, index)) return false;
       }
-      // With all that is wanted at hand the rest of the line is not read, whatever is wrong with it.
-      const isLook = isWanted || kind === "LogfmtParserErr";
-      if (isLook && this.found > 0 && this.found === this.wanted?.size && !isUnpack) return true;
+      // Once all wanted labels are found, the rest of the line is ignored, including its errors.
+      const checksCompletion = isWanted || kind === "LogfmtParserErr";
+      if (checksCompletion && this.found > 0 && this.found === this.wanted?.size && !isUnpack)
+        return true;
     }
     if (error !== undefined) this.fail(kind, error);
     return true;
@@ -218,16 +222,19 @@ class Row {
     if (this.wanted?.has("__error__")) this.set("__preserve_error__", "true");
   }
 
-  /** The name for a field: another when stream or metadata have it. */
-  free(field: string): string {
+  /** Adds `_extracted` if the stream or metadata has the name. */
+  resolveName(field: string): string {
     return this.base.has(field) || this.metadata.has(field) ? `${field}_extracted` : field;
   }
 
-  /** The first filter of the name behind the parser, if it would see the same value. Only log queries and those for all labels show that it is asked now. */
+  /**
+   * Applies the label's first filter after the parser, if it would see the same value. This is
+   * observable only in queries that extract all labels.
+   */
   passesEarly(name: string, index: number): boolean {
     if (this.wanted !== undefined) return true;
     for (const stage of this.stages.slice(index + 1)) {
-      if (stage.kind === "label-filter" && nameOf(stage.filter) === name) {
+      if (stage.kind === "label-filter" && getLabelName(stage.filter) === name) {
         return passesFilter(this, stage.filter);
       }
       if (mayChange(stage, name)) return true;
@@ -238,13 +245,13 @@ class Row {
   unpack(index: number): boolean {
     if (this.line === "") return true;
     const { fields, error } = parsePacked(this.line);
-    if (error !== undefined) return this.take({ fields: [], error }, "JSONParserErr", index);
+    if (error !== undefined) return this.applyParsed({ fields: [], error }, "JSONParserErr", index);
     const entry = fields.findLast(([name]) => name === "_entry");
     if (entry === undefined) return true;
     const others = fields
       .filter(([name]) => name !== "_entry")
-      .map(([name, value]) => [segment(name, true), value] as const);
-    if (!this.take({ fields: others }, "", index)) return false;
+      .map(([name, value]) => [sanitizeSegment(name, true), value] as const);
+    if (!this.applyParsed({ fields: others }, "", index)) return false;
     this.line = entry[1]!;
     return true;
   }
@@ -266,18 +273,19 @@ class Row {
     if (last !== undefined) this.fail("JSONParserErr", last.details);
     for (const [index, { name }] of extractions.entries()) {
       const { value } = results[index]!;
-      if (value !== undefined) this.set(this.free(name), value);
+      if (value !== undefined) this.set(this.resolveName(name), value);
       else if (this.get(name) === undefined) this.set(name, "");
     }
     return true;
   }
 
   logfmtNames(stage: Extract<Stage, { kind: "logfmt" }>, { fields, error }: Parsed): boolean {
-    for (const { name } of stage.extractions) if (this.free(name) === name) this.set(name, "");
+    for (const { name } of stage.extractions)
+      if (this.resolveName(name) === name) this.set(name, "");
     const names = logfmtNames(stage.extractions);
     for (const [field, value] of fields) {
       const name = names.get(field);
-      if (name !== undefined) this.set(this.free(name), value ?? "");
+      if (name !== undefined) this.set(this.resolveName(name), value ?? "");
     }
     if (error !== undefined) this.fail("LogfmtParserErr", error);
     return true;
@@ -309,20 +317,20 @@ class Row {
     }
   }
 
-  choose({ kind, names }: Extract<Stage, { kind: "drop" | "keep" }>): void {
-    const fits = (name: string, value: string): boolean =>
+  dropOrKeep({ kind, names }: Extract<Stage, { kind: "drop" | "keep" }>): void {
+    const matches = (name: string, value: string): boolean =>
       names.some(
-        (one) =>
-          one.name === name &&
-          (one.matcher === undefined || compileMatcher(one.matcher).test(value)),
+        (item) =>
+          item.name === name &&
+          (item.matcher === undefined || compileMatcher(item.matcher).test(value)),
       );
     if (kind === "drop") {
-      if (fits("__error__", this.error)) this.error = "";
-      if (fits("__error_details__", this.details)) this.details = "";
+      if (matches("__error__", this.error)) this.error = "";
+      if (matches("__error_details__", this.details)) this.details = "";
     }
     for (const name of [...this.base.keys(), ...this.metadata.keys(), ...this.parsed.keys()]) {
       const value = this.get(name);
-      if (value !== undefined && fits(name, value) === (kind === "drop")) this.delete(name);
+      if (value !== undefined && matches(name, value) === (kind === "drop")) this.delete(name);
     }
   }
 }

@@ -1,10 +1,10 @@
-/** The text cases of fixtures/logql-parse; its README has the form. */
+/** Reads the cases in fixtures/logql-parse, whose README describes the format. */
 
 export interface Case {
   readonly word: string;
   readonly query: string;
   readonly expected: string;
-  /** Of the case in its file, for messages. */
+  /** The case's line number, for failure messages. */
   readonly line: number;
 }
 
@@ -18,15 +18,15 @@ export function readCases(text: string): Case[] {
     const body = lines.slice(index + 1, end < 0 ? undefined : end);
     cases.push({
       word: match[1]!,
-      query: unmasked(match[2]!),
-      expected: unmasked(body.map((part) => part.slice(2)).join("\n")),
+      query: unescapeWhitespace(match[2]!),
+      expected: unescapeWhitespace(body.map((part) => part.slice(2)).join("\n")),
       line: index + 1,
     });
   });
   return cases;
 }
 
-function unmasked(text: string): string {
+function unescapeWhitespace(text: string): string {
   return text.replaceAll("⏎", "\n").replaceAll("␠", " ");
 }
 

@@ -1,4 +1,4 @@
-/** Random trees of the kind that parseQuery gives: what its checks refuse is not among them. */
+/** Generators of random ASTs that parseQuery could return. */
 import fc, { type Arbitrary } from "fast-check";
 import type { Matcher } from "../../../model/matcher.ts";
 import type {
@@ -27,7 +27,7 @@ const name = fc
   )
   .filter((word) => !RESERVED.has(word));
 const names = fc.array(name, { maxLength: 3 });
-const someNames = fc.array(name, { minLength: 1, maxLength: 3 });
+const nonEmptyNames = fc.array(name, { minLength: 1, maxLength: 3 });
 const text = fc.oneof(fc.string({ maxLength: 6 }), fc.string({ unit: "binary", maxLength: 4 }));
 const regex = fc.constantFrom("a.*", "fo+", "x|y", "(?i)ab", "a`b.+", "[a-z]{2,3}", "\\d\n", "");
 
@@ -54,7 +54,7 @@ const size = fc.oneof(
 const { filter } = fc.letrec<{ filter: LabelFilter }>((tie) => ({
   filter: fc.oneof(
     { maxDepth: 3, depthSize: "small" },
-    matcher.map((given): LabelFilter => ({ kind: "string", matcher: given })),
+    matcher.map((generated): LabelFilter => ({ kind: "string", matcher: generated })),
     fc.record({ kind: fc.constant("number"), name, op: compareOp, value: finite }),
     fc.record({ kind: fc.constant("duration"), name, op: compareOp, value: int64 }),
     fc.record({ kind: fc.constant("bytes"), name, op: compareOp, value: size }),
@@ -78,8 +78,8 @@ const format = fc.oneof(
   fc.record({ kind: fc.constant("template" as const), name, template: text }),
 );
 const selected = fc.oneof(
-  name.map((given) => ({ name: given })),
-  matcher.map((given) => ({ name: given.name, matcher: given })),
+  name.map((generated) => ({ name: generated })),
+  matcher.map((generated) => ({ name: generated.name, matcher: generated })),
 );
 
 const stage: Arbitrary<Stage> = fc.oneof(
@@ -112,7 +112,7 @@ const stage: Arbitrary<Stage> = fc.oneof(
     { kind: "unpack" },
     { kind: "decolorize" },
   ),
-  filter.map((given): Stage => ({ kind: "label-filter", filter: given })),
+  filter.map((generated): Stage => ({ kind: "label-filter", filter: generated })),
   fc.record({ kind: fc.constant("line-format" as const), template: text }),
   fc.record({
     kind: fc.constant("label-format" as const),
@@ -122,7 +122,7 @@ const stage: Arbitrary<Stage> = fc.oneof(
     kind: fc.constantFrom("drop", "keep"),
     names: fc.array(selected, { minLength: 1, maxLength: 3 }),
   }),
-  fc.record({ kind: fc.constant("distinct" as const), names: someNames }),
+  fc.record({ kind: fc.constant("distinct" as const), names: nonEmptyNames }),
   fc.record({
     kind: fc.constant("sort" as const),
     by: fc.array(fc.record({ name, descending: fc.boolean() }), { minLength: 1, maxLength: 3 }),
@@ -133,11 +133,11 @@ const stage: Arbitrary<Stage> = fc.oneof(
 const log: Arbitrary<LogExpr> = fc.record({
   kind: fc.constant("log"),
   matchers,
-  stages: fc.array(stage, { maxLength: 4 }).filter((stages) => !stages.some(isTakenForMatcher)),
+  stages: fc.array(stage, { maxLength: 4 }).filter((stages) => !stages.some(parsesAsMatcher)),
 });
 
-/** `| drop a != "x"` drops by a matcher. A line filter there cannot be written, in Loki neither. */
-function isTakenForMatcher(stage: Stage, index: number, stages: readonly Stage[]): boolean {
+/** `| drop a != "x"` parses as a matcher, so a line filter cannot be written there, as in Loki. */
+function parsesAsMatcher(stage: Stage, index: number, stages: readonly Stage[]): boolean {
   const before = stages[index - 1];
   if (stage.kind !== "line-filter" || !/!=|!~/.test(stage.op)) return false;
   if (before?.kind !== "drop" && before?.kind !== "keep") return false;
@@ -155,24 +155,24 @@ const vectorGrouped = optional(
 );
 const unwrap: Arbitrary<Unwrap> = fc
   .record({ name, filters: fc.array(filter, { maxLength: 2 }) })
-  .chain((given) =>
+  .chain((generated) =>
     optional("conversion", fc.constantFrom("bytes", "duration", "duration_seconds")).map(
-      (conversion) => ({ ...given, ...conversion }),
+      (conversion) => ({ ...generated, ...conversion }),
     ),
   );
 
-function rangeOf(unwrapped: Arbitrary<{ unwrap?: Unwrap }>): Arbitrary<LogRange> {
+function logRange(unwrapped: Arbitrary<{ unwrap?: Unwrap }>): Arbitrary<LogRange> {
   const plain = fc.record({
     log,
     range: fc.bigInt({ min: 0n, max: MAX_INT64 / NS_PER_MS }).map((ms) => ms * NS_PER_MS),
     offset: fc.oneof(fc.constant(0n), int64),
   });
-  return fc.tuple(plain, unwrapped).map(([range, given]) => ({ ...range, ...given }));
+  return fc.tuple(plain, unwrapped).map(([range, generated]) => ({ ...range, ...generated }));
 }
 
-const wrapped = rangeOf(fc.constant({}));
-const unwrapped = rangeOf(unwrap.map((given) => ({ unwrap: given })));
-const either = rangeOf(optional("unwrap", unwrap));
+const wrapped = logRange(fc.constant({}));
+const unwrapped = logRange(unwrap.map((generated) => ({ unwrap: generated })));
+const either = logRange(optional("unwrap", unwrap));
 
 const rangeAggregation: Arbitrary<MetricExpr> = fc.oneof(
   rangeCall(["count_over_time", "bytes_over_time", "bytes_rate"], wrapped, fc.constant({})),
@@ -197,7 +197,7 @@ function rangeCall(
 ): Arbitrary<MetricExpr> {
   return fc
     .tuple(fc.constantFrom(...ops), range, more)
-    .map(([op, given, rest]) => ({ kind: "range", op, range: given, ...rest }));
+    .map(([op, generated, rest]) => ({ kind: "range", op, range: generated, ...rest }));
 }
 
 const ARITHMETIC: readonly BinaryOp[] = ["+", "-", "*", "/", "%", "^"];
@@ -264,7 +264,12 @@ function aggregation(
 ): Arbitrary<MetricExpr> {
   return fc
     .tuple(fc.constantFrom(...ops), inner, more)
-    .map(([op, given, rest]) => ({ kind: "vector-aggregation", op, inner: given, ...rest }));
+    .map(([op, generated, rest]) => ({
+      kind: "vector-aggregation",
+      op,
+      inner: generated,
+      ...rest,
+    }));
 }
 
 function binary(ops: readonly BinaryOp[], leg: Arbitrary<MetricExpr>) {
@@ -277,7 +282,7 @@ function binary(ops: readonly BinaryOp[], leg: Arbitrary<MetricExpr>) {
   });
   return fc
     .tuple(plain, optional("matching", matching))
-    .map(([given, matched]) => ({ ...given, ...matched }));
+    .map(([generated, matched]) => ({ ...generated, ...matched }));
 }
 
 const variants: Arbitrary<VariantsExpr> = fc.record({
@@ -302,5 +307,8 @@ function optional<Key extends string, Value>(
 ): Arbitrary<{ [K in Key]?: Value }> {
   return fc
     .option(value, { nil: undefined })
-    .map((given) => (given === undefined ? {} : { [key]: given }) as { [K in Key]?: Value });
+    .map(
+      (generated) =>
+        (generated === undefined ? {} : { [key]: generated }) as { [K in Key]?: Value },
+    );
 }

@@ -9,13 +9,13 @@ import { lowerBound } from "../../../bytes/lower-bound.ts";
 import { Pacer } from "../../../concurrency/pacer.ts";
 import { labelsKey } from "../../../labels/labels.ts";
 import type { Substitute } from "../../../logql/stages/compile.ts";
+import { hashText, ValueCache } from "../../../logql/stages/decode-text.ts";
 import { DETAILS, ERROR } from "../../../logql/stages/error-labels.ts";
-import { projectionOf } from "../../../logql/stages/extract.ts";
 import type { LabelBuilder } from "../../../logql/stages/label-builder.ts";
 import type { LabelSet } from "../../../logql/stages/label-set.ts";
 import type { Projection } from "../../../logql/stages/label-shape.ts";
-import { type Machine, StreamState } from "../../../logql/stages/machine.ts";
-import { hashText, ValueCache } from "../../../logql/stages/text.ts";
+import { createProjection } from "../../../logql/stages/sample-extractor.ts";
+import { type StageRunner, StreamState } from "../../../logql/stages/stage-runner.ts";
 import { UnwrapValue } from "../../../logql/stages/unwrap.ts";
 import type { Unwrap } from "../../../logql/syntax/ast.ts";
 import type { StreamId } from "../../../model/block.ts";
@@ -89,7 +89,7 @@ interface Columns {
 export class ColumnPipeline implements FieldReader {
   readonly #context: ScanContext;
   readonly #pacer: Pacer;
-  readonly #machine: Machine;
+  readonly #machine: StageRunner;
   readonly #parsers: ColumnParser[] = [];
   readonly #demand: { readonly usage: LabelUsage; readonly unwrap: Unwrap | undefined };
   /** If set, the pipeline can only drop rows. */
@@ -128,7 +128,7 @@ export class ColumnPipeline implements FieldReader {
     this.#textReason = metric ? metric.textReason : RETURNS_LINES;
     this.#machine = compileForColumns(consumer, context, this.#substitute);
     const { names } = this.#machine;
-    this.#projection = projectionOf(metric?.output, names);
+    this.#projection = createProjection(metric?.output, names);
     this.#unwrap = unwrap && new UnwrapValue(unwrap, names);
     this.#unwrapId = unwrap ? names.id(unwrap.name) : -1;
   }
@@ -336,12 +336,12 @@ export class ColumnPipeline implements FieldReader {
       if (!(error instanceof LimitExceeded)) throw error;
       return "the limits of a template depend on the line";
     }
-    const value = this.#unwrap === undefined ? 1 : this.#unwrap.of(row);
+    const value = this.#unwrap === undefined ? 1 : this.#unwrap.read(row);
     if (value === undefined) return undefined;
     if (this.#textReason !== undefined) return this.#textReason;
     if (labels.error !== "") return "a line with an error keeps all its labels";
     const source = this.#source?.numbers && this.#source;
-    return { series: stream.sets.of(labels), value, source };
+    return { series: stream.sets.resolve(labels), value, source };
   }
 
   #begin(columns: Columns, row: number): void {

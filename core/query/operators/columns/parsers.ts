@@ -2,12 +2,13 @@
  * `json` and `logfmt` over index columns. A row's shape lists what the parser meets in its line, so
  * these make the same calls on the label builder, in the same order, as the text parsers do.
  */
-import { type Hints, wantsName } from "../../../logql/stages/hints.ts";
+
 import { DEPTH_MAX } from "../../../logql/stages/json.ts";
 import { JSON_DETAILS, JSON_ERROR } from "../../../logql/stages/json-scan.ts";
 import type { LabelBuilder } from "../../../logql/stages/label-builder.ts";
-import type { Names } from "../../../logql/stages/names.ts";
-import { type PathStep, parseJsonPath, parseLogfmtKey } from "../../../logql/stages/paths.ts";
+import type { NameTable } from "../../../logql/stages/name-table.ts";
+import { type ParserHints, wantsName } from "../../../logql/stages/parser-hints.ts";
+import { type PathStep, parseJsonPath, parseLogfmtKey } from "../../../logql/stages/path-parser.ts";
 import { joinNames, sanitizeName } from "../../../logql/stages/sanitize.ts";
 import type { ParserStage } from "../../../logql/syntax/ast-stages.ts";
 import type {
@@ -54,8 +55,8 @@ export interface ColumnParser {
 }
 
 interface ParserContext {
-  readonly hints: Hints;
-  readonly names: Names;
+  readonly hints: ParserHints;
+  readonly names: NameTable;
   readonly required: NameSet;
 }
 
@@ -81,10 +82,10 @@ function extractAll(plan: ShapePlan, labels: LabelBuilder, row: FieldReader, kee
     const value = row.value(column);
     if (value === undefined) return undefined;
     if (value === "" && !keepsEmpty) continue;
-    const target = labels.target(id);
+    const target = labels.resolveName(id);
     if (!labels.isParsed(target)) row.assigned(target, column);
     if (!labels.extractText(id, value)) return false;
-    if (labels.complete) return true;
+    if (labels.isComplete) return true;
   }
   if (plan.error !== undefined) labels.fail(JSON_ERROR, plan.error);
   return true;
@@ -99,7 +100,7 @@ function assignAll(plan: ShapePlan, labels: LabelBuilder, row: FieldReader) {
     }
     const value = column === NULL ? "" : row.value(column);
     if (value === undefined) return undefined;
-    const target = labels.target(id);
+    const target = labels.resolveName(id);
     row.assigned(target, column);
     labels.set(target, value);
   }
@@ -166,7 +167,7 @@ function logfmt({ strict, keepEmpty }: LogfmtStage, context: ParserContext): Col
     load: async (group, access) => planned(await group.logfmtShapes(access), plan),
     apply(shape, labels, row) {
       // The text parser would stop after its first token, which a shape does not identify.
-      if (labels.complete && shape.fields.length > 0) return undefined;
+      if (labels.isComplete && shape.fields.length > 0) return undefined;
       return extractAll(shape, labels, row, keepEmpty);
     },
   };
@@ -191,7 +192,7 @@ function logfmtKeys(stage: LogfmtStage, { names, required }: ParserContext): Col
     load: async (group, access) => planned(await group.logfmtShapes(access), plan),
     apply(shape, labels, row) {
       for (const id of ids) {
-        if (labels.target(id) === id) labels.set(id, "");
+        if (labels.resolveName(id) === id) labels.set(id, "");
         // A bare word would create the `_extracted` label.
         else if (shape.isLoose) return undefined;
       }

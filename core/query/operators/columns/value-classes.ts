@@ -3,10 +3,10 @@
  * and unwrapped has thousands of values, but two or three outcomes.
  */
 import { rawBytes } from "../../../bytes/raw-text.ts";
-import { matchesAt } from "../../../logql/stages/bytes-find.ts";
+import { decodeText } from "../../../logql/stages/decode-text.ts";
+import { matchesAt } from "../../../logql/stages/find-bytes.ts";
 import { threshold } from "../../../logql/stages/label-filter.ts";
 import { QUANTITIES, type Quantity } from "../../../logql/stages/quantity.ts";
-import { decodeText } from "../../../logql/stages/text.ts";
 import { unwrapQuantity } from "../../../logql/stages/unwrap.ts";
 import type { Unwrap } from "../../../logql/syntax/ast.ts";
 import { type Column, FIRST_VALUE } from "../../../ports/chunk-index.ts";

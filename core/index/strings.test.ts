@@ -1,0 +1,28 @@
+import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
+import { test } from "node:test";
+import fc from "fast-check";
+import { mergeSortedStrings } from "./strings.ts";
+
+const text = fc.constantFrom("", "a", "b", "aa", "ab", "\uff5e", "\u{1f600}", "\u{1f600}a", "é");
+const byBytes = (a: string, b: string) => Buffer.compare(Buffer.from(a), Buffer.from(b));
+
+test("mergeSortedStrings() returns the distinct strings in byte order", () => {
+  const sorted = fc.uniqueArray(text).map((texts) => texts.sort(byBytes));
+  const property = fc.property(fc.array(sorted, { maxLength: 5 }), (lists) => {
+    const wanted = [...new Set(lists.flat())].sort(byBytes);
+    assert.deepEqual(mergeSortedStrings(lists), wanted);
+  });
+  fc.assert(property, { seed: 20231205, numRuns: 1000 });
+});
+
+test("mergeSortedStrings() sorts unsorted input when it merges several lists", () => {
+  assert.deepEqual(
+    mergeSortedStrings([
+      ["b", "a"],
+      ["c", "a"],
+    ]),
+    ["a", "b", "c"],
+  );
+  assert.deepEqual(mergeSortedStrings([[], ["b", "a"]]), ["b", "a"]);
+});

@@ -1,0 +1,55 @@
+/** A stream's labels, looked up by name ID. */
+import type { Labels } from "../../model/labels.ts";
+import { hashText } from "./decode-text.ts";
+import type { NameTable } from "./name-table.ts";
+
+/** Each stream caches values for this many IDs, since the number of names is unbounded. */
+const CACHED_IDS_MAX = 256;
+
+export class BaseLabels {
+  readonly labels: Labels;
+  readonly #names: NameTable;
+  readonly #byName: ReadonlyMap<string, string>;
+  /** Values by name ID, filled on demand. */
+  readonly #values: (string | undefined)[] = [];
+  readonly #hashes: Int32Array;
+  #generation: number;
+
+  constructor(labels: Labels, names: NameTable) {
+    this.labels = labels;
+    this.#names = names;
+    this.#byName = new Map(labels);
+    this.#hashes = Int32Array.from(labels, ([, value]) => hashText(value));
+    this.#generation = names.generation;
+    for (const [name] of labels) names.id(name);
+  }
+
+  get(id: number): string | undefined {
+    return id < this.#values.length ? this.#values[id] : this.#lookUp(id);
+  }
+
+  /** A hash of the value of label `index`. */
+  hash(index: number): number {
+    return this.#hashes[index]!;
+  }
+
+  has(id: number): boolean {
+    return this.get(id) !== undefined;
+  }
+
+  /** Must be called after names may have been evicted. */
+  refresh(): void {
+    if (this.#generation === this.#names.generation) return;
+    this.#generation = this.#names.generation;
+    this.#values.length = 0;
+  }
+
+  #lookUp(id: number): string | undefined {
+    if (id >= CACHED_IDS_MAX) return this.#byName.get(this.#names.text(id));
+    const end = Math.min(CACHED_IDS_MAX, this.#names.size);
+    for (let next = this.#values.length; next < end; next++) {
+      this.#values.push(this.#byName.get(this.#names.text(next)));
+    }
+    return this.#values[id];
+  }
+}

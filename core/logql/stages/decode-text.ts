@@ -1,0 +1,127 @@
+/**
+ * Decodes line bytes to strings. Most label values are short, ASCII and repeated, so a cache
+ * returns them without allocating.
+ */
+
+import { runeSize } from "../../bytes/rune.ts";
+
+const SEED = 0x811c9dc5 | 0;
+const PRIME = 0x01000193;
+
+/** FNV-1a over UTF-16 units. Of ASCII text it is the same as of its bytes. */
+export function hashText(text: string): number {
+  let hash = SEED;
+  for (let index = 0; index < text.length; index++) {
+    hash = Math.imul(hash ^ text.charCodeAt(index), PRIME);
+  }
+  return hash;
+}
+
+/** The byte order mark is a character like any other. */
+const DECODER = new TextDecoder("utf-8", { ignoreBOM: true });
+const ENCODER = new TextEncoder();
+const REPLACEMENT = "\ufffd";
+
+/** Each invalid byte becomes one U+FFFD, as in Go. TextDecoder alone would merge some. */
+export function decodeText(bytes: Uint8Array, start: number, end: number): string {
+  const text = DECODER.decode(bytes.subarray(start, end));
+  return text.includes(REPLACEMENT) ? decodeInvalid(bytes, start, end) : text;
+}
+
+/** Like `decodeText`, but replaces U+FFFD with a space, as Loki 3's parsers do. */
+export function decodeClean(bytes: Uint8Array, start: number, end: number): string {
+  return cleanText(decodeText(bytes, start, end));
+}
+
+export function cleanText(text: string): string {
+  return text.includes(REPLACEMENT) ? text.replaceAll(REPLACEMENT, " ") : text;
+}
+
+function decodeInvalid(bytes: Uint8Array, start: number, end: number): string {
+  let out = "";
+  let plain = start;
+  for (let at = start; at < end; ) {
+    const size = runeSize(bytes, at, end);
+    if (size > 0) {
+      at += size;
+      continue;
+    }
+    out += DECODER.decode(bytes.subarray(plain, at)) + REPLACEMENT;
+    plain = ++at;
+  }
+  return out + DECODER.decode(bytes.subarray(plain, end));
+}
+
+/** Writes the text at the start of `target`, which must have three bytes for each UTF-16 unit. */
+export function encodeInto(text: string, target: Uint8Array): number {
+  return ENCODER.encodeInto(text, target).written;
+}
+
+/** Longer values are rarely seen twice: looking them up would cost more than it saves. */
+const CACHED_SIZE_MAX = 32;
+const CACHE_SLOTS = 4096;
+
+/** A direct-mapped cache of recent short ASCII values. */
+export class ValueCache {
+  /** Allocated lazily, since most queries parse no values. */
+  #texts: (string | undefined)[] | undefined;
+  /** hashText of what clean() or exact() returned last. */
+  hash = 0;
+
+  /** Decodes for json and logfmt: invalid UTF-8 becomes a space. */
+  clean(bytes: Uint8Array, start: number, end: number): string {
+    return this.#getCached(bytes, start, end) ?? this.#hashed(decodeClean(bytes, start, end));
+  }
+
+  /** Decodes verbatim, for pattern and regexp. */
+  exact(bytes: Uint8Array, start: number, end: number): string {
+    return this.#getCached(bytes, start, end) ?? this.#hashed(decodeText(bytes, start, end));
+  }
+
+  #getCached(bytes: Uint8Array, start: number, end: number): string | undefined {
+    const size = end - start;
+    if (size > CACHED_SIZE_MAX) return undefined;
+    let hash = SEED;
+    let bits = 0;
+    for (let at = start; at < end; at++) {
+      const byte = bytes[at]!;
+      bits |= byte;
+      hash = Math.imul(hash ^ byte, PRIME);
+    }
+    if (bits >= 0x80) return undefined;
+    this.hash = hash;
+    const slot = (hash ^ (hash >>> 15)) & (CACHE_SLOTS - 1);
+    this.#texts ??= new Array<string | undefined>(CACHE_SLOTS).fill(undefined);
+    const cached = this.#texts[slot];
+    if (cached !== undefined && equalsBytes(cached, bytes, start, size)) return cached;
+    const text = decodeAscii(bytes, start, end);
+    this.#texts[slot] = text;
+    return text;
+  }
+
+  #hashed(text: string): string {
+    this.hash = hashText(text);
+    return text;
+  }
+}
+
+function equalsBytes(text: string, bytes: Uint8Array, start: number, size: number): boolean {
+  if (text.length !== size) return false;
+  for (let index = 0; index < size; index++) {
+    if (text.charCodeAt(index) !== bytes[start + index]) return false;
+  }
+  return true;
+}
+
+/** Building a short string unit by unit is quicker than asking a decoder. */
+const BY_UNIT_MAX = 12;
+
+/** Scratch by length. One call makes a flat string, where concatenation makes a chain of ropes. */
+const UNITS = Array.from({ length: BY_UNIT_MAX + 1 }, (_, size) => new Array<number>(size).fill(0));
+
+function decodeAscii(bytes: Uint8Array, start: number, end: number): string {
+  if (end - start > BY_UNIT_MAX) return DECODER.decode(bytes.subarray(start, end));
+  const units = UNITS[end - start]!;
+  for (let at = start; at < end; at++) units[at - start] = bytes[at]!;
+  return String.fromCharCode.apply(null, units);
+}

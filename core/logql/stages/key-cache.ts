@@ -1,0 +1,144 @@
+/**
+ * Caches the label name for each key's bytes, since deriving a name costs far more than a lookup.
+ * Lines from one program repeat their key order, so each key also records its successor.
+ */
+
+import { utf8 } from "../../bytes/text.ts";
+import { matchesAt } from "./find-bytes.ts";
+
+export interface Key {
+  /** The raw key from the line. */
+  readonly bytes: Uint8Array;
+  /** The ID of the label name. */
+  readonly id: number;
+  /** Whether the key becomes a label. */
+  readonly wanted: boolean;
+  /** The key has an invalid escape or invalid UTF-8. */
+  readonly isInvalid: boolean;
+  /** The keys inside its value; undefined when nothing in there is wanted. */
+  readonly inner: KeyTable | undefined;
+}
+
+interface Slot {
+  readonly key: Key;
+  readonly hash: number;
+  next: Slot | undefined;
+  /** The key that followed this one last time. */
+  successor: Slot | undefined;
+}
+
+/** The number of keys cached per query. Further keys are parsed uncached. */
+const KEYS_MAX = 16_384;
+
+/** Shared by all tables of a query. */
+export interface KeyBudget {
+  remaining: number;
+}
+
+export function newKeyBudget(): KeyBudget {
+  return { remaining: KEYS_MAX };
+}
+
+export class KeyTable {
+  readonly #createKey: (bytes: Uint8Array) => Key;
+  readonly #budget: KeyBudget;
+  #buckets: (Slot | undefined)[] = new Array<Slot | undefined>(16).fill(undefined);
+  #count = 0;
+  /** The first key of the previous line. */
+  #first: Slot | undefined;
+  #last: Slot | undefined;
+
+  constructor(createKey: (bytes: Uint8Array) => Key, budget: KeyBudget) {
+    this.#createKey = createKey;
+    this.#budget = budget;
+  }
+
+  /** To be called before the first key of a line or an object. */
+  restart(): void {
+    this.#last = undefined;
+  }
+
+  /**
+   * Returns the predicted next key if it is at `start` and followed by `terminator` before `end`.
+   * Most keys are found this way, without scanning for their end.
+   */
+  predict(text: Uint8Array, start: number, end: number, terminator: number): Key | undefined {
+    const predicted = this.#last === undefined ? this.#first : this.#last.successor;
+    if (predicted === undefined) return undefined;
+    const { bytes } = predicted.key;
+    if (start + bytes.length >= end || text[start + bytes.length] !== terminator) return undefined;
+    for (let index = 0; index < bytes.length; index++) {
+      if (text[start + index] !== bytes[index]) return undefined;
+    }
+    this.#last = predicted;
+    return predicted.key;
+  }
+
+  /** The key in these bytes. */
+  find(text: Uint8Array, start: number, end: number): Key {
+    const predicted = this.#last === undefined ? this.#first : this.#last.successor;
+    if (predicted !== undefined && isKey(predicted.key, text, start, end)) {
+      this.#last = predicted;
+      return predicted.key;
+    }
+    const hash = hashBytes(text, start, end);
+    const slot = this.#find(hash, text, start, end) ?? this.#add(hash, text, start, end);
+    if (this.#last === undefined) this.#first = slot;
+    else this.#last.successor = slot;
+    this.#last = slot;
+    return slot.key;
+  }
+
+  /** The key of an element of an array. */
+  element(index: number): Key {
+    const digits = utf8(String(index));
+    return this.find(digits, 0, digits.length);
+  }
+
+  #find(hash: number, text: Uint8Array, start: number, end: number): Slot | undefined {
+    let slot = this.#buckets[hash & (this.#buckets.length - 1)];
+    while (slot !== undefined && !(slot.hash === hash && isKey(slot.key, text, start, end))) {
+      slot = slot.next;
+    }
+    return slot;
+  }
+
+  #add(hash: number, text: Uint8Array, start: number, end: number): Slot {
+    const key = this.#createKey(text.slice(start, end));
+    const slot: Slot = { key, hash, next: undefined, successor: undefined };
+    if (this.#budget.remaining <= 0) return slot;
+    this.#budget.remaining--;
+    if (this.#count >= 2 * this.#buckets.length) this.#grow();
+    this.#link(slot);
+    this.#count++;
+    return slot;
+  }
+
+  #link(slot: Slot): void {
+    const bucket = slot.hash & (this.#buckets.length - 1);
+    slot.next = this.#buckets[bucket];
+    this.#buckets[bucket] = slot;
+  }
+
+  #grow(): void {
+    const old = this.#buckets;
+    this.#buckets = new Array<Slot | undefined>(4 * old.length).fill(undefined);
+    for (const chain of old) {
+      for (let slot = chain; slot !== undefined; ) {
+        const { next } = slot;
+        this.#link(slot);
+        slot = next;
+      }
+    }
+  }
+}
+
+function isKey(key: Key, text: Uint8Array, start: number, end: number): boolean {
+  return key.bytes.length === end - start && matchesAt(text, key.bytes, start);
+}
+
+function hashBytes(text: Uint8Array, start: number, end: number): number {
+  let hash = end - start;
+  for (let at = start; at < end; at++) hash = Math.imul(hash ^ text[at]!, 0x01000193);
+  return hash ^ (hash >>> 15);
+}

@@ -1,0 +1,205 @@
+/**
+ * Resolves a row's label builder to an interned label set, with a cache per stream. Rows differ
+ * from their stream in few labels, so that difference is the cache key. A new set reuses a cached
+ * shape (the sorted names) and fills in only the values.
+ */
+
+import { grown } from "../../bytes/copy.ts";
+import type { Label } from "../../model/labels.ts";
+import { PARSED, STREAM } from "./added-labels.ts";
+import type { BaseLabels } from "./base-labels.ts";
+import { hashText } from "./decode-text.ts";
+import { DETAILS, ERROR } from "./error-labels.ts";
+import type { LabelBuilder } from "./label-builder.ts";
+import type { LabelSet, LabelSetInterner } from "./label-set.ts";
+import { makeShape, type Projection, type Shape } from "./label-shape.ts";
+import type { NameTable } from "./name-table.ts";
+
+/** A row's difference from its stream, and the resulting label set. */
+interface Entry {
+  readonly shape: Shape;
+  readonly values: readonly string[];
+  readonly set: LabelSet;
+  readonly next: Entry | undefined;
+}
+
+/** The cache is cleared at this size; the pipeline still interns every set. */
+const ENTRIES_MAX = 8192;
+const SHAPES_MAX = 1024;
+
+export class LabelSetCache {
+  readonly #base: BaseLabels;
+  readonly #sets: LabelSetInterner;
+  readonly #names: NameTable;
+  readonly #projection: Projection;
+  readonly #error: number;
+  readonly #details: number;
+  readonly #shapes = new Map<number, Shape>();
+  readonly #entries = new Map<number, Entry>();
+  #lastShape: Shape | undefined;
+  #last: Entry | undefined;
+  #untouched: LabelSet | undefined;
+
+  /** The current row's difference: added labels, and deleted names as complemented IDs. */
+  #ids = new Int32Array(64);
+  #hashes = new Int32Array(64);
+  #origins = new Uint8Array(64);
+  readonly #values: string[] = [];
+  #count = 0;
+  #idsHash = 0;
+  #hash = 0;
+
+  constructor(base: BaseLabels, sets: LabelSetInterner, names: NameTable, projection: Projection) {
+    this.#base = base;
+    this.#sets = sets;
+    this.#names = names;
+    this.#projection = projection;
+    this.#error = names.id(ERROR);
+    this.#details = names.id(DETAILS);
+  }
+
+  /** Must be called when name IDs have been invalidated. */
+  clear(): void {
+    this.#shapes.clear();
+    this.#entries.clear();
+    this.#lastShape = undefined;
+    this.#last = undefined;
+  }
+
+  resolve(labels: LabelBuilder): LabelSet {
+    if (labels.isUnchanged && this.#untouched !== undefined) return this.#untouched;
+    this.#collectDifference(labels);
+    const shape = this.#getShape(labels.error !== "");
+    if (this.#last !== undefined && this.#matchesCurrentRow(this.#last, shape))
+      return this.#last.set;
+    let entry = this.#entries.get(this.#hash);
+    while (entry !== undefined && !this.#matchesCurrentRow(entry, shape)) entry = entry.next;
+    entry ??= this.#add(shape);
+    this.#last = entry;
+    if (labels.isUnchanged) this.#untouched = entry.set;
+    return entry.set;
+  }
+
+  #collectDifference(labels: LabelBuilder): void {
+    this.#count = 0;
+    this.#idsHash = 0;
+    this.#hash = 0;
+    // Error details alone are ignored.
+    if (labels.isUnchanged && this.#projection.kind !== "by") return;
+    const projection = labels.error === "" ? this.#projection : ALL;
+    if (projection.kind === "by") {
+      for (const id of projection.ids) {
+        const value = labels.get(id);
+        if (value !== undefined) this.#push(id, value, labels.getHash(id), labels.getOrigin(id));
+      }
+      return;
+    }
+    const without = projection.kind === "without" ? projection.ids : undefined;
+    for (let slot = 0; slot < labels.count; slot++) {
+      const id = labels.id(slot);
+      if (without?.has(id)) continue;
+      const value = labels.value(slot);
+      this.#push(id, value, labels.hash(slot), labels.category(slot));
+    }
+    for (const id of labels.deleted) this.#push(~id, "", 0, STREAM);
+    if (labels.error !== "") this.#pushError(this.#error, labels.error);
+    // Where the error itself was dropped, a grouping does not keep its details.
+    if (labels.details !== "" && projection.kind === "all") {
+      this.#pushError(this.#details, labels.details);
+    }
+  }
+
+  #pushError(id: number, text: string): void {
+    this.#push(id, text, hashText(text), PARSED);
+  }
+
+  #push(id: number, value: string, hash: number, origin: number): void {
+    if (this.#count === this.#ids.length) this.#grow();
+    this.#ids[this.#count] = id;
+    this.#hashes[this.#count] = hash;
+    this.#origins[this.#count] = origin;
+    this.#values[this.#count++] = value;
+    this.#idsHash = mix(this.#idsHash, id, origin);
+    this.#hash = mix(this.#hash, id, hash);
+  }
+
+  #grow(): void {
+    this.#ids = grown(this.#ids);
+    this.#hashes = grown(this.#hashes);
+    this.#origins = grown(this.#origins);
+  }
+
+  #matchesCurrentRow(entry: Entry, shape: Shape): boolean {
+    if (entry.shape !== shape) return false;
+    const { values } = entry;
+    for (let index = 0; index < values.length; index++) {
+      if (values[index] !== this.#values[index]) return false;
+    }
+    return true;
+  }
+
+  #add(shape: Shape): Entry {
+    if (this.#entries.size >= ENTRIES_MAX) this.#entries.clear();
+    const values = this.#values.slice(0, this.#count);
+    const set = this.#compose(shape);
+    const entry: Entry = { shape, values, set, next: this.#entries.get(this.#hash) };
+    this.#entries.set(this.#hash, entry);
+    return entry;
+  }
+
+  #compose(shape: Shape): LabelSet {
+    const { names, sources } = shape;
+    const labels = new Array<Label>(sources.length);
+    let hash = sources.length;
+    for (let index = 0; index < sources.length; index++) {
+      const source = sources[index]!;
+      labels[index] =
+        source < 0 ? this.#base.labels[~source]! : [names[index]!, this.#values[source]!];
+      const value = source < 0 ? this.#base.hash(~source) : this.#valueHash(source);
+      hash = mix(hash, shape.nameHashes[index]!, value);
+    }
+    return this.#sets.intern(hash, labels, shape.categories);
+  }
+
+  /** Values that the stream gives to a grouping come without a hash. */
+  #valueHash(source: number): number {
+    return this.#origins[source] === STREAM
+      ? hashText(this.#values[source]!)
+      : this.#hashes[source]!;
+  }
+
+  #getShape(hasError: boolean): Shape {
+    if (this.#lastShape !== undefined && this.#matchesShape(this.#lastShape, hasError)) {
+      return this.#lastShape;
+    }
+    let shape = this.#shapes.get(this.#idsHash);
+    if (shape === undefined || !this.#matchesShape(shape, hasError)) {
+      shape = this.#newShape(hasError);
+      if (this.#shapes.size >= SHAPES_MAX) this.#shapes.clear();
+      this.#shapes.set(this.#idsHash, shape);
+    }
+    this.#lastShape = shape;
+    return shape;
+  }
+
+  #matchesShape({ ids, origins, hasError }: Shape, error: boolean): boolean {
+    if (ids.length !== this.#count || hasError !== error) return false;
+    for (let index = 0; index < ids.length; index++) {
+      if (ids[index] !== this.#ids[index] || origins[index] !== this.#origins[index]) return false;
+    }
+    return true;
+  }
+
+  #newShape(hasError: boolean): Shape {
+    const ids = this.#ids.slice(0, this.#count);
+    const origins = this.#origins.slice(0, this.#count);
+    const stream = { base: this.#base, names: this.#names, projection: this.#projection };
+    return makeShape({ ids, origins, hasError }, stream);
+  }
+}
+
+const ALL: Projection = { kind: "all" };
+function mix(hash: number, a: number, b: number): number {
+  const mixed = Math.imul(hash ^ a, 0x85ebca6b);
+  return Math.imul((mixed ^ (mixed >>> 13)) + b, 0xc2b2ae35);
+}

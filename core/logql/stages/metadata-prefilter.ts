@@ -1,0 +1,71 @@
+/**
+ * Prefilters by the structured metadata that a query requires, as in `| trace_id="4bf9"`. Until a
+ * stage creates labels, they come from the stream or metadata, so rows and whole chunks without the
+ * value can be skipped.
+ */
+import type { Block } from "../../model/block.ts";
+import type { Labels } from "../../model/labels.ts";
+import type { LabelFilter, Stage } from "../syntax/ast-stages.ts";
+import type { BaseLabels } from "./base-labels.ts";
+import type { NameTable } from "./name-table.ts";
+import type { BlockTest, Selection } from "./selection.ts";
+import { TRAITS } from "./traits.ts";
+
+/** With more alternatives, prefiltering a row costs as much as building its labels. */
+const PAIRS_MAX = 16;
+
+/** A line passes only if its stream or metadata has one pair from each returned list. */
+export function findRequiredPairs(stages: readonly Stage[]): Labels[] {
+  const end = stages.findIndex(({ kind }) => TRAITS[kind].isFilter !== true);
+  return (end < 0 ? stages : stages.slice(0, end)).flatMap((stage) =>
+    stage.kind === "label-filter" ? getFilterPairs(stage.filter) : [],
+  );
+}
+
+function getFilterPairs(filter: LabelFilter): Labels[] {
+  switch (filter.kind) {
+    case "and":
+      return [...getFilterPairs(filter.left), ...getFilterPairs(filter.right)];
+    case "or": {
+      const [[left], [right]] = [getFilterPairs(filter.left), getFilterPairs(filter.right)];
+      if (left === undefined || right === undefined) return [];
+      return left.length + right.length > PAIRS_MAX ? [] : [[...left, ...right]];
+    }
+    case "string": {
+      const { name, op, value } = filter.matcher;
+      // A missing label equals "", and `__` labels have other sources.
+      return op !== "=" || value === "" || name.startsWith("__") ? [] : [[[name, value]]];
+    }
+    default:
+      return [];
+  }
+}
+
+/**
+ * Keeps rows that have one of the values under any name. The label filter checks them afterwards.
+ */
+export class MetadataPrefilter implements BlockTest {
+  readonly #ids: readonly number[];
+  readonly #values: readonly string[];
+
+  constructor(pairs: Labels, names: NameTable) {
+    this.#ids = pairs.map(([name]) => names.id(name));
+    this.#values = pairs.map(([, value]) => value);
+  }
+
+  narrow(block: Block, selection: Selection, base: BaseLabels): void {
+    if (!this.#ids.some((id) => base.has(id))) selection.narrow(block, this, true);
+  }
+
+  mark({ metadata }: Block, rows: Uint32Array, marks: Uint8Array): void {
+    if (metadata === undefined) return;
+    const { symbols, firsts, pairs } = metadata;
+    for (const value of this.#values) {
+      for (let index = 0; index < rows.length; index++) {
+        const row = rows[index]!;
+        for (let pair = firsts[row]!; pair < firsts[row + 1]!; pair++)
+          if (symbols[pairs[2 * pair + 1]!] === value) marks[index] = 1;
+      }
+    }
+  }
+}

@@ -1,0 +1,84 @@
+/**
+ * Assigns integer IDs to label names, so that per-row state can live in arrays. Parsed names are
+ * unbounded and are evicted periodically; names from the query itself are pinned.
+ */
+import { hashText } from "./decode-text.ts";
+
+/** What parsers append to a name that the stream or the structured metadata has already. */
+const EXTRACTED = "_extracted";
+
+/** Strips the `_extracted` suffix. */
+export function bareName(name: string): string {
+  return name.endsWith(EXTRACTED) ? name.slice(0, -EXTRACTED.length) : name;
+}
+
+/** The label name for a parsed field whose name is already taken. */
+export function extractedName(name: string): string {
+  return name + EXTRACTED;
+}
+
+/** Above this count, parsed names are evicted before the next block. */
+const NAMES_MAX = 65_536;
+
+export class NameTable {
+  readonly #ids = new Map<string, number>();
+  readonly #texts: string[] = [];
+  readonly #hashes: number[] = [];
+  readonly #extracted: (number | undefined)[] = [];
+  #pinnedCount = 0;
+  /** Incremented by each eviction, which invalidates all unpinned IDs. */
+  generation = 0;
+
+  get size(): number {
+    return this.#texts.length;
+  }
+
+  id(name: string): number {
+    let id = this.#ids.get(name);
+    if (id === undefined) {
+      id = this.#texts.length;
+      this.#ids.set(name, id);
+      this.#texts.push(name);
+      this.#hashes.push(hashText(name));
+      this.#extracted.push(undefined);
+    }
+    return id;
+  }
+
+  text(id: number): string {
+    return this.#texts[id]!;
+  }
+
+  /** A hash of the name's text, stable across evictions. */
+  hash(id: number): number {
+    return this.#hashes[id]!;
+  }
+
+  /** The ID of the name with the `_extracted` suffix. */
+  extracted(id: number): number {
+    let other = this.#extracted[id];
+    if (other === undefined) {
+      other = this.id(extractedName(this.text(id)));
+      this.#extracted[id] = other;
+    }
+    return other;
+  }
+
+  /** Protects all current names from eviction. */
+  pinAll(): void {
+    this.#pinnedCount = this.#texts.length;
+  }
+
+  /** Must be called between blocks. Returns true if names were evicted. */
+  trim(): boolean {
+    if (this.#texts.length <= NAMES_MAX + this.#pinnedCount) return false;
+    for (let id = this.#pinnedCount; id < this.#texts.length; id++)
+      this.#ids.delete(this.#texts[id]!);
+    this.#texts.length = this.#pinnedCount;
+    this.#hashes.length = this.#pinnedCount;
+    this.#extracted.length = this.#pinnedCount;
+    this.#extracted.fill(undefined);
+    this.generation++;
+    return true;
+  }
+}

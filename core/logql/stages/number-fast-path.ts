@@ -1,0 +1,121 @@
+/**
+ * Parses common numbers, durations and sizes (`12`, `0.063`, `59.08ms`, `347MB`) from bytes,
+ * without creating a string. Results are identical to those of the full parsers, to which NaN
+ * defers.
+ */
+
+const DOT = 0x2e;
+const MINUS = 0x2d;
+
+/**
+ * Integers of this many digits and powers of ten up to 22 are exact doubles, so only one rounding
+ * occurs.
+ */
+const DIGITS_MAX = 15;
+const POWERS = Array.from({ length: DIGITS_MAX + 1 }, (_, power) => 10 ** power);
+
+/**
+ * The result of the last scan: all digits as an integer, the integer part, the decimal places and
+ * the end offset.
+ */
+let digits = 0;
+let wholePart = 0;
+let places = 0;
+let unitStart = 0;
+
+/** Digits with at most one point among them. False when there are none, or too many. */
+function scan(bytes: Uint8Array, start: number, end: number): boolean {
+  let value = 0;
+  let point = -1;
+  let at = start;
+  for (; at < end; at++) {
+    const byte = bytes[at]!;
+    if (byte >= 0x30 && byte <= 0x39) value = value * 10 + (byte - 0x30);
+    else if (byte === DOT && point < 0) {
+      point = at;
+      wholePart = value;
+    } else break;
+  }
+  const hasPoint = point >= 0;
+  const count = at - start - (hasPoint ? 1 : 0);
+  if (count === 0 || count > DIGITS_MAX) return false;
+  digits = value;
+  places = hasPoint ? at - point - 1 : 0;
+  if (!hasPoint) wholePart = value;
+  unitStart = at;
+  return true;
+}
+
+export function parseFloatFast(bytes: Uint8Array, start: number, end: number): number {
+  const isNegative = bytes[start] === MINUS;
+  const first = isNegative ? start + 1 : start;
+  if (!scan(bytes, first, end) || unitStart !== end) return Number.NaN;
+  const value = digits / POWERS[places]!;
+  return isNegative ? -value : value;
+}
+
+const [N, U, M, S, H] = [0x6e, 0x75, 0x6d, 0x73, 0x68];
+const WHOLE_MAX = 1e9;
+
+/** Seconds of a duration with one unit. */
+export function parseSecondsFast(bytes: Uint8Array, start: number, end: number): number {
+  if (!scan(bytes, start, end)) return Number.NaN;
+  const unit = parseDurationUnit(bytes, unitStart, end);
+  if (unit === 0 || wholePart >= WHOLE_MAX || places > 9) return Number.NaN;
+  const scale = POWERS[places]!;
+  const fraction = digits - wholePart * scale;
+  // As in Go's time package, fractions of a nanosecond are truncated.
+  const ns = wholePart * unit + Math.trunc(fraction * (unit / scale));
+  if (ns > Number.MAX_SAFE_INTEGER) return Number.NaN;
+  const rest = ns % 1e9;
+  return (ns - rest) / 1e9 + rest / 1e9;
+}
+
+/** Returns the unit in nanoseconds, or 0 if it is invalid. */
+function parseDurationUnit(bytes: Uint8Array, start: number, end: number): number {
+  const first = bytes[start];
+  const size = end - start;
+  if (size === 1) {
+    if (first === S) return 1e9;
+    if (first === M) return 6e10;
+    return first === H ? 3.6e12 : 0;
+  }
+  if (bytes[end - 1] !== S) return 0;
+  if (size === 2) {
+    if (first === M) return 1e6;
+    if (first === U) return 1e3;
+    return first === N ? 1 : 0;
+  }
+  // The micro sign and the Greek letter.
+  const second = bytes[start + 1];
+  const isMicro = (first === 0xc2 && second === 0xb5) || (first === 0xce && second === 0xbc);
+  return size === 3 && isMicro ? 1e3 : 0;
+}
+
+const SIZE_PREFIXES = "kmgtpe";
+
+/** Bytes of a size. */
+export function parseSizeFast(bytes: Uint8Array, start: number, end: number): number {
+  if (!scan(bytes, start, end)) return Number.NaN;
+  const unit = parseSizeUnit(bytes, unitStart, end);
+  const size = Math.trunc((digits / POWERS[places]!) * unit);
+  return unit === 0 || size >= 2 ** 64 ? Number.NaN : size;
+}
+
+/**
+ * Returns the unit in bytes, or 0 if it is invalid. The prefix letter, `i` (powers of 1024) and `b`
+ * are each optional.
+ */
+function parseSizeUnit(bytes: Uint8Array, start: number, end: number): number {
+  let at = start;
+  let power = 0;
+  if (at < end) {
+    power = SIZE_PREFIXES.indexOf(String.fromCharCode(bytes[at]! | 0x20)) + 1;
+    if (power > 0) at++;
+  }
+  const isBinary = power > 0 && at < end && (bytes[at]! | 0x20) === 0x69;
+  if (isBinary) at++;
+  if (at < end && (bytes[at]! | 0x20) === 0x62) at++;
+  if (at !== end) return 0;
+  return (isBinary ? 1024 : 1000) ** power;
+}

@@ -1,0 +1,179 @@
+/**
+ * Determines which labels a query needs, so that parsers extract only those. The optimization is
+ * visible to users: a field that is not read can neither fail nor overwrite a label.
+ */
+import type { Grouping, Unwrap } from "../syntax/ast.ts";
+import type { LabelFilter, Stage } from "../syntax/ast-stages.ts";
+import { ERROR } from "./error-labels.ts";
+import { bareName, extractedName } from "./name-table.ts";
+
+export interface ParserHints {
+  /** No label is needed, so parsers do not run. */
+  readonly skip: boolean;
+  /** The only names that parsers extract; undefined when all. */
+  readonly wanted: ReadonlySet<string> | undefined;
+  /** Parsers stop once they have all wanted names, and so miss errors in the rest of the line. */
+  readonly stopsEarly: boolean;
+  /** `json` skips nested objects without a wanted name, and so misses the errors in them. */
+  readonly skipsObjects: boolean;
+  /** Rows with parser errors are kept on purpose: the query asks for `__error__`. */
+  readonly preserveErrors: boolean;
+  /**
+   * Single-label filters that a parser applies as it extracts, so that it stops parsing a failing
+   * row.
+   */
+  readonly early: (parser: Stage) => ReadonlyMap<string, LabelFilter>;
+  /** Whether an early filter may set its error at the parser, where later stages see it. */
+  readonly earlyErrors: boolean;
+}
+
+/** The only fields that can affect a result, as found by the planner. */
+export interface UsedFields {
+  readonly names: ReadonlySet<string>;
+  /** Nothing depends on the rest of a line once all of them are found. */
+  readonly stopsEarly: boolean;
+}
+
+/** Log queries extract everything. Unlike `metricHints`, `used` saves work without changing a result. */
+export function logHints(stages: readonly Stage[], used?: UsedFields): ParserHints {
+  return {
+    skip: false,
+    wanted: used?.names,
+    stopsEarly: used?.stopsEarly ?? false,
+    skipsObjects: false,
+    preserveErrors: false,
+    early: (parser) => earlyFilters(stages, parser),
+    earlyErrors: true,
+  };
+}
+
+export interface MetricHintInput {
+  readonly stages: readonly Stage[];
+  readonly unwrap?: Unwrap | undefined;
+  /** Undefined for samples with all labels; `by ()` for samples with none. */
+  readonly grouping: Grouping | undefined;
+  /** The fields of the templates of a stage. */
+  readonly getTemplateFields: (stage: Stage) => readonly string[];
+}
+
+export function metricHints(input: MetricHintInput): ParserHints {
+  const { grouping, stages } = input;
+  const early = (parser: Stage) => earlyFilters(stages, parser);
+  // Without a `by` grouping, any label may matter.
+  if (grouping === undefined || grouping.without) return logHints(stages);
+  const wanted = withBareNames(requiredNames(input));
+  return {
+    skip: wanted.size === 0,
+    wanted,
+    stopsEarly: true,
+    skipsObjects: true,
+    preserveErrors: wanted.has(ERROR),
+    // Loki applies no early filters here, so ours must be invisible. That excludes unpack, which
+    // keeps the last duplicate key, and ip(), whose result depends on later errors.
+    early: (parser) =>
+      new Map(
+        [...early(parser)].filter(([, { kind }]) => parser.kind !== "unpack" && kind !== "ip"),
+      ),
+    earlyErrors: false,
+  };
+}
+
+function requiredNames({
+  stages,
+  unwrap,
+  grouping,
+  getTemplateFields,
+}: MetricHintInput): Set<string> {
+  const names = new Set<string>(grouping?.names);
+  for (const stage of stages) {
+    for (const name of getTemplateFields(stage)) names.add(name);
+    if (stage.kind === "label-filter") addFilterNames(stage.filter, names);
+    if (stage.kind !== "label-format") continue;
+    for (const format of stage.formats) if (format.kind === "rename") names.add(format.source);
+  }
+  if (unwrap !== undefined) {
+    names.add(unwrap.name);
+    for (const filter of unwrap.filters) addFilterNames(filter, names);
+  }
+  return names;
+}
+
+/** A label `x_extracted` comes from a field `x`. */
+function withBareNames(names: ReadonlySet<string>): Set<string> {
+  return new Set([...names].flatMap((name) => [name, bareName(name)]));
+}
+
+/**
+ * Returns the first filter on each label after the parser, unless a stage in between can change
+ * that label. Loki ignores such stages, so its `| logfmt | label_format a="x" | a="x"` loses lines
+ * that had another `a`.
+ */
+function earlyFilters(stages: readonly Stage[], parser: Stage): Map<string, LabelFilter> {
+  const early = new Map<string, LabelFilter>();
+  const changed = new Set<string>();
+  /** What `keep` lets through; undefined when all. */
+  let kept: Set<string> | undefined;
+  for (const stage of stages.slice(stages.indexOf(parser) + 1)) {
+    if (stage.kind === "label-filter") {
+      const name = singleName(stage.filter);
+      if (name === undefined || early.has(name) || changed.has(name)) continue;
+      if (kept === undefined || kept.has(name)) early.set(name, stage.filter);
+    } else if (stage.kind === "keep") {
+      const names = stage.names.filter(({ matcher }) => matcher === undefined);
+      kept = new Set(names.map(({ name }) => name).filter((name) => kept?.has(name) ?? true));
+    } else if (stage.kind === "unpack") {
+      // Unlike other parsers, unpack overwrites parsed labels.
+      break;
+    } else {
+      for (const name of changedNames(stage)) changed.add(name);
+    }
+  }
+  return early;
+}
+
+/** The labels that a stage may change though a parser has set them. */
+function changedNames(stage: Stage): string[] {
+  switch (stage.kind) {
+    case "label-format":
+      return stage.formats.flatMap((format) =>
+        format.kind === "rename" ? [format.name, format.source] : [format.name],
+      );
+    case "drop":
+      return stage.names.map(({ name }) => name);
+    case "json":
+    case "logfmt":
+      return stage.extractions.flatMap(({ name }) => [name, extractedName(name)]);
+    default:
+      return [];
+  }
+}
+
+function singleName(filter: LabelFilter): string | undefined {
+  switch (filter.kind) {
+    case "and":
+    case "or":
+      return undefined;
+    case "string":
+      return filter.matcher.name;
+    default:
+      return filter.name;
+  }
+}
+
+function addFilterNames(filter: LabelFilter, names: Set<string>): void {
+  if (filter.kind === "and" || filter.kind === "or") {
+    addFilterNames(filter.left, names);
+    addFilterNames(filter.right, names);
+  } else names.add(singleName(filter)!);
+}
+
+/** Whether the object with the flattened name `prefix` may contain a needed label. */
+export function wantsInside(hints: ParserHints, prefix: string): boolean {
+  if (hints.wanted === undefined || !hints.skipsObjects) return true;
+  for (const name of hints.wanted) if (name.startsWith(prefix)) return true;
+  return false;
+}
+
+export function wantsName(hints: ParserHints, name: string): boolean {
+  return hints.wanted === undefined || hints.wanted.has(name);
+}

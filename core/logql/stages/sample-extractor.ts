@@ -1,0 +1,256 @@
+/**
+ * Extracts the samples of a range aggregation from blocks. Each row that passes the stages yields a
+ * value and its grouping labels.
+ */
+import { shortened } from "../../bytes/copy.ts";
+import type { Block, StreamId } from "../../model/block.ts";
+import { BadRequest } from "../../model/errors.ts";
+import type { Grouping, RangeAggregation, RangeOp, VectorAggregation } from "../syntax/ast.ts";
+import { countsBytes } from "../syntax/ast.ts";
+import type { LabelSet } from "./label-set.ts";
+import type { Projection } from "./label-shape.ts";
+import { MetadataReader, MetadataRelevance } from "./metadata.ts";
+import { NameTable } from "./name-table.ts";
+import type { ParserHints, UsedFields } from "./parser-hints.ts";
+import { logHints, metricHints } from "./parser-hints.ts";
+import { splitTail } from "./pipeline.ts";
+import { PipelineError } from "./pipeline-error.ts";
+import type { LokiStage } from "./reorder.ts";
+import { dropUnusedLineFormats } from "./reorder.ts";
+import type { Row } from "./row.ts";
+import { lineSizes, NO_SAMPLES, ones, type Samples } from "./samples.ts";
+import type { Selection } from "./selection.ts";
+import {
+  type RowRange,
+  StageRunner,
+  type StageRunnerOptions,
+  StreamState,
+} from "./stage-runner.ts";
+import { templateFields } from "./template.ts";
+import { TRAITS } from "./traits.ts";
+import { UnwrapValue } from "./unwrap.ts";
+
+/** Whether a row is in a window of the query. */
+type InWindow = (block: Block, row: number) => boolean;
+
+export interface ExtractorOptions extends StageRunnerOptions {
+  /** Without it every row counts, and its error ends the query. */
+  readonly counts?: InWindow;
+  /** A row that failed in a stage gives a sample all the same: the failure is in its labels. */
+  readonly keepsFailures?: boolean;
+  /** The labels that samples keep, in place of the aggregation's grouping. Parsers are not affected. */
+  readonly output?: Grouping | undefined;
+  /** No other structured metadata affects a row, unless it ends with an error. */
+  readonly metadataNames?: ReadonlySet<string> | undefined;
+  /** Narrows the parsers of an aggregation that would extract everything. */
+  readonly usedFields?: UsedFields | undefined;
+}
+
+const PUSHDOWN_OPS: ReadonlySet<RangeOp> = new Set<RangeOp>([
+  "rate",
+  "count_over_time",
+  "bytes_rate",
+  "bytes_over_time",
+  "sum_over_time",
+]);
+
+/**
+ * Pushes the grouping of a `sum` into its inner range aggregation, or returns undefined if it
+ * cannot. The sum must still be evaluated; each group then has one series.
+ */
+export function pushGrouping(outer: VectorAggregation): RangeAggregation | undefined {
+  const { op, inner } = outer;
+  if (op !== "sum" || inner.kind !== "range") return undefined;
+  if (inner.grouping !== undefined || !PUSHDOWN_OPS.has(inner.op)) return undefined;
+  return { ...inner, grouping: outer.grouping ?? { without: false, names: [] } };
+}
+
+/** Throws BadRequest in Loki's words when a stage cannot be built. */
+export function compileExtractor(
+  aggregation: RangeAggregation,
+  options: ExtractorOptions,
+): Extractor {
+  return new Extractor(aggregation, options);
+}
+
+type Value = "one" | "bytes" | UnwrapValue;
+
+export class Extractor {
+  readonly #runner: StageRunner;
+  readonly #projection: Projection;
+  readonly #value: Value;
+  readonly #metadata: MetadataRelevance;
+  readonly #isInWindow: InWindow;
+  readonly #keepsFailures: boolean;
+  readonly #projected: MetadataReader | undefined;
+  readonly #streams = new WeakMap<StreamId, StreamExtractor>();
+
+  constructor(aggregation: RangeAggregation, options: ExtractorOptions) {
+    const { unwrap } = aggregation.range;
+    const isBytes = countsBytes(aggregation.op);
+    const stages = sampleStages(aggregation);
+    const names = new NameTable();
+    const hints = options.usedFields
+      ? logHints(stages, options.usedFields)
+      : sampleHints(aggregation);
+    this.#value = unwrap !== undefined ? new UnwrapValue(unwrap, names) : isBytes ? "bytes" : "one";
+    this.#projection = createProjection(options.output ?? sampleGrouping(aggregation), names);
+    this.#runner = new StageRunner(names, stages, hints, options);
+    const onlyFilters = stages.every(({ kind }) => TRAITS[kind].isFilter);
+    this.#metadata = new MetadataRelevance(onlyFilters ? hints.wanted : undefined);
+    this.#projected = options.metadataNames && new MetadataReader(options.metadataNames);
+    this.#isInWindow = options.counts ?? (() => true);
+    this.#keepsFailures = options.keepsFailures ?? false;
+  }
+
+  forStream(stream: StreamId): StreamExtractor {
+    let extractor = this.#streams.get(stream);
+    if (extractor === undefined) {
+      const state = new StreamState(this.#runner, stream, this.#projection);
+      extractor = new StreamExtractor(this.#runner, state, {
+        value: this.#value,
+        metadata: this.#metadata,
+        projected: this.#projected,
+        counts: this.#isInWindow,
+        keepsFailures: this.#keepsFailures,
+      });
+      this.#streams.set(stream, extractor);
+    }
+    return extractor;
+  }
+}
+
+interface ExtractorDeps {
+  readonly value: Value;
+  readonly metadata: MetadataRelevance;
+  readonly projected: MetadataReader | undefined;
+  readonly counts: InWindow;
+  readonly keepsFailures: boolean;
+}
+
+export class StreamExtractor {
+  readonly #runner: StageRunner;
+  readonly #state: StreamState;
+  readonly #projected: MetadataReader | undefined;
+  readonly #value: Value;
+  readonly #metadata: MetadataRelevance;
+  readonly #isInWindow: InWindow;
+  readonly #keepsFailures: boolean;
+
+  constructor(
+    runner: StageRunner,
+    state: StreamState,
+    { value, metadata, projected, counts, keepsFailures }: ExtractorDeps,
+  ) {
+    this.#runner = runner;
+    this.#state = state;
+    this.#projected = projected;
+    this.#value = value;
+    this.#metadata = metadata;
+    this.#isInWindow = counts;
+    this.#keepsFailures = keepsFailures;
+  }
+
+  /** The approximate number of operations per row. */
+  get steps(): number {
+    return this.#runner.steps;
+  }
+
+  /** Throws PipelineError for a row that failed in a stage and would count. */
+  run(block: Block, rows: RowRange): Samples {
+    this.#runner.trim();
+    this.#state.refresh();
+    const selection = this.#runner.select(block, rows, this.#state.base);
+    if (selection.count === 0) return NO_SAMPLES;
+    const value = this.#value;
+    const isUniform = this.#runner.labelsOnly && !this.#metadata.isRelevant(block.metadata);
+    if (isUniform && typeof value === "string") return this.#runOnce(block, selection, value);
+    return this.#runEach(block, selection, value);
+  }
+
+  /** Rows without their own labels all get the same result, so only one is processed. */
+  #runOnce(block: Block, selection: Selection, value: "one" | "bytes"): Samples {
+    const { row } = this.#runner;
+    if (!this.#runner.process(block, selection.row(0), this.#state.base)) return NO_SAMPLES;
+    // Whether a failed row matters depends on its timestamp.
+    if (hasFailed(row)) return this.#runEach(block, selection, value);
+    const labels = this.#state.sets.resolve(row.labels);
+    const rows = selection.copy();
+    const values = value === "one" ? ones(rows.length) : lineSizes(block, rows);
+    return { count: rows.length, rows, labels, values };
+  }
+
+  #runEach(block: Block, selection: Selection, value: Value): Samples {
+    const { row } = this.#runner;
+    const rows = new Uint32Array(selection.count);
+    const values = new Float64Array(selection.count);
+    const labels: LabelSet[] = [];
+    for (let step = 0; step < selection.count; step++) {
+      const index = selection.row(step);
+      if (!this.#runner.process(block, index, this.#state.base, this.#projected)) continue;
+      const number = sampleValue(row, value);
+      if (number === undefined) continue;
+      if (
+        row.labels.error !== "" &&
+        this.#projected !== undefined &&
+        block.metadata !== undefined
+      ) {
+        // A row with an error keeps all its labels.
+        this.#runner.process(block, index, this.#state.base);
+        sampleValue(row, value);
+      }
+      if (hasFailed(row) && !this.#keepsFailures) {
+        if (!this.#isInWindow(block, index)) continue;
+        throw new PipelineError(row.labels.error, this.#state.sets.resolve(row.labels).key);
+      }
+      rows[labels.length] = index;
+      values[labels.length] = number;
+      labels.push(this.#state.sets.resolve(row.labels));
+    }
+    const count = labels.length;
+    return { count, rows: shortened(rows, count), labels, values: shortened(values, count) };
+  }
+}
+
+/** Whether a stage failed with a row whose error the query does not ask for. */
+function hasFailed({ labels }: Row): boolean {
+  return labels.error !== "" && !labels.isPreserved;
+}
+
+function sampleValue(row: Row, value: Value): number | undefined {
+  if (value === "one") return 1;
+  return value === "bytes" ? row.lineSize() : value.read(row);
+}
+
+/**
+ * The grouping of samples: absent_over_time keeps no labels, and the unwrapped label is dropped.
+ */
+export function sampleGrouping({ op, grouping, range }: RangeAggregation): Grouping | undefined {
+  if (op === "absent_over_time") return { without: false, names: [] };
+  if (range.unwrap === undefined || grouping?.without === false) return grouping;
+  return { without: true, names: [...(grouping?.names ?? []), range.unwrap.name] };
+}
+
+/** The stages that run for an aggregation. */
+export function sampleStages({ op, range }: RangeAggregation): LokiStage[] {
+  const { stages, tail } = splitTail(range.log.stages);
+  if (tail.length > 0) throw new BadRequest(`${tail[0]!.kind} cannot be part of a metric query`);
+  return countsBytes(op) ? stages : dropUnusedLineFormats(stages);
+}
+
+export function sampleHints(aggregation: RangeAggregation): ParserHints {
+  return metricHints({
+    stages: sampleStages(aggregation),
+    unwrap: aggregation.range.unwrap,
+    grouping: sampleGrouping(aggregation),
+    getTemplateFields: templateFields,
+  });
+}
+
+export function createProjection(grouping: Grouping | undefined, names: NameTable): Projection {
+  if (grouping === undefined) return { kind: "all" };
+  const ids = grouping.names.map((name) => names.id(name));
+  return grouping.without
+    ? { kind: "without", ids: new Set(ids) }
+    : { kind: "by", ids: [...new Set(ids)] };
+}

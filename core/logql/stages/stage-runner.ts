@@ -1,0 +1,157 @@
+/**
+ * Runs a query's compiled stages on rows. All streams of the query share one runner, whose row
+ * state is valid only during a call.
+ */
+import { TemplateEffort } from "../../golang/template/limits.ts";
+import type { Block, StreamId } from "../../model/block.ts";
+import type { ByteSearch } from "../../ports/byte-search.ts";
+import { BaseLabels } from "./base-labels.ts";
+import type { Substitute } from "./compile.ts";
+import { builderHints, compileStages } from "./compile.ts";
+import { estimateStageCost } from "./cost.ts";
+import { DETAILS, ERROR } from "./error-labels.ts";
+import { LabelBuilder } from "./label-builder.ts";
+import { LabelSetInterner } from "./label-set.ts";
+import { LabelSetCache } from "./label-set-cache.ts";
+import type { Projection } from "./label-shape.ts";
+import type { LineFilter } from "./line-filter.ts";
+import type { MetadataReader } from "./metadata.ts";
+import { findRequiredPairs, MetadataPrefilter } from "./metadata-prefilter.ts";
+import { NameTable } from "./name-table.ts";
+import type { ParserHints } from "./parser-hints.ts";
+import { createPrefilters, type Prefilter } from "./prefilter.ts";
+import type { LokiStage } from "./reorder.ts";
+import { Row, type RowStage } from "./row.ts";
+import { Selection } from "./selection.ts";
+import { GrowthLimiter } from "./template-growth.ts";
+
+export interface StageRunnerOptions {
+  readonly search: ByteSearch;
+  /** The clock of the templates, Unix nanoseconds. Without it `now` is the time of the row. */
+  readonly now?: () => bigint;
+  /** Distinguishes equal labels of different origins (stream, metadata or parsed). */
+  readonly categorize?: boolean;
+  /** Memory that the different label sets of the query may take. */
+  readonly labelBytesMax?: number;
+  readonly substitute?: Substitute;
+}
+
+/** Rows of a block: [first, end). */
+export interface RowRange {
+  readonly first: number;
+  readonly end: number;
+}
+
+const ERROR_LABELS = [ERROR, DETAILS];
+const LABEL_BYTES_MAX = 256 * 1024 * 1024;
+const NO_STREAM = new BaseLabels([], new NameTable());
+
+export class StageRunner {
+  readonly names: NameTable;
+  readonly row: Row;
+  readonly sets: LabelSetInterner;
+  /** Stages that look at rows one by one. */
+  readonly work: readonly RowStage[];
+  /** The approximate number of operations per row. */
+  readonly steps: number;
+  /** True if rows with equal labels get the same result. */
+  readonly labelsOnly: boolean;
+  readonly #filters: readonly LineFilter[];
+  readonly #prefilters: readonly (Prefilter | MetadataPrefilter)[];
+  readonly #selection = new Selection();
+  /** Counts the templates' work on the current row. */
+  readonly #effort = new TemplateEffort();
+
+  constructor(
+    names: NameTable,
+    stages: readonly LokiStage[],
+    hints: ParserHints,
+    options: StageRunnerOptions,
+  ) {
+    this.names = names;
+    const { filters, work } = compileStages(stages, {
+      search: options.search,
+      substitute: options.substitute,
+      templates: {
+        growth: new GrowthLimiter(),
+        effort: this.#effort,
+        ...(options.now === undefined ? {} : { now: options.now }),
+      },
+      hints,
+      names,
+    });
+    this.work = work;
+    this.steps = stages.reduce((sum, stage) => sum + estimateStageCost(stage), 0);
+    this.labelsOnly = work.every((stage) => stage.labelsOnly);
+    this.#filters = filters;
+    this.#prefilters = [
+      ...findRequiredPairs(stages).map((pairs) => new MetadataPrefilter(pairs, names)),
+      ...createPrefilters(stages, names, options.search),
+    ];
+    // Streams retain these IDs, so they must be pinned.
+    for (const name of ERROR_LABELS) names.id(name);
+    this.row = new Row(new LabelBuilder(names, NO_STREAM, builderHints(hints, names)));
+    this.sets = new LabelSetInterner({
+      bytesMax: options.labelBytesMax ?? LABEL_BYTES_MAX,
+      categorize: options.categorize ?? false,
+    });
+    names.pinAll();
+  }
+
+  /**
+   * Returns the rows that pass the block-level filters. The selection is valid until the next call.
+   */
+  select(block: Block, { first, end }: RowRange, base: BaseLabels): Selection {
+    const selection = this.#selection;
+    selection.fill(first, end);
+    for (const { test, wanted } of this.#filters) {
+      if (selection.count === 0) break;
+      selection.narrow(block, test, wanted);
+    }
+    for (const prefilter of this.#prefilters) {
+      if (selection.count === 0) break;
+      prefilter.narrow(block, selection, base);
+    }
+    return selection;
+  }
+
+  /** Runs the other stages on one row. False when one of them drops it. */
+  process(block: Block, index: number, base: BaseLabels, metadata?: MetadataReader): boolean {
+    this.row.reset(block, index, base, metadata);
+    return this.runStages();
+  }
+
+  /** Like `process`, for a row that the caller has set up. */
+  runStages(): boolean {
+    this.#effort.begin(this.row.storedSize);
+    for (const stage of this.work) if (!stage.run(this.row)) return false;
+    return true;
+  }
+
+  /** Evicts accumulated parsed names. Must be called before each block. */
+  trim(): void {
+    if (this.names.trim()) for (const stage of this.work) stage.forget?.();
+  }
+}
+
+/** A query's per-stream state, retained between blocks. */
+export class StreamState {
+  readonly base: BaseLabels;
+  readonly sets: LabelSetCache;
+  readonly #names: NameTable;
+  #generation: number;
+
+  constructor(runner: StageRunner, stream: StreamId, projection: Projection) {
+    this.#names = runner.names;
+    this.#generation = runner.names.generation;
+    this.base = new BaseLabels(stream.labels, runner.names);
+    this.sets = new LabelSetCache(this.base, runner.sets, runner.names, projection);
+  }
+
+  refresh(): void {
+    if (this.#generation === this.#names.generation) return;
+    this.#generation = this.#names.generation;
+    this.base.refresh();
+    this.sets.clear();
+  }
+}

@@ -1,0 +1,112 @@
+/** Folds operator chains into trees by precedence, iteratively, since chains may be long. */
+import { calculate, isSetOp } from "./arithmetic.ts";
+import type { BinaryOp, Expr, MetricExpr, VectorMatching } from "./ast.ts";
+import type { LabelFilter } from "./ast-stages.ts";
+import { ParseError } from "./errors.ts";
+
+export interface Operator {
+  readonly op: BinaryOp;
+  readonly bool: boolean;
+  readonly matching?: VectorMatching;
+}
+
+const PRECEDENCE: Readonly<Record<BinaryOp, number>> = {
+  or: 1,
+  and: 2,
+  unless: 2,
+  "==": 3,
+  "!=": 3,
+  "<": 3,
+  "<=": 3,
+  ">": 3,
+  ">=": 3,
+  "+": 4,
+  "-": 4,
+  "*": 5,
+  "/": 5,
+  "%": 5,
+  "^": 6,
+};
+
+/** `operands[0] operators[0] operands[1] …` by precedence; `^` groups from the right, all others from the left. */
+export function foldOperators(operands: readonly Expr[], operators: readonly Operator[]): Expr {
+  return fold(operands, operators, combine, (last, next) => bindsFirst(last.op, next.op));
+}
+
+/** Whether in `a last b next c` the operator to the left takes b. */
+export function bindsFirst(last: BinaryOp, next: BinaryOp): boolean {
+  if (last === "^" && next === "^") return false;
+  return PRECEDENCE[last] >= PRECEDENCE[next];
+}
+
+/** The token between two label filters; "" means that they are merely adjacent. */
+export type Connector = "and" | "or" | "," | "";
+
+/**
+ * A comma or adjacency means `and`. Neither has a precedence in Loki's grammar, whose parser then
+ * shifts, so filters on both sides group to the right.
+ */
+export function foldFilters(
+  filters: readonly LabelFilter[],
+  connectors: readonly Connector[],
+): LabelFilter {
+  const isNamed = (connector: Connector) => connector === "and" || connector === "or";
+  return fold(
+    filters,
+    connectors,
+    (left, connector, right) => ({ kind: connector === "or" ? "or" : "and", left, right }),
+    (last, next) => isNamed(last) && isNamed(next) && !(last === "or" && next === "and"),
+  );
+}
+
+/**
+ * Reduces from the left wherever `isLastFirst(last, next)` holds, and the remainder from the right.
+ */
+function fold<Item, Connector>(
+  items: readonly Item[],
+  connectors: readonly Connector[],
+  join: (left: Item, connector: Connector, right: Item) => Item,
+  isLastFirst: (last: Connector, next: Connector) => boolean,
+): Item {
+  const operandStack: Item[] = [items[0]!];
+  const operatorStack: Connector[] = [];
+  const joinLast = () => {
+    const right = operandStack.pop()!;
+    operandStack.push(join(operandStack.pop()!, operatorStack.pop()!, right));
+  };
+  connectors.forEach((connector, index) => {
+    while (operatorStack.length > 0 && isLastFirst(operatorStack.at(-1)!, connector)) joinLast();
+    operatorStack.push(connector);
+    operandStack.push(items[index + 1]!);
+  });
+  while (operatorStack.length > 0) joinLast();
+  return operandStack[0]!;
+}
+
+function combine(left: Expr, operator: Operator, right: Expr): MetricExpr {
+  const { op } = operator;
+  const [l, r] = [requireMetric(left, "left", op), requireMetric(right, "right", op)];
+  if (isSetOp(op)) {
+    rejectLiteral(l, "left", op);
+    rejectLiteral(r, "right", op);
+  } else if (l.kind === "literal" && r.kind === "literal") {
+    return { kind: "literal", value: calculate(op, l.value, r.value) };
+  }
+  return { kind: "binary", ...operator, left: l, right: r };
+}
+
+function requireMetric(leg: Expr, side: "left" | "right", op: BinaryOp): MetricExpr {
+  if (leg.kind !== "log") return leg;
+  const type = leg.stages.length === 0 ? "MatchersExpr" : "PipelineExpr";
+  throw new ParseError(
+    `unexpected type for ${side} leg of binary operation (${op}): *syntax.${type}`,
+  );
+}
+
+function rejectLiteral(leg: MetricExpr, side: "left" | "right", op: BinaryOp): void {
+  if (leg.kind !== "literal") return;
+  const value = leg.value.toFixed(6);
+  throw new ParseError(
+    `unexpected literal for ${side} leg of logical/set binary operation (${op}): ${value}`,
+  );
+}

@@ -1,0 +1,95 @@
+/**
+ * Extracts the literals that every match must contain, so that lines without them can skip the
+ * automaton.
+ */
+import { getChildren, type Node, runesToString } from "./ast.ts";
+import { getCaseVariants } from "./unicode.ts";
+
+/** More alternatives than this are slower to look for than the pattern is to run. */
+const LITERALS_MAX = 16;
+
+/**
+ * Every match contains one of the returned literals; the list is empty if none is known. U+FFFD is
+ * excluded because it also matches invalid UTF-8.
+ */
+export function extractLiterals(node: Node): readonly string[] {
+  return extractLiteralSets(node)[0] ?? [];
+}
+
+/** Every match contains one literal from each set. The most selective set is first. */
+export function extractLiteralSets(node: Node): readonly (readonly string[])[] {
+  const sets = candidates(node).filter((set) => !set.some((text) => text.includes("\ufffd")));
+  return sets.sort((a, b) => selectivity(b) - selectivity(a));
+}
+
+/** The text that every match begins with, "" when there is none. */
+export function extractPrefix(node: Node): string {
+  switch (node.kind) {
+    case "literal":
+      return node.fold ? "" : runesToString(node.runes);
+    case "capture":
+    case "plus":
+      return extractPrefix(node.sub);
+    case "concat":
+      return extractPrefix(node.subs[0]!);
+    default:
+      return "";
+  }
+}
+
+/** Returns independent sets, from each of which a match contains at least one literal. */
+function candidates(node: Node): string[][] {
+  switch (node.kind) {
+    case "literal":
+      return node.fold
+        ? caselessRuns(node.runes).map((text) => [text])
+        : [[runesToString(node.runes)]];
+    case "capture":
+    case "plus":
+      return candidates(node.sub);
+    case "repeat":
+      return node.min > 0 ? candidates(node.sub) : [];
+    case "concat":
+      return getChildren(node).flatMap(candidates);
+    case "alternate": {
+      const union: string[] = [];
+      for (const sub of node.subs) {
+        const set = mostSelective(candidates(sub));
+        if (set === undefined) return [];
+        union.push(...set);
+        if (union.length > LITERALS_MAX) return [];
+      }
+      return [union];
+    }
+    default:
+      return [];
+  }
+}
+
+/** The set whose shortest text is longest; of equals, the one of fewer texts. */
+function mostSelective(sets: readonly string[][]): string[] | undefined {
+  let found: string[] | undefined;
+  for (const set of sets) {
+    if (found === undefined || selectivity(set) > selectivity(found)) found = set;
+  }
+  return found;
+}
+
+function selectivity(set: readonly string[]): number {
+  return Math.min(...set.map((text) => text.length)) - set.length / (LITERALS_MAX + 1);
+}
+
+/** The runs of runes that have no other case. */
+function caselessRuns(runes: readonly number[]): string[] {
+  const texts: string[] = [];
+  let text = "";
+  for (const rune of runes) {
+    if (getCaseVariants(rune).length === 1) text += String.fromCodePoint(rune);
+    else {
+      if (text !== "") texts.push(text);
+      text = "";
+    }
+  }
+  if (text !== "") texts.push(text);
+  return texts;
+}

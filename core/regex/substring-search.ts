@@ -1,0 +1,45 @@
+/**
+ * Boyer-Moore-Horspool search, which skips ahead by the byte under the needle's end. If a needle
+ * causes many comparisons and short skips, the search gives up and leaves the rest to the
+ * automaton.
+ */
+
+/** The comparison budget per byte of the searched range. */
+const COMPARISONS_PER_BYTE_MAX = 8;
+
+export class Needle {
+  readonly bytes: Uint8Array;
+  /** The shift for each byte value under the needle's end. */
+  readonly #skips: Int32Array;
+
+  constructor(bytes: Uint8Array) {
+    const last = bytes.length - 1;
+    this.bytes = bytes;
+    this.#skips = new Int32Array(256).fill(bytes.length);
+    for (let index = 0; index < last; index++) this.#skips[bytes[index]!] = last - index;
+  }
+
+  /**
+   * Returns the offset of the first occurrence in text[start, end), or -1. If the budget runs out,
+   * returns an offset before which there is no occurrence.
+   */
+  indexOf(text: Uint8Array, start: number, end: number): number {
+    const { bytes } = this;
+    const last = bytes.length - 1;
+    if (last < 0) return start <= end ? start : -1;
+    const skips = this.#skips;
+    const final = bytes[last]!;
+    let budget = COMPARISONS_PER_BYTE_MAX * (end - start);
+    for (let at = start + last; at < end; ) {
+      const byte = text[at]!;
+      if (byte === final) {
+        let index = last - 1;
+        while (index >= 0 && text[at - last + index] === bytes[index]) index -= 1;
+        budget -= last - index;
+        if (index < 0 || budget < 0) return at - last;
+      }
+      at += skips[byte]!;
+    }
+    return -1;
+  }
+}

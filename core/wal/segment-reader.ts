@@ -1,0 +1,209 @@
+/**
+ * Reads a segment's pages and reassembles fragments into records. Loki stops at the first damage;
+ * here a damaged fragment loses only its record. Reading resumes at the next fragment, or at the
+ * next page if that cannot be located.
+ */
+import type { Damage } from "./damage.ts";
+import { claimedSize, isPadding, validateFragment } from "./fragment.ts";
+import {
+  FRAGMENT,
+  FRAGMENT_FLAGS,
+  FRAGMENT_HEADER_SIZE,
+  FRAGMENT_TYPE_MASK,
+  PAGE_SIZE,
+  RECORD_SIZE_MAX,
+} from "./layout.ts";
+import { resync } from "./resync.ts";
+
+/** The bytes held in memory at a time, besides the record being assembled. */
+const WINDOW_SIZE = 32 * PAGE_SIZE;
+
+/** Limits the slow checksum searches per page. */
+const SEARCHES_MAX = 32;
+
+/** The reader takes ownership of the bytes that `read` returns. */
+export interface SegmentSource {
+  readonly size: number;
+  read(offset: number, size: number): Uint8Array | Promise<Uint8Array>;
+}
+
+/** A record as it was logged, still compressed if `flags` says so. The bytes may be kept. */
+export interface RawRecord {
+  readonly bytes: Uint8Array;
+  /** Offset of its first fragment in the segment. */
+  readonly offset: number;
+  /** 0, SNAPPY_FLAG or ZSTD_FLAG. */
+  readonly flags: number;
+}
+
+export interface SegmentVisitor {
+  /** Receives each intact record in order. A returned promise is awaited. */
+  record(record: RawRecord): void | Promise<void>;
+  damage(damage: Omit<Damage, "segment">): void;
+  /** Called after every window with the bytes read so far. */
+  progress?(done: number): void;
+}
+
+/** Reads a segment from its start to its end, a window of pages at a time. */
+export async function readSegment(
+  source: Uint8Array | SegmentSource,
+  visitor: SegmentVisitor,
+  signal?: AbortSignal,
+): Promise<void> {
+  const input = source instanceof Uint8Array ? createMemorySource(source) : source;
+  const reader = new PageReader(input.size, visitor);
+  for (let offset = 0; offset < input.size; offset += WINDOW_SIZE) {
+    signal?.throwIfAborted();
+    const bytes = await input.read(offset, Math.min(WINDOW_SIZE, input.size - offset));
+    const window = padToPages(bytes);
+    for (let page = 0; page < window.length; page += PAGE_SIZE) {
+      for (const record of reader.page(window, page, offset)) {
+        const visited = visitor.record(record);
+        if (visited !== undefined) await visited;
+      }
+    }
+    visitor.progress?.(offset + bytes.length);
+  }
+  reader.finish();
+}
+
+function createMemorySource(bytes: Uint8Array): SegmentSource {
+  return { size: bytes.length, read: (offset, size) => bytes.subarray(offset, offset + size) };
+}
+
+/** Pads the last page with zeros, as Loki does. */
+function padToPages(bytes: Uint8Array): Uint8Array {
+  const over = bytes.length % PAGE_SIZE;
+  if (over === 0) return bytes;
+  const whole = new Uint8Array(bytes.length - over + PAGE_SIZE);
+  whole.set(bytes);
+  return whole;
+}
+
+/** Assembles records across the pages of one segment. */
+class PageReader {
+  readonly #size: number;
+  readonly #visitor: SegmentVisitor;
+  #parts: Uint8Array[] = [];
+  #partsSize = 0;
+  #offset = 0;
+  #flags = 0;
+  /** True after damage, so that the remaining fragments of a lost record are not reported again. */
+  #skipping = false;
+
+  constructor(size: number, visitor: SegmentVisitor) {
+    this.#size = size;
+    this.#visitor = visitor;
+  }
+
+  /**
+   * Yields the records that end in the page at `start`. `base` is the window's offset in the
+   * segment.
+   */
+  *page(window: Uint8Array, start: number, base: number): Generator<RawRecord> {
+    const end = start + PAGE_SIZE;
+    let searches = 0;
+    for (let at = start; at < end && !isPadding(window, at, end); ) {
+      const what = this.#validate(window, at, end, base);
+      if (what !== undefined) {
+        const next = resync(window, at, end, { search: searches++ < SEARCHES_MAX });
+        this.#reportDamage(
+          this.#isTruncated(window, at, next, base) ? "torn" : "corrupt",
+          base + at,
+          what,
+        );
+        at = next;
+        continue;
+      }
+      const data = at + FRAGMENT_HEADER_SIZE;
+      const next = data + claimedSize(window, at);
+      const record = this.#addFragment(window[at]!, window.subarray(data, next), base + at);
+      if (record !== undefined) yield record;
+      at = next;
+    }
+  }
+
+  #validate(window: Uint8Array, at: number, end: number, base: number): string | undefined {
+    // A truncated header, padded with zeros, could look like an empty fragment.
+    const left = this.#size - base - at;
+    if (left < FRAGMENT_HEADER_SIZE)
+      return `fragment header ends with its segment after ${left} bytes`;
+    return validateFragment(window, at, end);
+  }
+
+  /** Whether a damaged fragment is one that the segment's end cut off, and nothing is left after it. */
+  #isTruncated(window: Uint8Array, at: number, next: number, base: number): boolean {
+    if (base + next < this.#size) return false;
+    const header = base + at + FRAGMENT_HEADER_SIZE;
+    return header > this.#size || header + claimedSize(window, at) > this.#size;
+  }
+
+  /** Looks for a record that the end of the segment cut off. */
+  finish(): void {
+    if (this.#parts.length === 0) return;
+    this.#reportDamage(
+      "torn",
+      this.#offset,
+      `record ends with its segment after ${this.#partsSize} bytes`,
+    );
+  }
+
+  /** Adds a valid fragment and returns the record that it completes, if any. */
+  #addFragment(head: number, data: Uint8Array, offset: number): RawRecord | undefined {
+    const type = head & FRAGMENT_TYPE_MASK;
+    const flags = head & FRAGMENT_FLAGS;
+    if (type === FRAGMENT.full || type === FRAGMENT.first) {
+      if (this.#parts.length > 0) {
+        this.#reportDamage("corrupt", this.#offset, `record goes on with fragment type ${type}`);
+        // Either this fragment's type is damaged or the previous record lost its end. Only a
+        // fragment in the middle of a page is certainly not a continuation.
+        if (offset % PAGE_SIZE === 0) return undefined;
+      }
+      this.#skipping = false;
+      if (type === FRAGMENT.full) return { bytes: data, offset, flags };
+      this.#begin(data, offset, flags);
+      return undefined;
+    }
+    if (this.#parts.length === 0) {
+      if (!this.#skipping)
+        this.#reportDamage("corrupt", offset, `fragment type ${type} begins a record`);
+      return undefined;
+    }
+    if (flags !== this.#flags) {
+      this.#reportDamage("corrupt", offset, `compression changes from ${this.#flags} to ${flags}`);
+      return undefined;
+    }
+    if (this.#partsSize + data.length > RECORD_SIZE_MAX) {
+      this.#reportDamage("corrupt", this.#offset, `record is larger than ${RECORD_SIZE_MAX} bytes`);
+      return undefined;
+    }
+    this.#parts.push(data);
+    this.#partsSize += data.length;
+    return type === FRAGMENT.last ? this.#complete() : undefined;
+  }
+
+  #begin(data: Uint8Array, offset: number, flags: number): void {
+    this.#parts = [data];
+    this.#partsSize = data.length;
+    this.#offset = offset;
+    this.#flags = flags;
+  }
+
+  #complete(): RawRecord {
+    const bytes = new Uint8Array(this.#partsSize);
+    let at = 0;
+    for (const part of this.#parts) {
+      bytes.set(part, at);
+      at += part.length;
+    }
+    this.#parts = [];
+    return { bytes, offset: this.#offset, flags: this.#flags };
+  }
+
+  #reportDamage(kind: Damage["kind"], offset: number, what: string): void {
+    this.#parts = [];
+    this.#partsSize = 0;
+    this.#skipping = true;
+    this.#visitor.damage({ kind, offset, what });
+  }
+}
