@@ -11,22 +11,22 @@ import { writePortable } from "./bundles.ts";
 
 /** Every command, and what of a server depends on its runtime. */
 const TESTS = [
-  "client/client",
-  "client/tls",
-  "compact/bucket-tools",
-  "compact/compact",
-  "hash-password/hash-password",
-  "ingest/agent/run",
-  "ingest/ingest",
-  "query/file-cases",
-  "query/query",
-  "serve/gateway",
-  "serve/health",
-  "serve/s3",
-  "serve/serve",
-  "serve/tls",
-  "tail/tail",
-].map((name) => `cmd/${name}.test.ts`);
+  "cmd/client/client.test.ts",
+  "cmd/client/tls.test.ts",
+  "cmd/compact/bucket-tools.test.ts",
+  "cmd/compact/compact.test.ts",
+  "cmd/hash-password/hash-password.test.ts",
+  "cmd/ingest/agent/run.test.ts",
+  "cmd/ingest/ingest.test.ts",
+  "cmd/query/file-cases.test.ts",
+  "cmd/query/query.test.ts",
+  "cmd/serve/gateway.test.ts",
+  "cmd/serve/health.test.ts",
+  "cmd/serve/s3.test.ts",
+  "cmd/serve/serve.test.ts",
+  "cmd/serve/tls.test.ts",
+  "cmd/tail/tail.test.ts",
+];
 
 /** These run on the runtime itself. */
 const ADAPTER_TESTS: Readonly<Record<string, readonly string[]>> = {

@@ -2,7 +2,11 @@
  * Identifies a client by its certificate's common name, alternative name or digest. The TLS
  * handshake has already verified the certificate against the CA.
  */
-import type { ClientCertificate } from "../ports/sign-in.ts";
+import {
+  type CERTIFICATE_FIELDS,
+  type ClientCertificate,
+  normalizeDigest,
+} from "../ports/sign-in.ts";
 import type { Grants } from "./grants.ts";
 
 export interface KnownCertificate {
@@ -12,8 +16,6 @@ export interface KnownCertificate {
   readonly value: string;
   readonly grants: Grants;
 }
-
-export const CERTIFICATE_FIELDS = ["common_name", "alt_name", "sha256"] as const;
 
 export type CertificateField = (typeof CERTIFICATE_FIELDS)[number];
 
@@ -38,9 +40,4 @@ const MATCHERS: Readonly<
 /** Host names are case-insensitive. */
 function normalizeAltName(name: string): string {
   return /^DNS:/i.test(name) ? name.toLowerCase() : name;
-}
-
-/** Accepts a digest with or without openssl's colons. */
-export function normalizeDigest(text: string): string {
-  return text.replaceAll(":", "").toLowerCase();
 }

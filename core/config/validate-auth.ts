@@ -1,9 +1,9 @@
 /** What must hold in `auth`, and in the keys of `server` that say who comes in. A mistake here must not open a door. */
 
 import { parseNetwork } from "../auth/addresses.ts";
-import { CERTIFICATE_FIELDS, normalizeDigest } from "../auth/certificates.ts";
 import { quote } from "../golang/quote.ts";
 import { storedTenant } from "../model/tenant.ts";
+import { CERTIFICATE_FIELDS, normalizeDigest } from "../ports/sign-in.ts";
 import type { Config } from "./config.ts";
 import {
   enabledListeners,

@@ -34,3 +34,11 @@ export interface HashOptions {
   readonly algorithm: "argon2id" | "bcrypt";
   readonly cost: number;
 }
+
+/** The fields by which the configuration can identify a client certificate. */
+export const CERTIFICATE_FIELDS = ["common_name", "alt_name", "sha256"] as const;
+
+/** Accepts a digest with or without openssl's colons. */
+export function normalizeDigest(text: string): string {
+  return text.replaceAll(":", "").toLowerCase();
+}

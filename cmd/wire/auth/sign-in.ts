@@ -3,7 +3,7 @@
 import type { KeySource } from "../../../adapters/jose/verify.ts";
 import type { AuthenticatorSettings } from "../../../core/auth/authenticate.ts";
 import type { StoredToken } from "../../../core/auth/bearer-tokens.ts";
-import { CERTIFICATE_FIELDS, type KnownCertificate } from "../../../core/auth/certificates.ts";
+import type { KnownCertificate } from "../../../core/auth/certificates.ts";
 import { sha256 } from "../../../core/auth/digest.ts";
 import { createGrants, type Grants } from "../../../core/auth/grants.ts";
 import type { User } from "../../../core/auth/passwords.ts";
@@ -19,6 +19,7 @@ import type { Item } from "../../../core/config/value.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { Journal } from "../../../core/ports/journal.ts";
 import type { TokenVerifier } from "../../../core/ports/sign-in.ts";
+import { CERTIFICATE_FIELDS } from "../../../core/ports/sign-in.ts";
 import type { Fetch } from "../../../core/remote/transport.ts";
 
 export interface SignInFilesParts {
